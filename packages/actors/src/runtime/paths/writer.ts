@@ -104,7 +104,7 @@ export class PathWriter implements FarPath {
    */
   mark(): void {
     if (this.#ring === undefined) return
-    this.#giveToHubs()
+    this.#giveToHubs('as well')
     this.#mark(true)
     this.#mark(false)
     this.#show()
@@ -114,7 +114,7 @@ export class PathWriter implements FarPath {
     const ring = this.#ring
     if (ring === undefined) return undefined
     this.#connection!.destroy()
-    this.#giveToHubs()
+    this.#giveToHubs('for good')
     const waiting = this.#waiting
     while (waiting.messages > 0) {
       const { frontAt, frontLength } = waiting
@@ -202,13 +202,16 @@ export class PathWriter implements FarPath {
 
   // ── by the hubs ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** All that is in the ring, and that they have not had: it may have arrived. */
-  #giveToHubs(): void {
+  /**
+   * All that is in the ring, and that they have not had. Should they bring it back, it may have arrived all the same: if
+   * it was written, or still will be, as the path goes on.
+   */
+  #giveToHubs(how: 'as well' | 'for good'): void {
     this.#eachUngiven((own, length, isWritten) => {
       const words = new Int32Array(own.buffer)
       const last = (length >> 2) - 1
       leave(words, 0, sinceSent(words[last]!, this.#parts.now()))
-      if (isWritten) words[last]! |= DOUBT_BIT
+      if (isWritten || how === 'as well') words[last]! |= DOUBT_BIT
       this.#parts.hubs.post(own, length, (words[last]! & SYSTEM_BIT) !== 0)
     })
   }
@@ -228,7 +231,7 @@ export class PathWriter implements FarPath {
   }
   /** One for which the ring is too small. */
   #sendAround(frame: Uint8Array, length: number, system: boolean): void {
-    this.#giveToHubs()
+    this.#giveToHubs('as well')
     const own = new Uint8Array(length + 4)
     own.set(frame)
     this.#finish(new Int32Array(own.buffer), 0, length + 4, system)
