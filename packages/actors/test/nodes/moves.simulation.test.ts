@@ -124,12 +124,17 @@ describe('random programs on several nodes', () => {
     expect(found).toBeGreaterThan(10)
     expect([...answers]).toEqual([true])
   })
-  /** A ring that was left looked as if it held frames; a node that was declared down was heard once more. */
+  /**
+   * A ring that was left looked as if it held frames; a node that was declared down was heard once more; a frame that had
+   * gone both ways came back as unread; a name went to a lost node whose actor had long come back from there.
+   */
   test.each<[number, Partial<Chances>]>([
     [17, { selects: true }],
     [30_029, { pauses: true }],
+    [100_423, { ...turnover(100_423), paths: 'among strangers' }],
+    [102_299, { selects: true, paths: 'among strangers' }],
   ])('found once, with connections that break: seed %i', async (seed, more) => {
-    expect(await runNodes(seed, counts, { ...more, paths: true })).toEqual([])
+    expect(await runNodes(seed, counts, { paths: true, ...more })).toEqual([])
   })
   /**
    * Each has shown a fault once: what was sent to a node that was gone before its sender came, or to one that did not

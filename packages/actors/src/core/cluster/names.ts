@@ -32,6 +32,8 @@ export class Names {
   readonly #claimers = new Map<string, number>()
   /** On thread 0: those of this process that another node keeps for it. */
   readonly #own = new Map<string, Address>()
+  /** On thread 0: whose actors have left this process, as long as the keeper has yet to hear of it. */
+  readonly #passing = new Map<string, unknown>()
   /** Whose actor may be gone: the heir that is to say. */
   readonly #doubtful = new Map<string, number>()
   #keeper = 0
@@ -182,10 +184,15 @@ export class Names {
       const claimer = places.number(`${places.node(to)}/0`)
       // it may be lost before it has claimed the name
       const args = [name, new ActorRef(address, undefined), new ThreadNumber(claimer)]
-      const isWanted = (): boolean => !this.#own.has(key)
-      void this.#atKeeper('namePassed', args, () => this.passed(name, address, 0, claimer), isWanted).catch(ignore)
+      // the actor may be back, and have left again, before a keeper has answered
+      this.#passing.set(key, args)
+      const isWanted = (): boolean => this.#passing.get(key) === args
+      void this.#atKeeper('namePassed', args, () => this.passed(name, address, 0, claimer), isWanted)
+        .catch(ignore)
+        .then(() => isWanted() && this.#passing.delete(key))
       return
     }
+    this.#passing.delete(key)
     this.#own.set(key, address)
     this.#hub.has(key, name, address)
     // who keeps the table may have changed while neither process had the actor
