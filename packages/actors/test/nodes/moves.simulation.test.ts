@@ -165,6 +165,14 @@ describe('random programs on several nodes', () => {
     expect(await runNodes(seed, counts)).toEqual([])
   })
 
+  /** An actor began here as its source was down, right after its origin: nobody was told. */
+  test.each<[number, Partial<Chances>]>([
+    [104_900, { selects: true, paths: true }],
+    [108_275, { selects: true, paths: 'among strangers' }],
+  ])('found once, with two nodes lost in a row: seed %i', async (seed, more) => {
+    expect(await runNodes(seed, counts, more)).toEqual([])
+  })
+
   /** A commit that came back late, when its actor was already on its way elsewhere. */
   test('found once, with selects: seed 316', async () => {
     expect(await runNodes(316, counts, { selects: true })).toEqual([])

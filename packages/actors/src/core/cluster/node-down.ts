@@ -147,10 +147,12 @@ export class NodeLosses {
 
   /** Of those that live here all are told again, as where they were before may have been there. */
   #tellOfOrphans(id: string, others: Iterable<number>): void {
-    const { places, platform, outbound, peers } = this.#core
+    const { nodes, places, platform, outbound, peers } = this.#core
     for (const [address, epoch, place] of whereabouts(this.#core)) {
       const origin = peers.standIn(address.home)
-      if (places.node(origin) !== id && !(place === platform.thread && peers.isForsaken(origin))) continue
+      // also while its origin's end is not over: it may have come only now, as its source is down
+      const isOrphanHere = place === platform.thread && (peers.isForsaken(origin) || nodes.isDown(origin))
+      if (places.node(origin) !== id && !isOrphanHere) continue
       for (const thread of others) if (thread !== place) outbound.handoff(thread, address, MOVED, 0, epoch, place)
     }
   }
