@@ -13,7 +13,9 @@ import { NatsTransport } from './transport.ts'
 /** `waits` is told what stands in the way, for as long as no server can be reached. */
 export async function open(options: unknown, self: NodeIdentity, waits: (why: string) => void): Promise<Carrier> {
   const settings = options as NatsSettings
-  const transport = new NatsTransport(await connectTo(settings, self, waits), self, settings.servers.length > 1)
+  const nc = await connectTo(settings, self, waits)
+  const isOneOf = settings.servers.length > 1 || (nc.info?.connect_urls?.length ?? 0) > 1 // servers tell of each other
+  const transport = new NatsTransport(nc, self, isOneOf)
   await transport.check()
   return transport
 }

@@ -90,6 +90,8 @@ function optionsFor(client: Client, settings: NatsSettings, { cluster, name }: N
     reconnectJitter: AGAIN,
     reconnectJitterTLS: AGAIN,
     timeout: ANSWER_WITHIN,
+    // by itself the client first tries the server that it has just left, which may stand still
+    reconnectToServer: all => all.reduce((best, one) => (one.lastConnect < best.lastConnect ? one : best)),
     ...(secured && { tls: filesFor(tls) }),
     ...(typeof credentials === 'string' && { authenticator: client.credsAuthenticator(readAgain(credentials)) }),
     ...(typeof credentials === 'object' && 'token' in credentials && { token: credentials.token }),

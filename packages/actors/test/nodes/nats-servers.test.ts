@@ -1,4 +1,4 @@
-// Three nodes over three NATS servers, each of which ends once.
+// Three nodes over three NATS servers, each of which ends once, or stands still.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { nats } from '@troupe/actors/nats'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -27,6 +27,14 @@ const faults: [string, (server: NatsServer) => Promise<void>][] = [
       await server.begin()
     },
   ],
+  [
+    'frozen',
+    async server => {
+      server.signal('SIGSTOP')
+      await sleep(3_000)
+      server.signal('SIGCONT')
+    },
+  ],
 ]
 
 describe.skipIf(!hasNats)('nodes', { timeout: 180_000 }, () => {
@@ -35,7 +43,7 @@ describe.skipIf(!hasNats)('nodes', { timeout: 180_000 }, () => {
     open.push(...servers)
     const over = nats({ servers: servers.map(({ url }) => url) })
     const patient = { askDeadline: 60_000 }
-    const cluster = await TestCluster.start('servers', [], patient, { over })
+    const cluster = await TestCluster.start('servers', [], patient, { over, paths: false })
     open.push({ close: () => cluster.end() })
     await Promise.all(['b', 'c'].map(name => cluster.add(name, patient)))
     const ends = await endsWhile(cluster, async () => {
