@@ -4,7 +4,7 @@ import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import { createSystem } from '@troupe/actors'
 import { nats } from '@troupe/actors/nats'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { hearing, teller } from '../fixtures/durable-events.ts'
 import { hasNats, JETSTREAM, NatsServer } from '../fixtures/nats-server.ts'
 
@@ -29,27 +29,30 @@ describe.skipIf(!hasNats)('events on three servers', { timeout: 300_000 }, () =>
       await patiently.ask.tell(1)
       const nc = await connect({ servers: urls })
       const { streams } = await jetstreamManager(nc)
-      await streams.update('troupe+three+counted', { num_replicas: 3 })
+      // refused until the servers have told each other how much room they have
+      await vi.waitFor(() => streams.update('troupe+three+counted', { num_replicas: 3 }), patient)
       const others = async (): Promise<boolean[]> =>
         ((await streams.info('troupe+three+counted')).cluster?.replicas ?? []).map(({ current }) => current)
       await expect.poll(others, patient).toEqual([true, true])
       let isOver = false
+      let told = 1
       const telling = (async () => {
-        let told = 1
         for (; !isOver; await sleep(5)) told = await patiently.ask.tell(1)
-        return told
       })()
+      // a stream without a leader stores nothing, for up to 9 s: so each fault may last until the next one
+      const goesOn = (): Promise<void> => expect.poll(() => told, patient).toBeGreaterThan(told + 30)
       for (const server of servers) {
+        await goesOn()
         await fail(server)
         await sleep(6_000)
         await mend(server)
         await expect.poll(() => others().catch(() => []), patient).toEqual([true, true])
       }
+      await goesOn()
       isOver = true
-      const told = await telling
+      await telling
       await expect.poll(async () => (await ear.ask.heard()).length, patient).toBeGreaterThanOrEqual(told)
       expect(await ear.ask.heard()).toEqual(upTo(told))
-      expect(told).toBeGreaterThan(100)
       await nc.close()
     } finally {
       await system.close()
