@@ -36,7 +36,7 @@ const contenders: Readonly<Record<string, (work: string) => Promise<Trials>>> = 
   'troupe, try first': async () => (await import('../peers/troupe-channels.ts')).tried,
   'troupe tell': async () => (await import('../peers/troupe-channels.ts')).told,
   'troupe ask': async () => (await import('../peers/troupe-channels.ts')).asked,
-  'troupe, paths': async () => (await import('../peers/troupe-processes.ts')).withPaths,
+  'troupe, by the hubs': async () => (await import('../peers/troupe-processes.ts')).byHubs,
   'troupe, by the server': async () => (await import('../peers/troupe-processes.ts')).byServer,
   'troupe, balance off': async () => (await import('../peers/troupe-balance.ts')).unbalanced,
   'troupe, other thread': async () => (await import('../peers/troupe-lock.ts')).otherThread,

@@ -165,14 +165,14 @@ function messages(rest: Partial<NodeOptions> = {}): Trials {
     },
   }
 }
-/** Threads that talk have sockets of their own. */
-export const withPaths = messages({ paths: true })
+/** Threads that talk have no sockets of their own, as between machines by default. */
+export const byHubs = messages({ paths: false })
 
 /** Both nodes on one NATS server. By default threads that talk still find the shorter way. */
-function overNats(paths = true): Trials {
+function overNats(rest: Partial<NodeOptions> = {}): Trials {
   const way = async (): Promise<Partial<NodeOptions>> => {
     const { nats } = await import('@troupe/actors/nats') // other trials go without it
-    return { over: nats({ servers: await natsServer() }), paths, ...WITHOUT_SOCKETS }
+    return { over: nats({ servers: await natsServer() }), ...rest, ...WITHOUT_SOCKETS }
   }
   return {
     'process-nats-ask': async plan => {
@@ -186,7 +186,7 @@ function overNats(paths = true): Trials {
   }
 }
 const WITHOUT_SOCKETS = { listen: undefined, join: undefined } as unknown as Partial<NodeOptions>
-export const byServer = overNats(false)
+export const byServer = overNats({ paths: false })
 
 export const trials: Trials = {
   ...messages(),

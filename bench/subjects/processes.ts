@@ -1,5 +1,5 @@
 // Subject "processes": messages to an actor of another process, over one link, a Unix socket where nothing else is
-// said. With `paths`, threads that talk have a socket of their own beside that.
+// said. Threads that talk have a socket of their own beside that, except "by the hubs".
 //
 // Each side is one process whose actors are on its first thread; ours has the hub beside it, a second thread. So four
 // threads share the cores with each other, and on two cores two of them wait. Beside ours stand what Node.js brings,
@@ -9,7 +9,7 @@
 import type { Figure, Goal, Subject, Work } from '../harness/runner.ts'
 import { findProgram } from '../peers/servers.ts'
 
-const beside = ['troupe, paths', 'process.send', 'JSON lines']
+const beside = ['troupe, by the hubs', 'process.send', 'JSON lines']
 
 function rate(work: string, ...goals: Goal[]): Figure {
   return { key: 'rate', work, unit: '/s', better: 'more', goals }
@@ -17,6 +17,9 @@ function rate(work: string, ...goals: Goal[]): Figure {
 function less(key: string, work: string, unit: string, ...goals: Goal[]): Figure {
   return { key, work, unit, better: 'less', goals }
 }
+
+/** At least so many times as fast as lines of JSON. */
+const ofLines = (atLeast: number): Goal => ({ kind: 'ratio', against: 'JSON lines', atLeast })
 
 function move(size: string): Work {
   return {
@@ -66,38 +69,38 @@ export const processes: Subject = {
     {
       id: 'process-tell',
       contenders: ['troupe', ...beside],
-      figures: [rate('tell to another process, a number', { kind: 'atLeast', value: 1e6 })],
+      figures: [rate('tell to another process, a number', ofLines(1))],
     },
     {
       id: 'process-tell-object',
       contenders: ['troupe', ...beside],
-      figures: [rate('tell to another process, a small object')],
+      figures: [rate('tell to another process, a small object', ofLines(1))],
     },
     {
       id: 'process-ask',
       contenders: ['troupe', ...beside, 'echo'],
       figures: [
-        less('p50', 'ask of another process, one at a time, p50', 'µs', { kind: 'atMost', value: 150 }),
-        less('p99', 'ask of another process, one at a time, p99', 'µs'),
+        less('p50', 'ask of another process, one at a time, p50', 'µs', ofLines(0.5)),
+        less('p99', 'ask of another process, one at a time, p99', 'µs', ofLines(0.5)),
       ],
     },
     {
       id: 'process-ask-cold',
-      contenders: ['troupe', 'troupe, paths', 'JSON lines'],
+      contenders: ['troupe', 'troupe, by the hubs', 'JSON lines'],
       figures: [
-        less('p50', 'ask of another process, the first 200 ms of both, p50', 'µs'),
+        less('p50', 'ask of another process, the first 200 ms of both, p50', 'µs', ofLines(0.5)),
         less('p99', 'ask of another process, the first 200 ms of both, p99', 'µs'),
       ],
     },
     {
       id: 'process-tell-cold',
-      contenders: ['troupe', 'troupe, paths', 'JSON lines'],
-      figures: [rate('tell to another process, a number, the first 200 ms of both')],
+      contenders: ['troupe', 'troupe, by the hubs', 'JSON lines'],
+      figures: [rate('tell to another process, a number, the first 200 ms of both', ofLines(0.5))],
     },
     {
       id: 'process-asks',
       contenders: ['troupe', ...beside],
-      figures: [rate('asks of another process, 512 in flight')],
+      figures: [rate('asks of another process, 512 in flight', ofLines(1))],
     },
     move('1 kB'),
     move('64 kB'),

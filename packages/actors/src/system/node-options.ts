@@ -46,9 +46,10 @@ export interface NodeOptions {
   /** Allows TCP without TLS. It works only on addresses of this machine, and with a `secret`. @default `false` */
   insecure?: boolean
   /**
-   * Gives a thread that often sends to a thread of another node a connection of its own for that. An ask then wakes two
-   * threads instead of six. Both nodes need this option. They must be on one machine, or listen on TCP.
-   * @default `true` with `over` and `listen`, else `false`
+   * A thread that often sends to a thread of another node gets a connection of its own for that. An ask then wakes two
+   * threads instead of six. `true` allows this between machines, too: each thread then opens a TCP port. `false` forbids
+   * it.
+   * @default on one machine only; `true` with `over` and `listen`
    */
   paths?: boolean
   /**
@@ -110,7 +111,7 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     )
   }
   const over = carrierOf(options)
-  const { paths = over !== undefined && options.listen !== undefined } = options
+  const { paths } = options
   const listen = addresses('listen', options.listen ?? name, cluster, socketsOf)
   const advertise = addresses('advertise', options.advertise ?? [], cluster, socketsOf)
   const seeds = addresses('join', options.join ?? [], cluster, socketsOf)
@@ -121,13 +122,16 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     for (const address of [...listen, ...advertise, ...seeds]) checkSafe(address, insecure, secret !== undefined)
   }
   checkReachable(listen, advertise)
-  if (typeof paths !== 'boolean')
+  if (paths !== undefined && typeof paths !== 'boolean')
     throw new InvalidCall(`createSystem: node: paths is ${inWords(paths)}; it must be true or false`)
   if (typeof zone !== 'string' || zone.length > LONGEST_ZONE)
     throw new InvalidCall(
       `createSystem: node: zone is ${inWords(zone)}; it must be a string of at most ${LONGEST_ZONE} characters`,
     )
-  const reach = paths ? reachOf([...listen, ...socketsOf(cluster, name)], advertise, over !== undefined) : undefined
+  // threads open no port that nobody has asked for
+  const ways = (paths ?? over !== undefined) ? listen : listen.filter(address => address.startsWith('unix:'))
+  const reach =
+    paths === false ? undefined : reachOf([...ways, ...socketsOf(cluster, name)], advertise, over !== undefined)
   const own = over ? { listen: [], advertise: [] } : { listen, advertise }
   return { name, incarnation: now, cluster, ...own, join: seeds, secret, tls, insecure, paths: reach, over, zone }
 }

@@ -80,7 +80,7 @@ describe.skipIf(!hasNats)('three nodes whose server', () => {
     open.push(relay)
     const throughIt = nats({ servers: `nats://127.0.0.1:${relay.port}` })
     const patient = { askDeadline: 60_000 }
-    const cluster = await TestCluster.start('faults', [], patient, { over: nats({ servers: at.url }) })
+    const cluster = await TestCluster.start('faults', [], patient, { over: nats({ servers: at.url }), paths: false })
     open.push({ close: () => cluster.end() })
     await cluster.add('b', patient)
     await cluster.add('c', { ...patient, node: { name: 'c', over: throughIt } })

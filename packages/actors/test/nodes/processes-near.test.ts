@@ -35,24 +35,24 @@ async function overNats(rest: Partial<NodeOptions>): Promise<TestCluster> {
   open.push(server)
   return TestCluster.start('near', ['b'], {}, { over: nats({ servers: server.url }), ...rest })
 }
-async function overTls(): Promise<TestCluster> {
+async function overTls(rest: Partial<NodeOptions>): Promise<TestCluster> {
   const authority = new Authority()
   open.push(authority)
   const free = createServer()
   await new Promise<void>(done => free.listen(0, '127.0.0.1', done))
   const address = `tcp://127.0.0.1:${(free.address() as AddressInfo).port}`
   await new Promise(done => free.close(done))
-  const made = await TestCluster.start('near', [], {}, { listen: address, tls: authority.for('nodes'), paths: true })
+  const made = await TestCluster.start('near', [], {}, { listen: address, tls: authority.for('nodes'), ...rest })
   const own = { ...made.options('b', [address]), listen: 'tcp://127.0.0.1:0' }
   await made.add('b', { node: own })
   return made
 }
 
 test.each<[string, string, () => Promise<TestCluster>]>([
-  ['over NATS, on one machine', 'unix', () => overNats({ paths: true })],
+  ['over NATS, on one machine', 'unix', () => overNats({})],
   ['over NATS, where they listen', 'tcp', () => (apart(), overNats({ listen: 'tcp://127.0.0.1:0' }))],
-  ['over TLS, on one machine', 'unix', overTls],
-  ['over TLS, on several', 'tcp', () => (apart(), overTls())],
+  ['over TLS, on one machine', 'unix', () => overTls({})],
+  ['over TLS, on several', 'tcp', () => (apart(), overTls({ paths: true }))],
 ])('%s', { timeout: 120_000 }, async (_, scheme, start) => {
   const cluster = await start()
   open.push({ close: () => cluster.end() })

@@ -13,7 +13,7 @@ const LARGE = 'x'.repeat(300_000)
 let cluster: TestCluster | undefined
 afterEach(() => cluster?.end())
 const start = async (): Promise<TestCluster> =>
-  (cluster = await TestCluster.start('paths', ['b'], { askDeadline: 100_000 }, { paths: true }))
+  (cluster = await TestCluster.start('paths', ['b'], { askDeadline: 100_000 }))
 /** Whether a thread of another node may have connected to thread 1 of that one. */
 const isOpen = (here: TestCluster, to = 'b'): boolean => existsSync(`${here.address(to).slice('unix:'.length)}~1`)
 
