@@ -47,6 +47,8 @@ export interface GroupStatus {
   readonly members: readonly ReplicaSpec[]
   readonly running: readonly string[]
   readonly lost: readonly string[]
+  /** The nodes that were asked: others may have come up since. */
+  readonly asked: readonly (string | undefined)[]
   /** Nodes that are up, as far as is known, and do not answer. */
   readonly silent: readonly string[]
   /** One that leads those who vote now. */
@@ -85,6 +87,7 @@ export async function groupStatus(by: By, kind: ReplicaKind, group: string, wait
     members: [...specs.values()],
     running: [...refs.keys()],
     lost,
+    asked: nodes,
     silent,
     leader: leading && spec && { ref: refs.get(leading.member)!, spec, voters },
     report: { leader: leading?.member, decided: newest?.decided ?? 0, voters, replicas },

@@ -2,8 +2,9 @@
 // run. There is one actor of this kind for each group in the cluster, found by the group's name.
 //
 // Invariants: only the supervisor founds a group or changes its replicas, and there is one, as a name has one owner. It
-// founds one only where no node that is up has anything of it, and as many are up as it is to have replicas. What it
-// keeps is what others wait for: each replica watches it, and makes another one should it be lost.
+// founds one only where each node that is up has said that it has nothing of it, and as many are up as it is to have
+// replicas. It ends no replica of another founding: that has data which nobody else has. What it keeps is what others
+// wait for: each replica watches it, and makes another one should it be lost.
 import {
   type AnyBehavior,
   type Behavior,
@@ -52,6 +53,8 @@ interface State {
   nodes: string
   /** The last look has found all replicas, and they have been watched since. */
   isCalm?: boolean
+  /** The log has said that there are two groups of this name. */
+  isTwinTold?: boolean
   /** The next glance at whether that is so; there is one whenever other nodes are there, too. */
   next: Timer | undefined
 }
@@ -134,9 +137,10 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec
     const hasStarted = await startIdle(ctx, kind, { ...seen, members })
     return await resumeFounding(ctx, kind, hasStarted ? await groupStatus(ctx, kind, group) : seen)
   }
-  if (seen.silent.length > 0)
+  const unheard = [...seen.silent, ...nodesOf(ctx).filter(name => !seen.asked.includes(name))]
+  if (unheard.length > 0)
     throw new GroupRefused(
-      `${group}: ${seen.silent.join(', ')} may have this group, and cannot be reached now: try again`,
+      `${group}: ${unheard.join(', ')} may have this group, and cannot be reached now: try again`,
       true,
     )
   await found(ctx, kind, wanted)
@@ -185,7 +189,9 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const { leader } = seen
   if (leader === undefined) return
   const { voters } = leader
-  const step = nextStep({ voters, running: seen.running, lost }, pendingChanges(ctx, group, voters))
+  const strangers = strangersTo(ctx, leader.spec, seen.members)
+  const running = seen.running.filter(member => !strangers.includes(member))
+  const step = nextStep({ voters, running, lost }, pendingChanges(ctx, group, voters))
   if (!isSure || step !== undefined) lookIn(ctx, SOON)
   else if (isComplete(seen)) {
     for (const { ref } of seen.report.replicas) ctx.watch(ref, 'look')
@@ -193,6 +199,20 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     lookIn(ctx, CALM)
   }
   if (isSure && step !== undefined) await takeStep(ctx, kind, seen, step)
+}
+/** Members of another group of the same name, which was founded while the nodes of one of them were down. */
+function strangersTo(ctx: SupervisorContext, own: ReplicaSpec, members: readonly ReplicaSpec[]): string[] {
+  const others = members.filter(({ founders }) => founders[0] !== own.founders[0])
+  const strangers = others.map(({ member }) => member)
+  if (strangers.length > 0 && ctx.state.isTwinTold !== true) {
+    const where = (all: readonly ReplicaSpec[]): string => [...new Set(all.map(one => nodeOf(one.member)))].join(', ')
+    const ours = members.filter(one => !others.includes(one))
+    ctx.log.error(
+      `${own.group}: there are two groups of this name, on ${where(ours)} and on ${where(others)}, and calls may go to either. One was created while the nodes of the other were down. Stop the nodes of the one that you do not want`,
+    )
+  }
+  ctx.state.isTwinTold = strangers.length > 0
+  return strangers
 }
 const keepsReplicas = (ctx: SupervisorContext, node: string): Promise<boolean> =>
   nodeReplicasOf(ctx, node || undefined).then(
