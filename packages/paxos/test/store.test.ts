@@ -110,6 +110,7 @@ test('whatever crashes, each replica finds what it had stored, up to its last sy
   for (let seed = 0; seed < SEEDS; seed++) {
     const course = new Course(seed)
     const { random, disk } = course
+    disk.isSlow = seed % 2 === 1
     try {
       for (let n = 0; n < 300; n++) {
         const kind = random.below(100)
@@ -160,6 +161,26 @@ test('what is not needed any more goes, and what one replica has not touched for
   // twice what is needed, and three files, one of which is the reserve
   expect(most).toBeLessThan(20_000)
   expect(store.load('idle')).toEqual(idle.reduce(stored, emptyStore))
+})
+
+// It was taken for damaged, and a snapshot was lost for good
+test('what is being written again, as its file is to go, can be read meanwhile', () => {
+  const course = new Course(1)
+  const { disk, store } = course
+  const snapshot = (slot: number): Effect => {
+    const state = Buffer.alloc(500, slot)
+    return { do: 'snapshot', snapshot: { slot, time: 0, members: MEMBERS, sessions: [], state }, first: slot + 1 }
+  }
+  store.write('idle', [snapshot(1)])
+  course.drain()
+  disk.isSlow = true
+  for (let slot = 1; slot <= 100; slot++) {
+    store.write('busy', [snapshot(slot)])
+    for (let steps = 0; steps < 10; steps++, course.step())
+      expect(store.load('idle')).toEqual(stored(emptyStore, snapshot(1)))
+  }
+  expect(disk.list()).not.toContain('0000000001.log')
+  expect(store.takeDamage()).toEqual([])
 })
 
 test('a damaged vote at the end is not taken for torn, whatever is torn behind it', () => {

@@ -102,8 +102,13 @@ export class Journal {
     catalog.place(records, segment, at + front.length)
     segment.size = chunks.reduce((sum, { length }) => sum + length, at)
     this.isNoted = false
-    if (header !== undefined) this.#write(segment, [header, ...chunks], 0, done)
-    else this.#write(segment, chunks, at, done)
+    this.#segments.writing = { at: at + front.length, values }
+    const written: Done = error => {
+      if (error === undefined) this.#segments.writing = undefined // else the catalog has them until it is made anew
+      done(error)
+    }
+    if (header !== undefined) this.#write(segment, [header, ...chunks], 0, written)
+    else this.#write(segment, chunks, at, written)
   }
   /** Writes what the segment ends with now. */
   #write({ file, size: end }: Segment, chunks: readonly Uint8Array[], at: number, done: Done): void {

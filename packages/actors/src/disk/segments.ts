@@ -35,6 +35,11 @@ export class Segments {
   catalog = new Catalog()
   /** What may not be on disk, although it can be read: the last batch, from here on. */
   unsure: number | undefined = undefined
+  /**
+   * The values of the batch that is on its way to the last file, and where the first one goes. The catalog has their places
+   * already, also of those that the cleaner writes again, which anybody may read at any time.
+   */
+  writing: { readonly at: number; readonly values: readonly Uint8Array[] } | undefined = undefined
   /** Nothing more is to be written to the last file. */
   isClosed = false
   /** Where the disk has not given back what was written: `0000000001.log, byte 60`. Some of it is there twice. */
@@ -101,10 +106,15 @@ export class Segments {
 
   /** Undefined: damaged. */
   read({ segment: from, at, length, crc }: Place): Uint8Array | undefined {
+    if (from === this.last && this.writing !== undefined && at >= this.writing.at) return this.#unwritten(at)
     const reader = this.#readers.get(from) ?? new Reader(from.file, NEARBY)
     this.#readers.set(from, reader)
     const value = reader.read(at, length)
     return value !== undefined && crc32(value) === crc ? value : undefined
+  }
+  #unwritten(at: number): Uint8Array | undefined {
+    let next = this.writing!.at
+    return this.writing!.values.find(({ length }) => (next += length) > at)
   }
   noteDamage({ segment: { number }, at }: Pick<Place, 'segment' | 'at'>): void {
     this.damage.add(`${nameOf(number)}, byte ${at}`)
@@ -117,7 +127,7 @@ export class Segments {
   /** Makes the catalog anew from what is on disk. */
   replay(): void {
     this.catalog = new Catalog()
-    this.unsure = undefined
+    this.writing = this.unsure = undefined
     this.isClosed = false
     for (const one of this.#all) {
       let held: Batch | undefined

@@ -29,6 +29,8 @@ export class SimDisk implements Disk {
   capacity = Infinity
   /** The next sync fails. */
   isFailing = false
+  /** What is written cannot be read at once, as on a real one where it is much. */
+  isSlow = false
   syncs = 0
   isCopy = false
 
@@ -65,21 +67,23 @@ export class SimDisk implements Disk {
     const file = this.#files.get(name) ?? new SimFile()
     this.#files.set(name, file)
     const life = this.#life
+    const write: DiskFile['write'] = (chunks, at, isSynced, done) => {
+      if (life !== this.#life) return
+      const error = this.#write(file, Buffer.concat(chunks), at)
+      // a real one knows at once that it is full, and only later that all is synced
+      if (error !== undefined && this.#random.chance(0.5)) return done(error)
+      this.#later(() => {
+        if (life !== this.#life) return
+        if (error === undefined && isSynced) this.#sync(file)
+        done(error ?? (isSynced && this.isFailing ? new Error('EIO: the disk has failed') : undefined))
+      })
+    }
     return {
       get size() {
         return file.now.length
       },
       read: (at, length) => file.now.slice(at, at + length),
-      write: (chunks, at, isSynced, done) => {
-        const error = this.#write(file, Buffer.concat(chunks), at)
-        // a real one knows at once that it is full, and only later that all is synced
-        if (error !== undefined && this.#random.chance(0.5)) return done(error)
-        this.#later(() => {
-          if (life !== this.#life) return
-          if (error === undefined && isSynced) this.#sync(file)
-          done(error ?? (isSynced && this.isFailing ? new Error('EIO: the disk has failed') : undefined))
-        })
-      },
+      write: (...args) => (this.isSlow ? this.#later(() => write(...args)) : write(...args)),
       truncate: size => {
         this.#sync(file)
         file.now = file.now.slice(0, size)
