@@ -1,6 +1,7 @@
 // What every link promises, held over each transport: Unix sockets, TCP with TLS and without, NATS, and simulated ones.
 // (What lanes between threads promise as well is in link-ways.test.ts.)
-import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { Greeting } from '../../src/runtime/net/greeting.ts'
 import type { Transport } from '../../src/runtime/net/transport.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { hasNats } from '../fixtures/nats-server.ts'
@@ -345,6 +346,20 @@ describe.each(media)('over $name', medium => {
         message: text.slice('declared-down: '.length),
       })
       expect(a.turnedAway[0]?.trusted).toBe(true)
+    })
+
+    // Without that, a node took its own refusal for word that it was declared down itself, and ended
+    test('say whom they refuse, if that one was given up just before it confirmed', async () => {
+      const [a, b] = [await node('a'), await node('b')]
+      const { say } = Greeting.prototype
+      const spy = vi.spyOn(Greeting.prototype, 'say').mockImplementation(function (this: Greeting, message) {
+        if (message.type === 'confirm') a.links.giveUp(a.to(b).peer)
+        say.call(this, message)
+      })
+      onTestFinished(() => spy.mockRestore())
+      const attempt = a.dial(b)
+      await medium.until(() => attempt.result !== undefined)
+      expect(attempt.result).toMatchObject({ refusal: { reason: 'declared-down' }, peer: { name: b.name } })
     })
   })
 

@@ -94,8 +94,9 @@ export class Greeting implements ConnectionEvents {
   /** Ends it, and tells the other side why, if it is there and has not gone on to records. */
   refuse(reason: RefusalReason, message: string): void {
     if (this.#over) return
+    const { peer } = this
     const step = this.#said ? undefined : this.#handshake?.refuse(reason, message)
-    this.#step(step ?? { kind: 'refused', refusal: { reason, message }, trusted: true })
+    this.#step(step ?? { kind: 'refused', refusal: { reason, message }, trusted: true, ...(peer && { peer }) })
   }
 
   /** A link takes the connection over, and its events. */
