@@ -3,7 +3,8 @@
 // write to its disks (`pnpm chaos leaders`).
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { replicas, replicated } from '@troupe/paxos'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { nodeReplicas } from '../src/hosting/node-replicas.ts'
 import { account } from './fixtures/replicated-actors.ts'
 
 /** How many leaders each test takes away. */
@@ -68,4 +69,23 @@ test.each<[string, (cluster: SimulatedNodes, leader: string) => void, { p50: num
   expect(gaps[gaps.length >> 1]!.ms).toBeLessThan(p50)
   const { ms, seed } = gaps.at(-1)!
   expect(ms, `seed ${seed}`).toBeLessThan(longest)
+})
+
+// The last follower named the lost leader, and the client went there and back as fast as it could, asking all nodes
+test('a client of a group without a majority looks for its replicas a few times a second', async () => {
+  const { handlers } = nodeReplicas as unknown as { handlers: { running: () => unknown } }
+  const asked = vi.spyOn(handlers, 'running')
+  const run = async (cluster: SimulatedNodes): Promise<void> => {
+    const client = cluster.system(CLIENT)
+    const ref = await client.spawn(kind, 0)
+    const { leader } = await replicas(ref).inspect()
+    const last = REPLICAS.find(name => !leader!.startsWith(name))!
+    for (const name of REPLICAS) if (name !== last) cluster.kill(name)
+    await client.sleep(100)
+    asked.mockClear()
+    await expect(ref.with({ deadline: 1_000 }).ask.deposit(1)).rejects.toMatchObject({ code: 'no-quorum' })
+    expect(asked.mock.calls.length).toBeGreaterThan(0)
+    expect(asked.mock.calls.length).toBeLessThan(50)
+  }
+  await simulateNodes(1, run, { nodes: 4, latency: LATENCY })
 })

@@ -93,20 +93,33 @@ export async function groupStatus(by: By, kind: ReplicaKind, group: string, wait
     report: { leader: leading?.member, decided: newest?.decided ?? 0, voters, replicas },
   }
 }
-/** All that run, on any node that is up. */
-export async function replicasOf(by: By, group: string): Promise<readonly RunningReplica[]> {
-  const all = nodesOf(by).map(async name => {
+/** All that run, on any node that is up; or a majority, as soon as that is found, as other nodes may stand still. */
+export async function replicasOf(
+  by: By,
+  group: string,
+  wanted: 'all' | 'a majority' = 'all',
+): Promise<readonly RunningReplica[]> {
+  const nodes = nodesOf(by)
+  const found = nodes.map((): readonly RunningReplica[] => [])
+  const enough = Promise.withResolvers<void>()
+  const all = nodes.map(async (name, at) => {
     const onNode = await findNodeReplicas(by, name)
-    return (await onNode?.with({ deadline: PATIENCE }).ask.running(group)) ?? []
+    found[at] = (await onNode?.with({ deadline: PATIENCE }).ask.running(group)) ?? []
+    const some = found.flat()
+    if (wanted !== 'all' && some.length * 2 > (some[0]?.seat.founders.length ?? 0)) enough.resolve()
   })
-  const found = await Promise.allSettled(all)
-  return found.flatMap(one => (one.status === 'fulfilled' ? one.value : []))
+  await Promise.race([enough.promise, Promise.allSettled(all)])
+  return found.flat()
 }
 /**
  * The same. Where none runs, those start that are on a disk: after a power cut of all, nobody else may know of them.
  */
-export async function revivedReplicas(by: By, group: string): Promise<readonly RunningReplica[]> {
-  const running = await replicasOf(by, group)
+export async function revivedReplicas(
+  by: By,
+  group: string,
+  wanted?: 'all' | 'a majority',
+): Promise<readonly RunningReplica[]> {
+  const running = await replicasOf(by, group, wanted)
   if (running.length > 0) return running
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
@@ -115,7 +128,7 @@ export async function revivedReplicas(by: By, group: string): Promise<readonly R
     return stored.length
   })
   const found = await Promise.allSettled(all)
-  return found.some(one => one.status === 'fulfilled' && one.value > 0) ? await replicasOf(by, group) : []
+  return found.some(one => one.status === 'fulfilled' && one.value > 0) ? await replicasOf(by, group, wanted) : []
 }
 /** Undefined where its node does not answer. */
 async function specsOf(

@@ -15,6 +15,8 @@ import type { Entry } from './replica-driver.ts'
 
 /** ms between two looks for replicas that are missing, at first and at most. */
 const [AGAIN, LONGEST] = [1_000, 30_000]
+/** ms after which a look that is not over may wait for a node that stands still, and another one begins. */
+const STUCK = 250
 
 export function idOf(ref: Ref<Entry> | undefined): string | undefined {
   return (ref as AnyRef | undefined)?.id
@@ -47,8 +49,10 @@ export function isBetter(
   return compareBallots(ballot, state.ballot) > 0
 }
 /** From now on this one is asked, for all that waits; undefined: whoever is found. */
-export function follow(ctx: GatewayContext, leader: Ref<Entry> | undefined, isRelayed = false): void {
+export function follow(ctx: GatewayContext, named: Ref<Entry> | undefined, isRelayed = false): void {
   const { state } = ctx
+  // a follower names its last leader until there is another one: going there and back would keep all nodes busy
+  const leader = named !== undefined && isPlaceGone(ctx, named) ? undefined : named
   if (state.leader !== undefined) ctx.unwatch(state.leader)
   state.leader = leader
   state.ballot = undefined
@@ -65,12 +69,15 @@ export function follow(ctx: GatewayContext, leader: Ref<Entry> | undefined, isRe
   if (state.late.size > 0) leader.tell.waits([...state.late.keys()])
   soon(ctx)
 }
+/** Whoever has lost its leader waits for no node that stands still: a majority of the replicas knows the next one. */
 export function seek(ctx: GatewayContext): void {
   const { state } = ctx
-  if (state.isSeeking) return
+  const now = clock(ctx)
+  const isLost = state.leader === undefined && state.size > 0
+  if (state.isSeeking && !(isLost && now - state.soughtAt > STUCK)) return
   state.isSeeking = true
-  state.soughtAt = clock(ctx)
-  ctx.pipe(revivedReplicas(ctx, state.group), 'sought')
+  state.soughtAt = now
+  ctx.pipe(revivedReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
 }
 /** Gives those that were not known. Nodes that stand still have not answered: their replicas are kept in mind. */
 export function meet(ctx: GatewayContext, found: readonly RunningReplica[]): Ref<Entry>[] {
