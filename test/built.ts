@@ -6,10 +6,8 @@
 // conditions of `exports` (package.json). As a global setup of Vitest, this builds them.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { compile, node, root } from './run.ts'
-
-/** Lead to what is built of `actors`, and of the packages that import it. */
-const [ACTORS, OTHERS] = ['troupe-built-actors', 'troupe-built']
+import { ACTORS, buildOnce, OTHERS } from './build-once.ts'
+import { compile, root } from './run.ts'
 
 const loaded = new Map<string, string[]>()
 /** The files that a file loads by their paths. */
@@ -47,12 +45,8 @@ export const grounds = [
   { name: 'built', tests: outsiders, conditions: [ACTORS, OTHERS] },
 ]
 
-/** Builds once, also where a test runs Vitest. */
 export async function setup(): Promise<void> {
-  const isInstalled = !existsSync(join(root, 'packages/actors/package.json')) // by test/published.ts
-  if (isInstalled || process.env['TROUPE_BUILT'] !== undefined) return
-  process.env['TROUPE_BUILT'] = 'yes'
   const isFirst = !existsSync(process.env['NODE_COMPILE_CACHE']!)
-  await node(['build.ts', '--no-declarations'], { cwd: root })
-  if (isFirst) await compile(globSync('{packages/*,apps/*,.}/test/**/{fixtures,programs}/**/*.ts', { cwd: root }), root)
+  if (!(await buildOnce()) || !isFirst) return
+  await compile(globSync('{packages/*,apps/*,.}/test/**/{fixtures,programs}/**/*.ts', { cwd: root }), root)
 }

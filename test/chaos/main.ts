@@ -2,6 +2,7 @@
 // threads, or several in real processes, under load, to which everything happens that may; afterwards it is checked
 // that what must hold has held. Exit code 1: it has not. 2: the command line makes no sense.
 import { parseArgs } from 'node:util'
+import { buildOnce } from '../build-once.ts'
 import { all } from './all.ts'
 import { outagesOfCopies } from './available.ts'
 import { leaders } from './leaders.ts'
@@ -118,6 +119,7 @@ async function main(): Promise<void> {
   const { subject, json, ...options } = command
   const { seconds, seed } = options
   const signal = interrupted(json)
+  await buildOnce() // for the processes that it starts
   if (!json) process.stdout.write(`chaos ${subject}: ${seconds} s, seed ${seed}\n`)
   const { counts, notes = [], violations } = await subjects[subject]!({ ...options, signal })
   if (json) process.stdout.write(`${JSON.stringify({ subject, seed, seconds, counts, notes, violations })}\n`)

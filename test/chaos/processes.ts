@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeOptions, SystemOptions } from '@troupe/actors'
+import { ACTORS, OTHERS } from '../build-once.ts'
 import type { Shown } from './available-actors.ts'
 import { type Injected, preload, WELL } from './injected.ts'
 
@@ -40,6 +41,8 @@ export const [EXPELLED, LEFT] = [3, 4]
 
 /** Processes that load the same modules again and again begin in a third of the time. */
 const COMPILED = join(tmpdir(), 'troupe-compiled')
+/** On the sources each start would take a core from all others for seconds, which no user's does. */
+const BUILT = [`--conditions=${ACTORS}`, `--conditions=${OTHERS}`]
 
 export class Processes {
   readonly counts = { started: 0, killed: 0, expelled: 0, left: 0 }
@@ -90,7 +93,7 @@ export class Processes {
     const args = told.map(value => JSON.stringify(value))
     const injected = this.#injected.has(name) ? ['--import', preload(this.#orders(name))] : []
     const child = fork(join(import.meta.dirname, this.#entry), args, {
-      execArgv: [...process.execArgv, ...injected],
+      execArgv: [...process.execArgv, ...BUILT, ...injected],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, NODE_COMPILE_CACHE: COMPILED },
     })
