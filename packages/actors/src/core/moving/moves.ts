@@ -98,6 +98,8 @@ export class Handoffs {
       case say.KNOWN:
         return routeOf(routes.of(address))?.known(epoch)
       case say.FENCED:
+        // to a fence that was sent again: this thread is among the knowers once more, and only a route gets it out
+        if (kind === 'way' && routes.of(address).route === undefined) return this.#moved({ ...message, ticket: 0 })
         return routes.answered(address, kind, ticket, about, epoch)
       case say.ENDED:
         takeover.endedElsewhere(address)

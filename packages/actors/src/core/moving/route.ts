@@ -147,7 +147,7 @@ export class Route<Held = unknown> {
   }
   /** Makes it so, as soon as it can be. */
   settle(): void {
-    if (!this.resident || this.fence !== 0 || this.via === this.self) return
+    if (!this.resident || this.fence !== 0 || this.via === this.self || this.orphanOf >= 0) return
     if (this.clean) this.#turn(this.self)
     else this.#fenceOff('way')
   }
@@ -300,6 +300,7 @@ export class Route<Held = unknown> {
   /** The stream takes the way that has been heard of, as soon as it can. */
   #follow(): void {
     if (this.phase !== 'away' || this.fence !== 0 || this.stamp === this.epoch || this.isLost(this.place)) return
+    if (this.isOpen(this.via)) return // what has come back from there goes first
     if (this.clean) this.#turn(this.target)
     else this.#fenceOff('way')
   }
@@ -415,7 +416,7 @@ export class Route<Held = unknown> {
     this.knowers = knowers.filter(thread => thread !== this.self && thread !== this.origin && !this.isLost(thread))
     for (const to of new Set([giver, this.origin, ...this.knowers])) if (to !== this.self) this.#hint(to)
     this.#adopted()
-    if (this.fence === 0 && this.clean) this.#turn(this.self)
+    if (this.fence === 0 && this.clean && this.orphanOf < 0) this.#turn(this.self)
   }
   cancelled(): void {
     this.#step('cancelled')

@@ -57,6 +57,7 @@ export class Routes extends MovedAddresses {
     if (this.core.peers.isForsaken(address.home)) route.orphaned()
     else if (this.core.peers.isOpen(route.target)) route.lost(route.target)
     if (cell !== undefined) route.begin((route.cell = cell).extra?.epoch ?? 0)
+    else route.unsure = route.origin === route.self && address.home !== route.self // an heir has it from hearsay
     this.watch()
     return route
   }
