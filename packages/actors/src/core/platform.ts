@@ -94,6 +94,8 @@ export interface Platform {
    * Where other nodes alone know that it is gone, the hub is told so with it.
    */
   bounce?(thread: number, ticket: number): void
+  /** How many frames this thread has sent to one of another node. */
+  sentTo?(thread: number): number
   /** Threads of other nodes may take user frames again. */
   room?(): void
   /** Where a thread of another node can connect to this one, and its key for that; undefined where it cannot. */

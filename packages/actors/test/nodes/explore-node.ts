@@ -6,6 +6,7 @@
 import type { Cell } from '../../src/core/turns/cell.ts'
 import type { NodeId } from '../../src/core/links/errors.ts'
 import type { TakeBack } from '../../src/core/links/outgoing.ts'
+import { RELEASE } from '../../src/core/peers/release.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { HubLink } from '../../src/runtime/hub/hub.ts'
 import { TABLE } from '../../src/runtime/hub/records.ts'
@@ -21,6 +22,7 @@ export type Sent = readonly (readonly [kind: number, bytes: Uint8Array])[]
 
 class Way implements HubLink {
   readonly id: NodeId
+  readonly peer = { release: RELEASE.number }
   readonly full = false
   readonly pending = 0
   readonly sent: [number, Uint8Array][][] = []

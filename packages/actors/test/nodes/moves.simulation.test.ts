@@ -13,6 +13,7 @@ import { Inbound } from '../../src/core/thread/inbound.ts'
 import { NodeLosses } from '../../src/core/cluster/node-down.ts'
 import { Outbound } from '../../src/core/messaging/outbound.ts'
 import { Retirements } from '../../src/core/cluster/retire.ts'
+import { type Roll, RollCalls } from '../../src/core/cluster/roll-call.ts'
 import { Routes } from '../../src/core/moving/routes.ts'
 import { Selection } from '../../src/core/channels/select.ts'
 import { SenderFences } from '../../src/core/moving/sender-fence.ts'
@@ -46,6 +47,12 @@ const WANTED = [
   ...['split: done', 'merge: done', 'split: node-lost', 'merge: node-lost'],
 ]
 
+/** Five or six nodes that do as large clusters do. */
+function asIfMany(): Partial<Chances> {
+  breaks(RollCalls.prototype, 'isMany', () => () => true)
+  return { nodes: 5 }
+}
+
 // Each error takes a stack, which nobody looks at here.
 const { stackTraceLimit } = Error
 beforeAll(() => void (Error.stackTraceLimit = 0))
@@ -73,6 +80,24 @@ describe('random programs on several nodes', () => {
       for (let seed = from; seed < Math.min(from + CHUNK, FIRST + SEEDS); seed++) {
         expect(await runNodes(seed, counts, { pauses: true }), `seed ${seed}`).toEqual([])
       }
+    },
+  )
+  test.each(chunks)(
+    'that are lost, and a chair says who has heard: from seed %i on',
+    { timeout: 600_000 },
+    async from => {
+      const many = asIfMany()
+      let called = 0
+      breaks(NodeLosses.prototype, 'allPresent', old => {
+        return function (this: NodeLosses, ...args: Parameters<typeof old>) {
+          called++
+          old.apply(this, args)
+        }
+      })
+      for (let seed = from; seed < Math.min(from + CHUNK, FIRST + SEEDS); seed += 2) {
+        expect(await runNodes(seed, counts, { ...many, pauses: seed % 4 === 0 }), `seed ${seed}`).toEqual([])
+      }
+      if (SEEDS >= CHUNK) expect(called).toBeGreaterThan(50)
     },
   )
   test.each(chunks)('with selects at channels of other nodes: from seed %i on', { timeout: 600_000 }, async from => {
@@ -126,13 +151,15 @@ describe('random programs on several nodes', () => {
   })
   /**
    * A ring that was left looked as if it held frames; a node that was declared down was heard once more; a frame that had
-   * gone both ways came back as unread; a name went to a lost node whose actor had long come back from there.
+   * gone both ways came back as unread; a name went to a lost node whose actor had long come back from there; who heard of a
+   * frame that came back wrote to the path that was just being given up.
    */
   test.each<[number, Partial<Chances>]>([
     [17, { selects: true }],
     [30_029, { pauses: true }],
     [100_423, { ...turnover(100_423), paths: 'among strangers' }],
     [102_299, { selects: true, paths: 'among strangers' }],
+    [2754, {}],
   ])('found once, with connections that break: seed %i', async (seed, more) => {
     expect(await runNodes(seed, counts, { paths: true, ...more })).toEqual([])
   })
@@ -151,6 +178,13 @@ describe('random programs on several nodes', () => {
    */
   test.each([134, 240, 336, 920, 935])('found once, with many that leave, and faults: seed %i', async seed => {
     expect(await runNodes(seed, counts, { leaves: 1_000, faults: 12 })).toEqual([])
+  })
+  /**
+   * A fence that was sent again left its thread among the knowers; a watch that came back from a lost node said that an
+   * actor had ended which had gone on; what had come back from a node that had left was overtaken where its actor came.
+   */
+  test.each([934, 1479, 5196])('found once, with nodes that know little of those before: seed %i', async seed => {
+    expect(await runNodes(seed, counts, turnover(seed))).toEqual([])
   })
   test.each([2092, 2184, 2219, 2279, 2308])('found once, with faults beside that: seed %i', async seed => {
     expect(await runNodes(seed, counts, { ...turnover(seed), faults: 12 })).toEqual([])
@@ -207,7 +241,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
   })
   test('a commit is taken back while its target cannot be reached', async () => {
     takenBackInDoubt()
-    expect(await shows(TWICE, { kills: false }, 470)).toBe(true)
+    expect(await shows(TWICE, { kills: false }, 660)).toBe(true)
   })
   test('a commit is confirmed before it is known to have come', async () => {
     confirmedTooEarly()
@@ -232,13 +266,29 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
   })
   test('nobody says that it has heard of a loss', async () => {
     breaks(NodeLosses.prototype, 'down', old => {
-      return function (this: NodeLosses, id: string) {
-        old.call(this, id, undefined)
+      return function (this: NodeLosses, id: string, threads: readonly number[], _: unknown, isLate: boolean) {
+        old.call(this, id, threads, undefined, isLate)
         for (let thread = 0; thread < 2 ** 16; thread++) this.lost(thread)
       }
     })
     breaks(NodeLosses.prototype, 'heard', () => () => {})
     expect(await shows(/still|heard of its end/, {}, 160)).toBe(true)
+  })
+  test('a roll call ends before all have answered', async () => {
+    const many = asIfMany()
+    const cores = new WeakMap<RollCalls, NodeLosses>()
+    breaks(NodeLosses.prototype, 'down', old => {
+      return function (this: NodeLosses, ...args: Parameters<typeof old>) {
+        cores.set(this.rollCalls, this)
+        old.apply(this, args)
+      }
+    })
+    breaks(RollCalls.prototype, 'answer', () => {
+      return function (this: RollCalls, id: string, { chair }: Roll) {
+        queueMicrotask(() => cores.get(this)!.allPresent(id, [], chair))
+      }
+    })
+    expect(await shows(/does not answer|heard of its end: lost/, many, 378)).toBe(true)
   })
   test('nobody says where those are that were spawned on a node that is gone', async () => {
     breaks(Routes.prototype, 'isOrphan', () => () => false)
@@ -268,7 +318,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
   })
   test('who parts does not wait until all has been taken in', async () => {
     breaks(SenderFences.prototype, 'flushed', () => async () => {})
-    expect(await shows(MISSED, LEAVES, 125)).toBe(true)
+    expect(await shows(MISSED, LEAVES, 278)).toBe(true)
   })
   test('nobody says who stands in for a node that has left', async () => {
     breaks(NodeLosses.prototype, 'standIns', () => () => {})

@@ -42,6 +42,8 @@ export interface Chances {
   readonly pauses: boolean
   /** Whether threads speak by connections of their own, too. */
   readonly paths: NonNullable<ClusterParts['paths']>
+  /** How many nodes there are at first: so many, or one more. */
+  readonly nodes: number
 }
 const CHANCES: Chances = {
   faults: 12,
@@ -51,6 +53,7 @@ const CHANCES: Chances = {
   leaves: 0,
   pauses: false,
   paths: false,
+  nodes: 2,
 }
 /** Of 100 deeds, how many are of nodes that leave and come. */
 const TURNOVER = 8
@@ -69,7 +72,7 @@ export async function runNodes(
 ): Promise<string[]> {
   const violations: string[] = []
   const random = new Random(seed + 0.5 * 2 ** 32)
-  const counts = Array.from({ length: 2 + random.below(2) }, () => 1 + random.below(3))
+  const counts = Array.from({ length: (wanted.nodes ?? CHANCES.nodes) + random.below(2) }, () => 1 + random.below(3))
   let program: Program | undefined
   const onStep = (): void => program?.note()
   const room = random.below(3) === 0 ? 600 : 1 << 20

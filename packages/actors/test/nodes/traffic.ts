@@ -64,7 +64,7 @@ class Counter {
 }
 
 /** What a cluster of so many nodes says, by what happens in it. */
-async function trafficOf(count: number, threads = 2): Promise<Map<string, Traffic>> {
+export async function trafficOf(count: number, threads = 2): Promise<Map<string, Traffic>> {
   const counter = new Counter()
   const found = new Map<string, Traffic>()
   const counts = Array.from({ length: count }, () => threads)

@@ -3,13 +3,13 @@
 //
 // Invariants: a node that is down stays so, with all its threads: another one of that name has another id. The threads
 // of a node are known to this core once it has had to do with them, or has been told of them; with the node all of them
-// are lost.
+// are lost. One that is met only afterwards is lost when the hub says so again, behind what was sent to it.
 import { FIRST_FAR } from '../platform.ts'
 import { loseThread as loseChannels } from '../channels/loss.ts'
 import { type ErrorAbout, InvalidCall, inWords, NodeLost, ThreadLost, type TroupeError } from '../errors.ts'
 import { NodeLosses } from './node-down.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
-import { nameOf, NOBODY } from '../peers/places.ts'
+import { nameOf } from '../peers/places.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** From so many other nodes on, each is told more seldom how many actors the others have (runtime/hub/hub-worker.ts). */
@@ -51,17 +51,20 @@ export class Nodes {
   get someGone(): boolean {
     return this.#down.size > 0
   }
-  /** Those that are down, or have left. */
-  get gone(): string[] {
-    return [...this.#down.keys()]
+  /** Whether this thread has been told of it as a member. */
+  knows(id: string): boolean {
+    return this.#all.has(id)
   }
-  /** Threads of nodes that have left, or do so, and the threads of others that stand in for them. */
-  get followed(): [threads: number[], standIns: number[]] {
+  /** Threads of these nodes that have left, and the threads of others that stand in for them. */
+  followedOf(ids: readonly string[]): [threads: number[], standIns: number[]] {
     const { places, peers } = this.#core
-    const all = [...this.#met.keys()].filter(thread => {
-      return !peers.isForsaken(thread) && places.node(peers.standIn(thread)) !== places.node(thread)
-    })
+    const all = ids.flatMap(id => places.of(id).filter(thread => this.isFollowed(thread)))
     return [all, all.map(thread => peers.standIn(thread))]
+  }
+  /** Whether a thread of another node stands in for it. */
+  isFollowed(thread: number): boolean {
+    const { places, peers } = this.#core
+    return !peers.isForsaken(thread) && places.node(peers.standIn(thread)) !== places.node(thread)
   }
   isDown(thread: number): boolean {
     return thread >= FIRST_FAR && this.#down.has(this.#core.places.node(thread))
@@ -75,12 +78,11 @@ export class Nodes {
   /** Something is for a thread of another node: whether that can still be sent. */
   meet(thread: number): boolean {
     const node = this.#met.get(thread)
-    if (node !== undefined) return !this.#down.has(node)
+    if (node !== undefined) return !this.#down.has(node) || !this.#core.peers.hasLost(thread)
     const id = this.#core.places.node(thread)
     this.#met.set(thread, id)
-    if (!this.#down.has(id)) return true
-    this.#lose(thread, id)
-    return false
+    if (this.#down.has(id) || (!this.#all.has(id) && this.losses.isHeardOf(id))) this.losses.inquire(thread)
+    return true
   }
 
   hasMet(thread: number): boolean {
@@ -100,17 +102,19 @@ export class Nodes {
   /** All threads of other nodes that may host actors, met or not. */
   get hosts(): number[] {
     const all = this.others.flatMap(node => this.#threadsOf(node))
-    return [...new Set([...this.met, ...all])].filter(one => !this.#core.peers.hasLost(one))
+    return [...new Set([...this.met, ...all])].filter(one => !this.#core.peers.hasLost(one) && !this.isDown(one))
   }
   #threadsOf({ id, threads }: NodeInfo): number[] {
     return [0, ...threads.map(([thread]) => thread)].map(one => this.#core.places.number(`${id}/${one}`))
   }
-  /** There is a thread of another node: before anything else it is told what was gone before. */
-  #begin(thread: number): void {
-    if (this.#begun.has(thread)) return
-    this.#begun.add(thread)
-    this.#core.retirements.introduce(thread)
-    this.losses.introduce(thread)
+  /** There are threads of another node: before anything else new ones are told what was gone before. */
+  #begin(threads: readonly number[]): void {
+    const fresh = threads.filter(thread => !this.#begun.has(thread))
+    for (const thread of fresh) {
+      this.#begun.add(thread)
+      this.#core.retirements.introduce(thread)
+    }
+    this.losses.introduce(fresh)
   }
 
   /** All other threads, of this node and of others, that may host actors. */
@@ -131,7 +135,7 @@ export class Nodes {
     this.#all.set(node.id, node)
     if (before === undefined) this.#core.retirements.met(node)
     for (const [thread] of node.threads) this.#spawned.delete(this.#core.places.number(`${node.id}/${thread}`))
-    for (const thread of this.#threadsOf(node)) this.#begin(thread)
+    this.#begin(this.#threadsOf(node))
     this.#core.sites.changed()
     if (before?.state === node.state) return
     this.#core.replacements.changed()
@@ -159,30 +163,27 @@ export class Nodes {
     loseChannels(this.#core.channels, thread)
     this.threadFollowed(thread, standIn)
   }
-  /** A node is down, or has left: with it are all its threads. */
+  /** A node is down, or has left: with it are all its threads. The hub may say so again. */
   down(id: string, why: string): void {
-    if (this.#down.has(id)) return
-    this.#down.set(id, why)
+    const { places, platform, peers } = this.#core
     const known = this.#all.get(id)
-    if (known !== undefined)
-      this.#all.set(id, { ...known, state: known.state === 'leaving' ? 'left' : 'down', threads: [] })
+    const isLate = known === undefined || this.#down.has(id)
+    if (!this.#down.has(id)) this.#down.set(id, why)
+    if (!isLate) this.#all.set(id, { ...known, state: known.state === 'leaving' ? 'left' : 'down', threads: [] })
+    const met = places.of(id).filter(thread => this.#met.has(thread) && !peers.hasLost(thread))
     // also those with which this thread has had nothing to do: names and watches may be of actors there
-    const { places, platform } = this.#core
-    const met = [...places.of(id)].find(thread => this.#met.has(thread) && !this.#core.peers.hasLost(thread))
-    for (const thread of places.of(id)) {
+    const threads = isLate ? met : [...places.of(id)]
+    for (const thread of threads) {
       this.#met.set(thread, id)
       platform.forsake?.(thread)
-      this.#core.lostThread(thread, new Error(why))
+      // nothing has ever got there: it all comes back, and may go on to whoever stands in
+      this.#core.lostThread(thread, new Error(why), isLate)
+      if (isLate) loseChannels(this.#core.channels, thread)
     }
-    this.losses.down(id, met)
+    this.losses.down(id, threads, met[0], isLate)
     this.#core.retirements.gone(id)
     this.#core.replacements.changed()
     this.#core.sites.changed()
-  }
-  #lose(thread: number, id: string): void {
-    this.#core.platform.forsake?.(thread)
-    this.#core.lostThread(thread, new Error(this.#down.get(id)))
-    if (this.losses.isOver(id)) this.#core.heir(thread, NOBODY)
   }
 
   // ── where to ──────────────────────────────────────────────────────────────────────────────────────────────────

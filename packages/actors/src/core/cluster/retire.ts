@@ -154,6 +154,7 @@ export class Retirements {
       await Promise.all(this.#asked.values())
       if (this.#asked.size > before) continue
       if (this.#core.peers.hasLost(heir) || this.#asked.has(heir)) return
+      nodes.losses.introduce([heir]) // it is to stand in for those, too
       tellAll(this.#core, heir)
       this.introduce(heir)
     }

@@ -40,4 +40,4 @@ export interface ClusterThread extends GroupThread {
 type Question = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | AtKeeper
 /** What a process asks of whoever keeps the names. */
 export type AtKeeper = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
-type News = 'release' | 'nameMoved' | 'downHeard' | 'goneBefore'
+type News = 'release' | 'nameMoved' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'

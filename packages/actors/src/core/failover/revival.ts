@@ -24,6 +24,7 @@ import { MOVED, REVIVED } from '../frames/move-frame.ts'
 import { type HeldFrame, wordsOf } from '../frames/frame.ts'
 import * as life from '../supervision/lifecycle.ts'
 import { nameKey } from '../behaviors/protocol.ts'
+import { FIRST_FAR } from '../platform.ts'
 import { birthsOf, type SavedActor, savedActors } from './checkpoint-reader.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
@@ -43,8 +44,8 @@ export class Revival {
    */
   #others: ReadonlySet<number> = new Set()
   #silent: Set<number> | undefined = undefined
-  /** By thread that has spoken: the losses that it had noticed then. */
-  readonly #noticed = new Map<number, ReadonlySet<number>>()
+  /** By lost thread: who has spoken, and had noticed that loss. */
+  readonly #noticed = new Map<number, Set<number>>()
   /** Frames for actors that are not known here yet. */
   readonly #unknown = new Map<ActorId, HeldFrame[]>()
   /** What is to be said to other heirs when this task is done. */
@@ -70,12 +71,14 @@ export class Revival {
    * A thread has told of all that it knows. That counts if it has noticed the loss of all whom this one stands in for.
    */
   spoken(from: number, noticed: readonly number[]): void {
-    this.#noticed.set(from, new Set(noticed))
+    for (const lost of noticed) {
+      if (lost >= FIRST_FAR && this.#core.peers.isRevived(lost) && !this.#isDue(lost)) continue
+      this.#noticed.set(lost, (this.#noticed.get(lost) ?? new Set<number>()).add(from))
+    }
     if (this.#silent !== undefined && this.#hasSpoken(from)) this.#hear(from)
   }
   /** A thread will not speak any more. */
   lost(thread: number): void {
-    this.#noticed.delete(thread)
     this.#hear(thread)
   }
   #hear(from: number): void {
@@ -83,8 +86,10 @@ export class Revival {
   }
   /** It speaks once for each loss: maybe before this one knows that it has something to do. */
   #hasSpoken(thread: number): boolean {
-    const noticed = this.#noticed.get(thread)
-    return noticed !== undefined && this.#tasks[0]!.lost.every(lost => noticed.has(lost))
+    return this.#tasks[0]!.lost.every(lost => this.#noticed.get(lost)?.has(thread) === true)
+  }
+  #isDue(thread: number): boolean {
+    return this.#tasks.some(({ lost }) => lost.includes(thread))
   }
   /** Speaks to another heir, now or when this one is done. */
   speaksTo(heir: number, speak: () => void): void {
@@ -137,7 +142,10 @@ export class Revival {
     const { lost, quarantined } = this.#tasks[0]!
     this.#look()
     const names = await this.#revive(lost, quarantined)
-    for (const thread of lost) core.platform.emptyVault(thread)
+    for (const thread of lost) {
+      core.platform.emptyVault(thread)
+      if (thread >= FIRST_FAR) this.#noticed.delete(thread) // one of this process may be left to it again
+    }
     this.#tellOrigins()
     const told = threadNumbers(lost)
     for (const thread of core.nodes.everywhere) core.calls.send(thread, 'revived', [told, names])

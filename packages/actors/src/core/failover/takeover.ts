@@ -18,6 +18,8 @@ import { failAsks } from '../supervision/shutdown.ts'
 import * as frame from '../frames/frame.ts'
 import { ENDED, FENCE, MOVED } from '../frames/move-frame.ts'
 import { NOBODY } from '../peers/places.ts'
+import { NO_HISTORY } from '../peers/release.ts'
+import { FIRST_FAR } from '../platform.ts'
 import { Revival, tellAll } from './revival.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 
@@ -150,6 +152,7 @@ export class Takeover {
       const lost = [thread, ...peers.before(thread)]
       // in an upgrade the heir has been there before, and learns with the others that it is one
       if (platform.past?.has(thread) === true) peers.take(lost)
+      else if (thread >= FIRST_FAR) this.#succeed(lost, heir === platform.thread && !peers.isRevived(thread))
       else this.begin(lost)
     }
     const waiting = this.#waitingFor(thread)
@@ -164,6 +167,15 @@ export class Takeover {
     for (const own of waiting.frames) this.#unread.delete(wordsOf(own)[5]!)
     this.#conclude()
   }
+  /**
+   * For a thread of a node that has left, and all that this had stood in for. Nobody need know of those: who has parted from
+   * the first one tells all that it knows. `isNow`: it has left to this thread, and not long ago.
+   */
+  #succeed(lost: readonly number[], isNow: boolean): void {
+    this.#core.peers.take(lost)
+    if (isNow) this.begin(lost.slice(0, 1))
+    else this.#core.peers.revived(lost)
+  }
   /** The heir is lost itself: all waits for the one after it. */
   #wait(thread: number, heir: number, pending: PendingFrames): void {
     this.#waitingFor(heir).takeOver(pending)
@@ -173,7 +185,7 @@ export class Takeover {
   #pass(thread: number, heir: number, { frames, dependents }: PendingFrames): void {
     const core = this.#core
     const { routes, calls } = core
-    if (heir !== core.platform.thread) this.#revival.speaksTo(heir, () => this.#speak(heir))
+    if (heir !== core.platform.thread) this.#revival.speaksTo(heir, () => this.#speak(heir, thread))
     sendFirst(core, frames)
     for (const route of [...routes.all()]) this.#follow(route, thread, heir)
     for (const { watches, unsure, parentless, children } of dependents) {
@@ -182,11 +194,15 @@ export class Takeover {
       for (const [cell, child] of children) calls.parented(child, cell.address)
     }
   }
-  #speak(heir: number): void {
-    const { outbound, calls, peers } = this.#core
+  /** Of the losses in the process of that one: an heir of an earlier release wants to hear of all that it has heard of. */
+  #speak(heir: number, lost: number): void {
+    const { outbound, calls, peers, places, nodes } = this.#core
     tellAll(this.#core, heir)
     for (const address of this.#ended) outbound.handoff(heir, address, ENDED, 0, 0, 0)
-    calls.send(heir, 'spoken', [threadNumbers(peers.gone), threadNumbers(peers.done)])
+    const isEarlier = heir >= FIRST_FAR && nodes.releaseOf(heir) < NO_HISTORY
+    const counts = (thread: number): boolean => isEarlier || places.node(thread) === places.node(lost)
+    const gone = [...peers.gone, ...(isEarlier ? nodes.losses.heardOf : [])]
+    calls.send(heir, 'spoken', [threadNumbers(gone.filter(counts)), threadNumbers(peers.done.filter(counts))])
   }
 
   #follow(route: LiveRoute, thread: number, heir: number): void {
@@ -256,7 +272,9 @@ export class Takeover {
   /** All that was there is gone for good. */
   #end(thread: number, { frames, dependents }: PendingFrames): void {
     const { routes, peers } = this.#core
-    for (const own of frames) this.#goesOn(own)
+    // a call follows an actor that had gone on: where nobody takes it, it says that this has ended
+    const isCall = (own: HeldFrame): boolean => frame.kindIn(wordsOf(own)[1]!) === frame.CALL
+    for (const own of frames) if (!isCall(own)) this.#goesOn(own)
     this.#core.names.lostThread(thread) // while it is known whose actors were there
     for (const route of [...routes.all()]) {
       route.inherited(thread, NOBODY)
@@ -264,6 +282,7 @@ export class Takeover {
       if (route.phase === 'away' && peers.isForsaken(route.place) && !route.unplaced())
         routes.ended(route.address, 'lost')
     }
+    for (const own of frames) if (isCall(own)) this.#goesOn(own)
     for (const one of dependents) tellDependents(this.#core, one)
   }
 

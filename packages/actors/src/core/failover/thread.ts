@@ -24,6 +24,12 @@ export interface FailoverThread extends MovingThread {
     /** Frees the names of a thread that was lost. */
     lostThread(thread: number): void
   }
+  readonly nodes: MovingThread['nodes'] & {
+    /** What the release of a thread's node can do; 0 where that is not known. */
+    releaseOf(thread: number): number
+    /** `heardOf`: threads that others have said to be gone. */
+    readonly losses: { readonly heardOf: readonly number[] }
+  }
   readonly retirements: MovingThread['retirements'] & {
     /**
      * The threads that had parted from one before this thread did, which do say where the actors are that were spawned

@@ -25,5 +25,10 @@ export const KEYED_CALLS = 4
 export const PATHS = 5
 /** From this one on, entries of a log that have come together travel in runs (@troupe/paxos, hosting/entry-runs.ts). */
 export const ENTRY_RUNS = 6
+/**
+ * From this one on, a node need not know of all that were gone before it came: it is told only of those threads that
+ * frames for it mention (runtime/codec/wire-tables.ts), and of nodes of which actors live (core/cluster/node-down.ts).
+ */
+export const NO_HISTORY = 7
 
-export const RELEASE: Release = { number: ENTRY_RUNS, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }
+export const RELEASE: Release = { number: NO_HISTORY, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }

@@ -16,7 +16,7 @@ import { hear, type Numbered } from '../messaging/once.ts'
 import { pipeOf } from '../turns/pipes.ts'
 import { hasRoomAgain, isGoing, requestStop, stopped } from '../supervision/lifecycle.ts'
 import { threadCalls } from './thread-calls.ts'
-import { Moment, ThreadNumber } from '../values/local-numbers.ts'
+import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/own-calls.ts'
 import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 
@@ -102,6 +102,13 @@ const calls = {
    * (runtime/paths/paths.ts).
    */
   path: byAll([], (core, _, from) => core.platform.path?.(from)),
+  /** To the chair of a roll call, and by it (core/cluster/roll-call.ts). */
+  present: byAll(['text', 'text', list('thread')], (core, [id, sum, told]: [string, string, ThreadNumber[]], from) =>
+    core.nodes.losses.rollCalls.answered(id, from, sum, numbersOf(told)),
+  ),
+  allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
+    core.nodes.losses.allPresent(id, numbersOf(tellers), from),
+  ),
 }
 type Name = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

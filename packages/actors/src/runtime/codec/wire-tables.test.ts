@@ -1,5 +1,6 @@
 // The numbers of another process: what it has told of means the same here, and what it may tell of has limits.
 import { describe, expect, test } from 'vitest'
+import * as frame from '../../core/frames/frame.ts'
 import { FIRST_FAR } from '../../core/platform.ts'
 import { Places } from '../../core/peers/places.ts'
 import { BadFrame } from './wire-bytes.ts'
@@ -41,6 +42,24 @@ describe('tables of a peer', () => {
     expect(own.places.text(peer.thread(7))).toBe('a~1/7')
     expect([peer.method(methods.length), peer.protocolNumber(1), peer.thread(FIRST_FAR + 2)]).toEqual([-1, -1, -1])
     expect(peer.thread(4095)).toBe(-1)
+  })
+
+  test('who takes gaps is told only of threads that a frame mentions, and once', () => {
+    const [places, protocols, methods] = [table(), table(), table()]
+    for (let i = 0; i < 5_000; i++) places.intern(`c~${i.toString(36)}/1`)
+    const told = new ToldTables(places, protocols, methods)
+    told.tellUsedOnly()
+    const { peer, ...own } = receiver()
+    const [home, birth, sender] = [4_000, 17, 4_999].map(at => FIRST_FAR + at) as [number, number, number]
+    const head = frame.headWord(0, frame.TELL, 0, frame.SENDER, 0, 0)
+    const words = new Int32Array([0, 36, head, (home << 16) | birth, 1, 0, -1, (sender << 16) | 3, 1, 0])
+    const records = told.newsFor(words, 1)
+    for (const one of records) peer.take(one)
+    expect([records.length, own.places.of('c~0').length]).toEqual([3, 0])
+    for (const thread of [home, birth, sender])
+      expect(own.places.text(peer.thread(thread))).toBe(places.text(thread - FIRST_FAR))
+    expect([peer.thread(FIRST_FAR), told.newsFor(words, 1)]).toEqual([-1, []])
+    expect(() => peer.take(record('places', 17, ['d~1/1']))).toThrow(BadFrame)
   })
 
   test.each<[string, Uint8Array]>([

@@ -1,22 +1,22 @@
 // What the numbers in another process's frames mean: its threads, and the threads, protocols and methods that it has
 // told of in TABLE records, each as this process numbers them. A record is JSON: ["places", first, [text, …]].
 //
-// Invariants: both sides' tables only grow, and a record goes on where the last one ended; so a number means one text
-// for ever. All that a peer names, here and in arguments, is checked, counted against its share, and put into this
+// Invariants: both sides' tables only grow, and no number is told of twice; so it means one text for ever. Of methods and
+// protocols a peer is told all, in order. Of threads it is told when a frame for it mentions them: otherwise each node
+// would tell each other one of all others, also of those that were gone before that one came. Only a peer of an earlier
+// release is told of all, as it takes no gaps. All that a peer names, here and in arguments, is checked, counted against its share, and put into this
 // process's own tables by the one thread that reads from it, methods of protocols too: no other thread comes to a table
 // without room by a peer's doing.
-import { HUB, type Places } from '../../core/peers/places.ts'
+import { HUB, MOST_FAR, type Places } from '../../core/peers/places.ts'
 import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
 import { protocolIn } from '../../core/behaviors/protocol.ts'
 import { BadFrame } from './wire-bytes.ts'
 import type { Admission } from './wire-scan.ts'
+import { eachThread } from '../../core/frames/threads-in.ts'
 import type { WireNames } from '../../core/values/wire-form.ts'
 
-/**
- * Texts of a kind that one peer may bring, or be told of. Of places that is all that a process has room for: each
- * member knows those of all nodes that the cluster has ever had, and who has more than another takes would lose it.
- */
-export const MOST = { places: 65_536 - FIRST_FAR, protocols: 16_384, methods: 16_384 } as const
+/** Texts of a kind that one peer may bring, or be told of. Of places that is all that a process has room for. */
+export const MOST = { places: MOST_FAR, protocols: 16_384, methods: 16_384 } as const
 /** Bytes of a record. */
 const LONGEST_RECORD = 1024 * 1024
 /** UTF-16 units after which a record is full, and another one begun. */
@@ -43,7 +43,7 @@ export class PeerTables implements Admission {
   readonly #own: OwnTables
   /** `name~incarnation` */
   readonly #peer: string
-  readonly #lives = new Int32Array(FIRST_FAR).fill(-1)
+  readonly #lives: number[] = []
   /** Peer's number → own number. */
   readonly #places: number[] = []
   readonly #protocols: number[] = []
@@ -60,12 +60,11 @@ export class PeerTables implements Admission {
   /** A thread's number here; -1 where the peer has none of that number. */
   thread(number: number): number {
     if (number >= FIRST_FAR) return this.#places[number - FIRST_FAR] ?? -1
-    const known = this.#lives[number]!
-    return known >= 0 ? known : this.#meet(number)
+    return this.#lives[number] ?? this.#meet(number)
   }
   #meet(life: number): number {
-    if (life >= HUB) return -1
-    return (this.#lives[life] = this.#bring('places', `${this.#peer}/${life}`) ?? -1)
+    const number = life >= HUB ? undefined : this.#bring('places', `${this.#peer}/${life}`)
+    return number === undefined ? -1 : (this.#lives[life] = number)
   }
   protocolNumber(number: number): number {
     return this.#protocols[number] ?? -1
@@ -86,12 +85,14 @@ export class PeerTables implements Admission {
   take(record: Uint8Array): void {
     const [kind, first, texts] = parsed(record)
     const into = kind === 'places' ? this.#places : kind === 'protocols' ? this.#protocols : this.#methods
-    if (first !== into.length) throw new BadFrame(`${kind} from number ${first} on, after ${into.length} of them`, 0)
-    if (into.length + texts.length > MOST[kind]) throw new BadFrame(`more than ${MOST[kind]} ${kind}`, 0)
-    for (const text of texts) {
+    const isNext = kind === 'places' ? first >= 0 : first === into.length
+    if (!isNext) throw new BadFrame(`${kind} from number ${first} on, after ${into.length} of them`, 0)
+    if (first + texts.length > MOST[kind]) throw new BadFrame(`more than ${MOST[kind]} ${kind}`, 0)
+    for (const [at, text] of texts.entries()) {
       const number = this.#bring(kind, text)
       if (number === undefined) throw new BadFrame(`${kind} with ${JSON.stringify(text.slice(0, 80))} among them`, 0)
-      into.push(number)
+      if ((into[first + at] ?? number) !== number) throw new BadFrame(`two ${kind} of number ${first + at}`, 0)
+      into[first + at] = number
     }
   }
 
@@ -145,9 +146,30 @@ function parsed(record: Uint8Array): [kind: Kind, first: number, texts: string[]
 export class ToldTables {
   readonly #tables: Readonly<Record<Kind, Symbols>>
   readonly #told = { places: 0, protocols: 0, methods: 0 }
+  /** Of which threads it has been told, where it need not know of all. */
+  #used: Set<number> | undefined
+  /** Those that the frame mentions which is about to be sent. */
+  readonly #new: number[] = []
 
   constructor(places: Symbols, protocols: Symbols, methods: Symbols) {
     this.#tables = { places, protocols, methods }
+  }
+
+  /** The peer's release takes gaps. To be called before it is told anything. */
+  tellUsedOnly(): void {
+    this.#used ??= new Set()
+  }
+  /** Records to be sent ahead of the frame at word `base`; mostly none. */
+  newsFor(words: Int32Array, base: number): readonly Uint8Array[] {
+    const news = this.news()
+    if (this.#used === undefined) return news
+    eachThread(words, base, this.#see)
+    return this.#new.length === 0 ? news : [...news, ...this.#new.splice(0).map(at => this.#record('places', at, 1))]
+  }
+  readonly #see = (thread: number): void => {
+    if (thread < FIRST_FAR || this.#used!.has(thread)) return
+    this.#used!.add(thread)
+    this.#new.push(thread - FIRST_FAR)
   }
 
   /** Whether there are more than a peer takes: what has later numbers it does not know. */
@@ -159,9 +181,9 @@ export class ToldTables {
   news(): readonly Uint8Array[] {
     const { places, protocols, methods } = this.#tables
     const told = this.#told
-    if (places.length === told.places && protocols.length === told.protocols && methods.length === told.methods)
-      return NONE
-    return KINDS.flatMap(kind => this.#newsOf(kind))
+    const knowsPlaces = this.#used !== undefined || places.length === told.places
+    if (knowsPlaces && protocols.length === told.protocols && methods.length === told.methods) return NONE
+    return KINDS.flatMap(kind => (kind === 'places' && knowsPlaces ? [] : this.#newsOf(kind)))
   }
   #newsOf(kind: Kind): Uint8Array[] {
     const table = this.#tables[kind]
@@ -169,17 +191,17 @@ export class ToldTables {
     const records: Uint8Array[] = []
     while (this.#told[kind] < length) {
       const first = this.#told[kind]
-      const texts: string[] = []
-      let units = 0
-      while (first + texts.length < length && units < FULL_RECORD) {
-        const text = table.text(first + texts.length)
-        units += text.length
-        texts.push(text)
-      }
-      this.#told[kind] += texts.length
-      records.push(new TextEncoder().encode(JSON.stringify([kind, first, texts])))
+      let count = 0
+      for (let units = 0; first + count < length && units < FULL_RECORD; count++)
+        units += table.text(first + count).length
+      this.#told[kind] += count
+      records.push(this.#record(kind, first, count))
     }
     return records
+  }
+  #record(kind: Kind, first: number, count: number): Uint8Array {
+    const texts = Array.from({ length: count }, (_, at) => this.#tables[kind].text(first + at))
+    return new TextEncoder().encode(JSON.stringify([kind, first, texts]))
   }
 }
 const NONE: readonly Uint8Array[] = []

@@ -21,7 +21,7 @@ import type { PathMemory } from '../paths/memory.ts'
 import { Claims, NO_ASK } from './claims.ts'
 import { Deputy } from './deputy.ts'
 import { HubPeer } from './peer.ts'
-import { FLOW, flow, FRAMES, goneThreads, type GoneThread, packRecord, TABLE, THREADS } from './records.ts'
+import { FLOW, flow, FRAMES, goneThreads, type GoneThread, MARK, packRecord, TABLE, THREADS } from './records.ts'
 import { Standstill } from './standstill.ts'
 import { HubVoice } from './voice.ts'
 import type { Receive } from '../lanes/lane.ts'
@@ -39,8 +39,6 @@ const LOW_BYTES = 256 * 1024
  */
 const [PATIENCE, SPEAKS] = [1_000, 100]
 const SHORTEST = (frame.HEADER_WORDS + 1) * 4
-/** Of a mark: its length, its number, and the last word. */
-const MARK = 12
 /** What is kept of a frame's last word between two nodes. */
 const FLAGS = SYSTEM_BIT | NUMBERED_BIT | DOUBT_BIT
 
@@ -52,6 +50,7 @@ export type HubLanes = Pick<
 /** A link, as far as the hub needs it. */
 export interface HubLink extends Pick<Link, 'send' | 'join' | 'flush' | 'full' | 'pending' | 'forsake'> {
   readonly id: string
+  readonly peer: Pick<Link['peer'], 'release'>
 }
 
 export interface HubParts {
@@ -84,6 +83,8 @@ export class Hub {
   /** By number, from FIRST_FAR on: whose thread it is, and its number there. */
   readonly #ways: ({ readonly peer: HubPeer; readonly life: number } | undefined)[] = []
   readonly #touched: HubPeer[] = []
+  /** Nodes that had ended before this one came, and why: the threads here hear of one when they have something for it. */
+  readonly #earlier = new Map<string, string>()
   /** Threads here that are gone, and who follows them. */
   readonly #gone = new Map<number, GoneThread>()
   /** What they had taken in of frames that may come by two roads. */
@@ -126,7 +127,9 @@ export class Hub {
       const told = new ToldTables(tables.places, tables.protocols, tables.methods)
       peer = new HubPeer(id, new PeerTables(own, id), told, this.#stops)
       this.#peers.set(id, peer)
-      if (this.#gone.size > 0) peer.tellGone(packRecord([...this.#gone.values()]))
+      const why = this.#earlier.get(id)
+      if (why !== undefined) this.end(id, why)
+      else if (this.#gone.size > 0) peer.tellGone(packRecord([...this.#gone.values()]))
     }
     return peer
   }
@@ -145,14 +148,18 @@ export class Hub {
     // a thread has heard that the node was gone before this one came: then nobody else will say so here
     if ((last & RETURNED_BIT) !== 0 && peer.link === undefined) this.end(peer.id, 'it was gone before this node came')
     if (peer.over) {
-      if ((last & NUMBERED_BIT) !== 0) return this.#takeBack(bytes, words, start, length, last, from, to)
-      return this.#giveBack(bytes, start, length, from, to)
+      if ((last & NUMBERED_BIT) !== 0) this.#takeBack(bytes, words, start, length, last, from, to)
+      else this.#giveBack(bytes, start, length, from, to)
+      // that thread may have begun since, or have met the other one only now
+      const isDue = (last & RETURNED_BIT) !== 0 || peer.reminds(from, to)
+      if (isDue && !this.#lanes.gone(from)) this.#voice.tell(from, 'nodeDown', [peer.id, peer.why])
+      return
     }
     if ((last & RETURNED_BIT) !== 0) return
     // what has a number was to leave by a path, and has its deadline as other nodes read it
     if ((last & NUMBERED_BIT) === 0) leave(words, start >> 2, this.#parts.now())
     words[at] = (life << 16) | from | (last & FLAGS)
-    peer.send(bytes, start, length)
+    peer.send(bytes, words, start, length)
     this.#touch(peer)
   }
   #wayTo(to: number): { peer: HubPeer; life: number } {
@@ -290,7 +297,7 @@ export class Hub {
   end(id: string, why: string, hasLeft = false): void {
     const peer = this.peer(id)
     if (peer.over) return
-    peer.end()
+    peer.end(why)
     const { marks, places } = this.#parts
     if (marks !== undefined) for (const thread of places.of(id)) marks.down(thread)
     const back = (bytes: Uint8Array, at: number, length: number, doubt: number): void => {
@@ -309,6 +316,12 @@ export class Hub {
     peer.takeWaiting((bytes, at, length) => back(bytes, at, length, 0))
     this.tellAll('nodeDown', [id, why])
     if (!hasLeft) this.#deputy.told(id)
+  }
+  /** A node had ended before this one came. */
+  endedBefore(id: string, why: string, hasLeft = false): void {
+    if (this.#peers.has(id)) return this.end(id, why, hasLeft)
+    this.#earlier.set(id, why)
+    if (!hasLeft) this.#deputy.told(id) // others may be waiting for the word of all
   }
   /** This node was declared down: nothing that its threads still say may get to others by paths. */
   expelled(): void {

@@ -236,7 +236,8 @@ export class HubMembers {
     if (!self && to === 'left') this.#parts.known?.hasLeft(member.name)
     if (!self && hasEnded(to)) {
       links.giveUp(expected(member.id))
-      hub.end(member.id, why, to === 'left')
+      if (from === undefined) hub.endedBefore(member.id, why, to === 'left')
+      else hub.end(member.id, why, to === 'left')
     }
     this.#tellAbout()
     news({

@@ -13,16 +13,20 @@ test('that a thread is gone is said behind what it had sent, and ahead of what o
   const own = { places: new Places({ id: 'a~1', places: names }), protocols, methods, lives: () => 2 }
   const told = new ToldTables(names, protocols, methods)
   const peer = new HubPeer('b~1', new PeerTables(own, 'b~1'), told, new Int32Array(8))
-  const frame = (number: number): Uint8Array => new Uint8Array(new Int32Array([16, number, 0, 0]).buffer)
+  const send = (number: number): void => {
+    const words = new Int32Array([16, number, 0, 0])
+    peer.send(new Uint8Array(words.buffer), words, 0, 16)
+  }
   peer.tellGone(new Uint8Array([1]))
-  peer.send(frame(1), 0, 16)
-  peer.send(frame(2), 0, 16)
+  send(1)
+  send(2)
   peer.tellGone(new Uint8Array([2]))
-  peer.send(frame(3), 0, 16)
+  send(3)
 
   const sent: string[] = []
   const link = {
     id: 'b~1',
+    peer: { release: 1 },
     full: false,
     pending: 0,
     send: (kind: number, bytes: Uint8Array) => void (kind === THREADS && sent.push(`gone ${bytes[0]}`)),

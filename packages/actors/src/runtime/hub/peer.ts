@@ -3,9 +3,10 @@
 // Invariants: frames for it that come before there is a link wait, in order, with what is said of threads that are gone
 // between them; from the link's first record on the peer has been told of every number that a frame holds (`told`).
 // Once it is over nothing is sent or taken any more, for ever.
+import { NO_HISTORY } from '../../core/peers/release.ts'
 import { FIRST_FAR } from '../../core/platform.ts'
 import { Backlog } from '../lanes/backlog.ts'
-import { FRAMES, TABLE, THREADS } from './records.ts'
+import { FRAMES, MARK, TABLE, THREADS } from './records.ts'
 import type { HubLink } from './hub.ts'
 import type { PeerTables, ToldTables } from '../codec/wire-tables.ts'
 
@@ -26,6 +27,9 @@ export class HubPeer {
   #full = false
   touched = false
   over = false
+  /** Why it is over; and which threads here have been told so again, for which of its threads. */
+  why = ''
+  readonly #reminded = new Set<number>()
   /**
    * When something for it was first found to wait, ms, as membership has the time; -1 once it has been known as a
    * member.
@@ -40,13 +44,14 @@ export class HubPeer {
   }
 
   /** Sends a frame with the word behind it. */
-  send(bytes: Uint8Array, start: number, length: number): void {
+  send(bytes: Uint8Array, words: Int32Array, start: number, length: number): void {
     const { link } = this
     if (link === undefined) {
       const own = bytes.slice(start, start + length)
       return this.#waiting.push(new Int32Array(own.buffer), own, length)
     }
-    for (const record of this.#told.news()) link.send(TABLE, record)
+    const news = length <= MARK ? this.#told.news() : this.#told.newsFor(words, start >> 2)
+    for (const record of news) link.send(TABLE, record)
     link.join(FRAMES, bytes, start, start + length)
     if (link.full && !this.#full) this.#setFull(true)
   }
@@ -58,22 +63,23 @@ export class HubPeer {
   /** It has a link: what has waited goes. */
   linked(link: HubLink): void {
     this.link = link
+    if (link.peer.release >= NO_HISTORY) this.#told.tellUsedOnly()
     let sent = 0
     const say = (): void => {
       while (this.#words[0]?.behind === sent) link.send(THREADS, this.#words.shift()!.record)
     }
     say()
-    this.takeWaiting((bytes, at, length) => {
-      this.send(bytes, at, length)
+    this.takeWaiting((bytes, at, length, words) => {
+      this.send(bytes, words, at, length)
       sent++
       say()
     })
   }
-  takeWaiting(take: (bytes: Uint8Array, at: number, length: number) => void): void {
+  takeWaiting(take: (bytes: Uint8Array, at: number, length: number, words: Int32Array) => void): void {
     const waiting = this.#waiting
     while (waiting.messages > 0) {
-      const { frontBytes, frontAt, frontLength } = waiting
-      take(frontBytes, frontAt, frontLength)
+      const { frontBytes, frontWords, frontAt, frontLength } = waiting
+      take(frontBytes, frontAt, frontLength, frontWords)
       waiting.shift()
     }
   }
@@ -109,8 +115,14 @@ export class HubPeer {
     Atomics.store(this.#stops, thread - FIRST_FAR, stopped ? 1 : 0)
   }
   /** From here on nothing waits for it. */
-  end(): void {
+  end(why: string): void {
     this.over = true
+    this.why = why
     for (const thread of this.#threads) this.#show(thread)
+  }
+  /** Whether a thread here, which has sent to one of these, is to hear again that it is over. True once. */
+  reminds(from: number, to: number): boolean {
+    const pair = to * FIRST_FAR + from
+    return this.#reminded.size < this.#reminded.add(pair).size
   }
 }

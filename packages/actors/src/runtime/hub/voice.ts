@@ -40,9 +40,10 @@ export class HubVoice {
   /** A call (core/thread/thread-calls.ts) that no other thread may make, to all threads. */
   tellAll(operation: string, args: unknown): void {
     const lanes = this.#lanes
-    for (let thread = 0; thread < lanes.lives; thread++) if (!lanes.gone(thread)) this.#tell(thread, operation, args)
+    for (let thread = 0; thread < lanes.lives; thread++) if (!lanes.gone(thread)) this.tell(thread, operation, args)
   }
-  #tell(thread: number, operation: string, args: unknown, as = HUB): void {
+  /** The same to one. */
+  tell(thread: number, operation: string, args: unknown, as = HUB): void {
     const length = this.#write(operation, this.#codec.pack(args), as)
     if (LAST_WORDS.has(operation)) this.#lanes.barrier(thread)
     this.#lanes.post(thread, this.#bytes, length, true)
@@ -50,7 +51,7 @@ export class HubVoice {
   }
   /** The same in the name of a thread here, to one other; `send`: where that is of another node. */
   tellAs(as: number, thread: number, operation: string, args: unknown, send: Receive, ask = -1): void {
-    if (thread < FIRST_FAR) return this.#tell(thread, operation, args, as)
+    if (thread < FIRST_FAR) return this.tell(thread, operation, args, as)
     const length = this.#write(operation, this.#codec.packWire(args), thread | SYSTEM_BIT)
     this.#words[5] = ask
     send(this.#bytes, this.#words, 0, length, as)

@@ -58,6 +58,8 @@ export class FarLanes {
   readonly #stops: Int32Array
   /** User frames, with their last words. */
   readonly #waiting = new Map<number, Backlog>()
+  /** By thread, from FIRST_FAR on: how many frames were for it. */
+  readonly #sent: number[] = []
   #bytes = new Uint8Array(SCRATCH)
   #words = new Int32Array(this.#bytes.buffer)
   /** What was posted last, and its words: mostly a core's one scratch buffer, so a frame makes no view. */
@@ -78,6 +80,7 @@ export class FarLanes {
     }
     this.#words[size >> 2] = system ? to | SYSTEM_BIT : to
     this.#words[0] = size + 4
+    if (to >= FIRST_FAR) this.#sent[to - FIRST_FAR] = this.sentTo(to) + 1
     const path = this.paths?.of(to)
     const waiting = this.#waiting.get(to)
     const posted =
@@ -86,6 +89,9 @@ export class FarLanes {
         : this.#wait(to, waiting, size + 4, kept)
     if (this.#bytes.length > KEPT) this.#resize(SCRATCH)
     return posted
+  }
+  sentTo(thread: number): number {
+    return this.#sent[thread - FIRST_FAR] ?? 0
   }
   /** Whether a user frame of that length can leave. */
   #isFree(to: number, path: FarPath | undefined, length: number): boolean {

@@ -9,6 +9,7 @@
 import { FIRST_FAR, type PathAnswer, type Symbols } from '../../core/platform.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { HUB, type Places } from '../../core/peers/places.ts'
+import { NO_HISTORY, PATHS } from '../../core/peers/release.ts'
 import { callNames } from '../../core/thread/actor-calls.ts'
 import { type Brought, nothingBrought, PeerTables, ToldTables } from '../codec/wire-tables.ts'
 import type { FarPaths } from '../lanes/far-lanes.ts'
@@ -44,8 +45,8 @@ export interface PathsParts extends Pick<ReaderParts, 'enter' | 'receive' | 'aft
   byHub(bytes: Uint8Array, words: Int32Array, start: number, length: number): void
   /** `flush` and `poll` are to be called soon. */
   wake(): void
-  /** Whether a thread's node knows of paths. */
-  speaks(thread: number): boolean
+  /** What the release of a thread's node can do; 0 where that is not known. */
+  releaseOf(thread: number): number
   /** Asks a thread, by the hubs, where it listens: `listen` there. */
   ask(thread: number): Promise<unknown>
   /** 32 bytes that nobody can guess, as hexadecimal digits. */
@@ -195,9 +196,9 @@ export class Paths implements FarPaths {
   }
 
   async #ask(way: Way): Promise<void> {
-    const { speaks, ask, open } = this.#parts
+    const { releaseOf, ask, open } = this.#parts
     const { to } = way.writer
-    if (!speaks(to) || open() >= MOST_OPEN || !this.#hasRing()) return this.#failed(way)
+    if (releaseOf(to) < PATHS || open() >= MOST_OPEN || !this.#hasRing()) return this.#failed(way)
     const answer = await ask(to).catch(() => undefined)
     const [first, key, ...others] = Array.isArray(answer) ? (answer as unknown[]) : []
     const addresses = [first, ...others].filter(one => typeof one === 'string').slice(0, MOST_ADDRESSES)
@@ -274,7 +275,9 @@ export class Paths implements FarPaths {
     way.used = way.count
     this.#open.add(way)
     memory.open = this.#open.size
-    way.writer.open(ring, connection, new ToldTables(tables.places, tables.protocols, tables.methods))
+    const told = new ToldTables(tables.places, tables.protocols, tables.methods)
+    if (this.#parts.releaseOf(way.writer.to) >= NO_HISTORY) told.tellUsedOnly()
+    way.writer.open(ring, connection, told)
     this.#stopClock ??= this.#lookLater(silent)
   }
   #ended(way: Way, connection?: Connection): void {

@@ -51,6 +51,8 @@ export class PathWriter implements FarPath {
   #ring: PathRing | undefined
   #connection: Connection | undefined
   #told: ToldTables | undefined
+  /** What the other side has to be told ahead of the frames that are not written yet. */
+  #news: Uint8Array[] = []
   /** System frames for which the ring has no room. */
   readonly #waiting = new Backlog()
   /** Positions in the ring: all before has been given to the connection, or to the hubs. */
@@ -94,6 +96,7 @@ export class PathWriter implements FarPath {
     this.#ring = ring
     this.#connection = connection
     this.#told = told
+    this.#news = []
     this.#written = this.#given = ring.tail
     this.#acknowledged = 0
     this.mark()
@@ -136,12 +139,13 @@ export class PathWriter implements FarPath {
     const ring = this.#ring
     if (ring === undefined) return undefined
     this.#connection!.destroy()
+    const back: Parameters<GivenBack>[] = []
     this.#eachUngiven((own, length, isWritten) => {
       const words = new Int32Array(own.buffer)
       const now = this.#parts.now()
       leave(words, 0, sinceSent(words.at(-1)!, now) - now) // its deadline is one of this clock again
       words[0] = length - 8
-      report(own, words, isWritten ? 'doubtful' : 'unsent')
+      back.push([own, words, isWritten ? 'doubtful' : 'unsent'])
     })
     const waiting = this.#waiting
     for (; waiting.messages > 0; waiting.shift()) {
@@ -149,10 +153,12 @@ export class PathWriter implements FarPath {
       const own = waiting.frontBytes.slice(frontAt, frontAt + frontLength)
       const words = new Int32Array(own.buffer)
       words[0] = frontLength - 4
-      report(own, words, 'unsent')
+      back.push([own, words, 'unsent'])
     }
     ring.empty()
     this.#ring = this.#connection = this.#told = undefined
+    // last: whoever hears of them may send there again
+    for (const one of back) report(...one)
     return ring
   }
 
@@ -188,6 +194,8 @@ export class PathWriter implements FarPath {
     if (at < 0) return false
     copyFrame(words, bytes, from, ring.words, ring.bytes, at, length - 4)
     this.#finish(ring.words, at >> 2, length + 4, system)
+    const news = this.#told!.newsFor(ring.words, at >> 2)
+    if (news.length > 0) this.#news.push(...news)
     return true
   }
   /** Puts the last two words behind a frame of so many bytes, these included. */
@@ -256,7 +264,7 @@ export class PathWriter implements FarPath {
     ring.publish()
     if (this.#parts.fenced(this.to)) return true
     const connection = this.#connection!
-    for (const record of this.#told!.news()) connection.write(tableMessage(record))
+    if (this.#news.length > 0) for (const record of this.#news.splice(0)) connection.write(tableMessage(record))
     for (const bytes of ring.from(this.#written)) connection.write(bytes)
     this.#written = ring.tail
     return true

@@ -347,6 +347,9 @@ export class NodePlatform implements ThreadPlatform {
   bounce(thread: number, ticket: number): void {
     this.#far?.bounce(thread, ticket)
   }
+  sentTo(thread: number): number {
+    return this.#far?.sentTo(thread) ?? 0
+  }
 
   #gone(thread: number, inOrder: boolean): void {
     this.#paths?.mark()

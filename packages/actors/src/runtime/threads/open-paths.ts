@@ -5,7 +5,6 @@
 import { randomBytes } from 'node:crypto'
 import type { ServedThread } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/places.ts'
-import { PATHS } from '../../core/peers/release.ts'
 import { receiveFar } from '../lanes/far-lanes.ts'
 import { entryFor } from '../paths/entry.ts'
 import { FarMarks } from '../paths/marks.ts'
@@ -46,7 +45,7 @@ export const openPaths: OpenPaths = (platform, { paths, marks: shownMarks, reach
     afterSockets: run => void setImmediate(() => setImmediate(() => setImmediate(run))),
     byHub: (bytes, words, start, length) => receiveFar(core, bytes, words, start, length, made),
     wake: () => platform.wake(),
-    speaks: thread => core.nodes.releaseOf(thread) >= PATHS,
+    releaseOf: thread => core.nodes.releaseOf(thread),
     ask: thread => core.calls.ask(thread, 'path', []),
     key: () => randomBytes(KEY).toString('hex'),
     open: () => PathMemory.countOpen(paths),

@@ -4,7 +4,7 @@
 // oracle, which keeps to what that protocol promises. Invariants: a node that cannot be heard is suspect after a while,
 // and no longer once it can be; one that was killed, or declared down, is down at all others at times of the seed's
 // choice, for good. Who was declared down goes on for a while, hears of it, closes, and ends. Who leaves does what a
-// real node does. Who comes knows of all that are there when it begins, and nothing of those that were there before;
+// real node does. Who comes knows of all that are there when it begins, and its hub of the last that have ended before;
 // the others hear of it by and by.
 import { type Again, bidFarewell } from '../../core/cluster/farewell.ts'
 import { type Drained, leaveNode } from '../../core/cluster/leave.ts'
@@ -30,6 +30,8 @@ const SUSPECTED = 30
 const KNOWN = 40
 const EXPELLED = 60
 
+/** So many that have ended are known to whoever comes. */
+const REMEMBERED = 256
 /** After which nobody waits any more for a node that is no member. */
 const UNKNOWN = 1_000
 /** ms that actors have to leave a node, as by default. */
@@ -46,7 +48,7 @@ export class SimCluster {
     this.#parts = parts.paths ? { ...parts, pipes: new SimPipes(course, parts.paths !== true) } : parts
     for (const count of parts.counts) this.#add(count)
   }
-  /** a, b, c, …, z, a1, … unless it has a name. One that comes back is another incarnation. */
+  /** a, b, c, …, z, a1, b1, … unless it has a name. One that comes back is another incarnation. */
   #add(count: number, name = nameOf(this.nodes.length)): SimNode {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
     const node = new SimNode(this.course, `${name}~${incarnation}`, this.nodes.length, count, this.#parts)
@@ -223,6 +225,8 @@ export class SimCluster {
     const node = this.#add(count, name)
     node.life = 'joining'
     const others = this.#others(node)
+    const ended = this.nodes.filter(({ life }) => life === 'over' || life === 'expelled')
+    for (const { id } of ended.slice(-REMEMBERED)) node.hub.hub.endedBefore(id, 'it had ended before')
     // whoever lets it in knows of it from then on
     const [first] = others
     if (first !== undefined) this.#see(first, node, 'up')

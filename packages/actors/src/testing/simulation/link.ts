@@ -6,6 +6,7 @@
 // more.
 import type { HubLink } from '../../runtime/hub/hub.ts'
 import type { NodeId } from '../../core/links/errors.ts'
+import { RELEASE } from '../../core/peers/release.ts'
 import type { TakeBack } from '../../core/links/outgoing.ts'
 import type { Stepper } from './course.ts'
 import type { SimHub } from './hub.ts'
@@ -31,6 +32,7 @@ const ACKNOWLEDGED = 10
 export class SimLink implements HubLink, Stepper {
   /** Of the node at the other end. */
   readonly id: NodeId
+  readonly peer = { release: RELEASE.number }
   readonly #hub: SimHub
   readonly #limits: LinkLimits
   #other!: SimLink

@@ -4,6 +4,7 @@
 // of virtual time, so that an endless loop of messages cannot keep time from passing. What it does next, among what is
 // due, is the seed's choice. Once it has ended or was lost it does nothing, and nothing that it still posts arrives.
 // `now` is the time of its node's clock; all else here is in the course's time.
+import { RELEASE } from '../../core/peers/release.ts'
 import { HUB } from '../../core/peers/places.ts'
 import type { PathAnswer } from '../../core/platform.ts'
 import { entryFor } from '../../runtime/paths/entry.ts'
@@ -93,7 +94,7 @@ export class SimThread extends SimPlatform implements ThreadPlatform {
       afterSockets: run => this.#afterPipes(run),
       byHub: (bytes, words, start, length) => receiveFar(this.core, bytes, words, start, length, this.#paths),
       wake: () => this.wake(),
-      speaks: () => true,
+      releaseOf: () => RELEASE.number,
       ask: thread => this.core.calls.ask(thread, 'path', []),
       key: () => Array.from({ length: 64 }, () => random.below(16).toString(16)).join(''),
       open: () => 0,
@@ -164,6 +165,9 @@ export class SimThread extends SimPlatform implements ThreadPlatform {
   }
   bounce(thread: number, ticket: number): void {
     this.#far?.bounce(thread, ticket)
+  }
+  sentTo(thread: number): number {
+    return this.#far?.sentTo(thread) ?? 0
   }
 
   // ── in the world ──────────────────────────────────────────────────────────────────────────────────────────────
