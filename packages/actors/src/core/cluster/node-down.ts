@@ -1,19 +1,13 @@
-// A node that is down, as those that go on tell each other. What went by way of a thread that had not heard of it may be
-// lost there, and others may know better where an actor has gone that was there last. So each thread says to all others
-// when it has heard, or, while it computes, its hub does (runtime/hub/deputy.ts). What it has passed on has been read by
-// then; what it passes on later comes back. An actor that was spawned on the lost node, and has moved on, is an orphan,
-// as nobody can ask its origin any more: each thread says first which orphans it has, and all others keep that in mind.
-//
-// In a large cluster a thread says so only to those that it has sent something, and to one that speaks for all (roll-call.ts).
-//
-// A node that has left in order has left nothing open: who knows who stands in for it says nothing, and only answers.
-// Of a node that was gone before it came, a thread hears when it first has something for it, from its hub. Then it asks
-// all others, as of any loss, unless it was told who stands in. So nobody has to know all nodes that there have been.
+// A node that is down, as those that go on tell each other (README.md). What went by way of a thread that had not heard of
+// it may be lost there, and others may know better where an actor has gone that was there last. So each thread says when
+// it has heard, and first which orphans it knows of; while it computes, its hub does (runtime/hub/deputy.ts). What it has
+// passed on has been read by then; what it passes on later comes back. Large clusters have a chair for that (roll-call.ts).
 //
 // Invariants: what was on a lost node is over here only when all have said so, also those out of reach, as the actor may
 // have gone there last: until then all that is for it waits. What may have been lost by way of another thread is sent
 // again once that one has said so. Nodes that are lost together are over together, as one may have known the orphans of
-// another. Whoever says so is answered once, and not before this thread's own hub has said it, too.
+// another. Whoever says so is answered once, and not before this thread's own hub has said it, too. Who knows who stands
+// in for a node asks nobody. Of one that was gone before it came, a thread asks when it first has something for it.
 import { FIRST_FAR } from '../platform.ts'
 import { MOVED } from '../frames/move-frame.ts'
 import { whereabouts } from '../failover/revival.ts'

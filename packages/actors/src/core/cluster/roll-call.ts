@@ -3,8 +3,7 @@
 //   each thread ── whom it has told itself ──▶ the chair ── whose words are still to come ──▶ each thread
 //
 // A thread has to hear from another one itself only if that one has ever sent it something: the word comes behind that
-// (node-down.ts). For all others it is enough that the chair has heard them. The chair is the thread whose name comes
-// first.
+// (node-down.ts). For all others it is enough that the chair has heard them: the thread whose name comes first.
 //
 // Invariants: the chair speaks only when all threads that it knows have answered, and each of them knows the same ones.
 // So whoever is waited for anywhere has answered. A roll call decides nothing by itself: where it does not end, as
@@ -55,7 +54,7 @@ export class RollCalls {
   rollOf(others: readonly number[]): Roll | undefined {
     const { nodes, places, platform } = this.#core
     if (!this.isMany(others.length + 1) || nodes.retired.length > 0) return undefined
-    if (nodes.others.some(({ state, release = 0 }) => state === 'leaving' || release < NO_HISTORY)) return undefined
+    if (nodes.others.some(({ state, release }) => state === 'leaving' || release < NO_HISTORY)) return undefined
     const names = [platform.thread, ...others].map(thread => places.text(thread))
     const first = names.reduce((least, name) => (name < least ? name : least))
     return { chair: places.number(first), others, sum: sumOf(names) }
