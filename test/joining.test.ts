@@ -59,6 +59,22 @@ test.each([1, 2, 3])('they get replicas and keys, and are reached by name: seed 
   })
 })
 
+test('keys answer soon, at whatever moment of a shard’s move its node is lost', async () => {
+  for (let after = 0; after < 300; after += 6) {
+    await simulateNodes(1, async cluster => {
+      const a = cluster.system('a')
+      const places = await a.spawn(sharded(place, { init: undefined, shards: 16 }))
+      const ask = (): Promise<unknown> =>
+        Promise.all(keys.map(key => places.at(key).with({ deadline: 1_000 }).ask.where()))
+      await ask()
+      await cluster.join('d')
+      await a.sleep(after)
+      cluster.kill('b')
+      await ask()
+    })
+  }
+})
+
 test('one behavior may be in groups of both kinds, as in earnest', async () => {
   await simulateNodes(1, async cluster => {
     const a = cluster.system('a')

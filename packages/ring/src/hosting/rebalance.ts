@@ -4,7 +4,7 @@
 // Invariants: a thread gives or takes one shard at a time. What a shard's keys are sent waits while that moves, and
 // several at a time have the same threads do the work of all, so that each takes as long as all of them. It stops
 // between two moves as soon as something else has happened, since then others may be due; and is over only when none is
-// under way any more.
+// under way any more. Only for shards that are lost the coordinator does not wait for that.
 import { MoveFailed, type Ref } from '@troupe/actors'
 import { type Location, type ShardNode, ThreadAllocation } from './allocation.ts'
 import type { Shard } from './shard-coordinator.ts'

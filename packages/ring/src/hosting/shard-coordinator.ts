@@ -67,6 +67,8 @@ interface State {
   /** A round is under way; something has happened since it began. */
   busy: boolean
   again: boolean
+  /** While a round waits for shards that move: ends that. */
+  interrupt?: (() => void) | undefined
 }
 type CoordinatorContext = Context<State, keyof ShardCoordinator | 'tend' | 'ended' | 'vacant' | 'weigh'>
 
@@ -118,6 +120,7 @@ export const shardCoordinator = behavior(import.meta, {
     ended(ctx, shard: number, { actor }: Ended) {
       if (ctx.state.table.routers[shard]?.id !== actor) return
       ctx.state.lost.add(shard)
+      ctx.state.interrupt?.()
       ctx.self.tell.tend()
     },
     /** The region that another group had there has ended, and stands in the way of this one's no longer. */
@@ -179,10 +182,19 @@ async function round(ctx: CoordinatorContext): Promise<void> {
   publish(state)
   // an end is about to be heard where one of them is gone
   if (state.table.routers.some(router => isGone(ctx, router))) return
-  const isOver = (): boolean => state.again
-  await rebalance(state.table, nodes, isOver, error =>
+  let isInterrupted = false
+  const isOver = (): boolean => state.again || isInterrupted
+  const moved = rebalance(state.table, nodes, isOver, error =>
     ctx.log.warn(`${state.group.name}: a shard could not move to the node that it belongs to`, error),
   )
+  // the answer to a move may have gone with a node: lost shards do not wait until it is overdue
+  const lost = new Promise<void>(done => (state.interrupt = done))
+  try {
+    await Promise.race([moved, lost])
+  } finally {
+    isInterrupted = true
+    state.interrupt = undefined
+  }
 }
 
 /** Nodes that have shards, or are to get some. */
