@@ -70,7 +70,7 @@ test('keys answer soon, at whatever moment of a shard’s move its node is lost'
       await cluster.join('d')
       await a.sleep(after)
       cluster.kill('b')
-      await ask()
+      expect(await ask()).not.toContain('b')
     })
   }
 })

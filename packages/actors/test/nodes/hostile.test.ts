@@ -84,7 +84,8 @@ interface Told {
 function toldBy(sent: Sent, random: Random): Told {
   const records = [...sent.tables.news()]
   const said = records.map(record => JSON.parse(new TextDecoder().decode(record)) as [string, number, string[]])
-  const places = said.filter(([kind]) => kind === 'places').reduce((sum, [, , texts]) => sum + texts.length, 0)
+  // with gaps: a peer is told only of the threads that frames mention
+  const places = Math.max(0, ...said.map(([kind, first, texts]) => (kind === 'places' ? first + texts.length : 0)))
   const id = cluster.a.nodes().find(({ self }) => self)!.id
   records.push(encoder.encode(JSON.stringify(['places', places, [`${id}/0`]])))
   const receiver = new Receiver()
