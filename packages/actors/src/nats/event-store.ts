@@ -52,7 +52,8 @@ class Way {
   readonly open = (): Promise<Streams> => {
     if (this.#isClosed) return Promise.reject(new SystemClosed('the system is closed: nothing is stored any more'))
     const { node } = receiver(this.#ctx).core.platform
-    const opened = (this.#streams ??= Streams.open(this.#settings, identityOf(node!), () => this.#stillOpen()))
+    const warn = (text: string): void => this.#ctx.log.warn(text)
+    const opened = (this.#streams ??= Streams.open(this.#settings, identityOf(node!), () => this.#stillOpen(), warn))
     opened.catch(() => {
       if (this.#streams === opened) this.#streams = undefined // the next one tries again
     })

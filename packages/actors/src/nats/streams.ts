@@ -22,6 +22,16 @@ const ANSWER_WITHIN = 2_000
 /** Bytes of a message that are not the events in it: headers, and how msgpack lists them. */
 const ROOM = 16 * 1024
 
+/**
+ * Whether the replicas of a stream may part on a server of that version. Each of them decides for itself whether a
+ * message follows the one that it names, and counts those that it has refused: one that was away counts wrong, and then
+ * passes over a message that was confirmed (nats-io/nats-server, pull requests 4365 and 6194).
+ */
+export function mayPart(version: string): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  return major === 2 && minor < 11
+}
+
 export interface StreamName {
   readonly name: string
   /** Behind it comes who has sent a message. */
@@ -57,6 +67,8 @@ export class Streams {
   readonly #manager: JetStreamManager
   readonly #client: JetStreamClient
   readonly #managerIn: (domain: string) => Promise<JetStreamManager>
+  readonly #warn: (text: string) => void
+  readonly #warned = new Set<string>()
   /** Streams that are there. */
   readonly #known = new Set<string>()
   /** Resolves when the server is back; undefined: it is there. */
@@ -69,7 +81,9 @@ export class Streams {
     nc: NatsConnection,
     manager: JetStreamManager,
     managerIn: (domain: string) => Promise<JetStreamManager>,
+    warn: (text: string) => void,
   ) {
+    this.#warn = warn
     this.#nc = nc
     this.#manager = manager
     this.#managerIn = managerIn
@@ -81,6 +95,7 @@ export class Streams {
     this.#back ??= Promise.withResolvers()
     for (const failed of this.#asking) failed(new Error('the NATS server was lost'))
     this.#asking.clear()
+    this.#known.clear() // the next server may be another one
     // the client may take half a minute to go on
     for (const messages of this.#reading) void messages.close()
     this.#reading.clear()
@@ -106,14 +121,19 @@ export class Streams {
   /**
    * Waits for a server, until `waits` throws. Rejects where the server refuses this node, or has no JetStream.
    */
-  static async open(settings: NatsSettings, self: NodeIdentity, waits: () => void): Promise<Streams> {
+  static async open(
+    settings: NatsSettings,
+    self: NodeIdentity,
+    waits: () => void,
+    warn: (text: string) => void,
+  ): Promise<Streams> {
     const { jetstreamManager } = await optional('jetstream', '@nats-io/jetstream', () => import('@nats-io/jetstream'))
     const nc = await connectTo(settings, self, waits)
     try {
       const timeout = ANSWER_WITHIN
       const managerIn = (domain: string): Promise<JetStreamManager> =>
         jetstreamManager(nc, { timeout, domain, checkAPI: false })
-      return new Streams(nc, await jetstreamManager(nc, { timeout }), managerIn)
+      return new Streams(nc, await jetstreamManager(nc, { timeout }), managerIn, warn)
     } catch (error) {
       await nc.close()
       throw error
@@ -132,12 +152,21 @@ export class Streams {
     if (this.#known.has(name)) return
     const { streams } = this.#manager
     try {
-      await this.#ask(() => streams.info(name))
+      const { config } = await this.#ask(() => streams.info(name))
+      if (config.num_replicas > 1) this.#checkServer(name)
     } catch (error) {
       if ((error as Error).name !== 'StreamNotFoundError') throw error
       await this.#ask(() => streams.add({ name, subjects: [`${subject}.>`] }))
     }
     this.#known.add(name)
+  }
+  #checkServer(stream: string): void {
+    const { version = '' } = this.#nc.info ?? {}
+    if (!mayPart(version) || this.#warned.has(stream)) return
+    this.#warned.add(stream)
+    this.#warn(
+      `stream ${stream} has replicas on nats-server ${version}, which may lose an event when a server fails: update to 2.11 or later`,
+    )
   }
   /** The last message of a sender, and the number that it had given to it; 0 where there is none. */
   async last({ name, subject }: StreamName, sender: string): Promise<Sent> {
