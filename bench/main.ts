@@ -77,6 +77,8 @@ async function main(): Promise<void> {
     if (!options.json) process.stdout.write(`${reports.length === 0 ? machine() : ''}\n${table(report)}\n`)
     reports.push(report)
   }
+  if (options.quick && !options.json)
+    process.stdout.write('\n--quick: these figures are cold, of a few calls without a warm-up. They measure nothing\n')
   if (options.json)
     process.stdout.write(`${JSON.stringify(reports.length === 1 ? plain(reports[0]!) : reports.map(plain))}\n`)
   for (const { failures } of reports) {

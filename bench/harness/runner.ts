@@ -13,7 +13,8 @@ import { median, ratio, spread, type Better } from './statistics.ts'
 
 /** What a figure should reach: of itself, or as a ratio to a peer's in the same run. */
 export type Goal =
-  | { readonly kind: 'ratio'; readonly against: string; readonly atLeast: number }
+  /** `of`: another contender of ours, whose goal it is. */
+  | { readonly kind: 'ratio'; readonly against: string; readonly atLeast: number; readonly of?: string }
   | { readonly kind: 'atLeast'; readonly value: number }
   | { readonly kind: 'atMost'; readonly value: number }
 
@@ -182,16 +183,19 @@ function verdictsOf(work: Work, rows: readonly Row[]): Verdict[] {
   return work.figures.flatMap(figure =>
     (figure.goals ?? []).map((goal): Verdict => {
       const name = goal.kind === 'ratio' ? goal.against : OURS
-      const row = rows.find(row => row.work === figure.work && row.name === name)
-      return { work: figure.work, unit: figure.unit, goal, reached: row ? reaches(row, goal) : null }
+      const rowOf = (one: string): Row | undefined => rows.find(row => row.work === figure.work && row.name === one)
+      const row = rowOf(name)
+      const behind = goal.kind === 'ratio' && goal.of !== undefined ? rowOf(goal.of)?.ratio : 1
+      return { work: figure.work, unit: figure.unit, goal, reached: row && behind ? reaches(row, goal, behind) : null }
     }),
   )
 }
 
-function reaches(row: Row, goal: Goal): boolean | null {
+/** `behind`: how many times as good as the goal's contender ours is, which all ratios are of. */
+function reaches(row: Row, goal: Goal, behind: number): boolean | null {
   switch (goal.kind) {
     case 'ratio':
-      return row.ratio === null ? null : row.ratio >= goal.atLeast
+      return row.ratio === null ? null : row.ratio / behind >= goal.atLeast
     case 'atLeast':
       return row.median >= goal.value
     case 'atMost':

@@ -53,7 +53,7 @@ function line(row: Row, width: number, verdicts: readonly Verdict[], gives: stri
 function goalText({ goal, unit }: Verdict): string {
   switch (goal.kind) {
     case 'ratio':
-      return `≥ ${goal.atLeast}×`
+      return `≥ ${Number(goal.atLeast.toPrecision(3))}×${goal.of === undefined ? '' : ` for “${goal.of}”`}`
     case 'atLeast':
       return `≥ ${amount(goal.value, unit)}`
     case 'atMost':

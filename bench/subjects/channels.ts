@@ -24,9 +24,9 @@ function rate(work: string, ...goals: Goal[]): [Figure] {
   return [{ key: 'rate', work, unit: '/s', better: 'more', goals }]
 }
 
-function roundTrip(work: string): Figure[] {
+function roundTrip(work: string, ...goals: Goal[]): Figure[] {
   return [
-    { key: 'p50', work: `${work}, p50`, unit: 'µs', better: 'less' },
+    { key: 'p50', work: `${work}, p50`, unit: 'µs', better: 'less', goals },
     { key: 'p99', work: `${work}, p99`, unit: 'µs', better: 'less' },
   ]
 }
@@ -85,7 +85,11 @@ const acrossThreads: Work[] = [
   {
     id: 'thread-rendezvous',
     contenders: contenders('troupe', 'troupe ask', 'port, ping-pong', 'go', 'go, locked'),
-    figures: roundTrip('rendezvous across threads, there and back'),
+    figures: roundTrip('rendezvous across threads, there and back', {
+      kind: 'ratio',
+      against: 'port, ping-pong',
+      atLeast: 1,
+    }),
   },
   {
     id: 'thread-select',

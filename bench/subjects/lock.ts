@@ -6,7 +6,7 @@
 // over the mean: of n contenders in a row it is near one, where chance decides it is many times that. Peers are
 // measured where their servers are on the PATH.
 
-import type { Figure, Subject, Work } from '../harness/runner.ts'
+import type { Figure, Goal, Subject, Work } from '../harness/runner.ts'
 import { findProgram } from '../peers/servers.ts'
 
 const servers = { redlock: 'redis-server', etcd3: 'etcd' }
@@ -16,8 +16,12 @@ const peers = names.filter(name => findProgram(servers[name]) !== undefined)
 const ours = ['troupe', 'troupe, other thread']
 const contenders = [...ours, 'troupe, replicated', ...peers]
 
-function rate(work: string): Figure {
-  return { key: 'rate', work: `acquire and release, ${work}`, unit: '/s', better: 'more' }
+function rate(work: string, ...goals: Goal[]): Figure {
+  return { key: 'rate', work: `acquire and release, ${work}`, unit: '/s', better: 'more', goals }
+}
+/** Only replicas give what the peers do. */
+function replicas(atLeast: number, against: string): Goal {
+  return { kind: 'ratio', against, atLeast, of: 'troupe, replicated' }
 }
 function pair(work: string, key: string): Figure {
   return { key, work: `acquire and release, ${work}, ${key}`, unit: 'µs', better: 'less' }
@@ -40,10 +44,14 @@ function contended(clients: number): Work {
 export const lock: Subject = {
   name: 'lock',
   works: [
-    { id: 'lock-alone', contenders, figures: [rate('alone'), pair('alone', 'p50'), pair('alone', 'p99')] },
+    {
+      id: 'lock-alone',
+      contenders,
+      figures: [rate('alone', replicas(3, 'etcd3')), pair('alone', 'p50'), pair('alone', 'p99')],
+    },
     contended(16),
     contended(100),
-    { id: 'lock-names', contenders, figures: [rate('100 names, 100 clients')] },
+    { id: 'lock-names', contenders, figures: [rate('100 names, 100 clients', replicas(0.5, 'redlock'))] },
     { id: 'lock-crowd', contenders: ours, figures: [rate('alone, beside 50,000 held and 50,000 waiting')] },
   ],
   gives: {

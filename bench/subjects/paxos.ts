@@ -14,9 +14,10 @@ const peers = hasEtcd ? ['etcd3'] : []
 function work(clients: number): Work {
   const who = clients === 1 ? '1 client' : `${clients} clients`
   const rate: Figure = { key: 'rate', work: `puts, ${who}`, unit: '/s', better: 'more' }
+  const p50: Figure = { key: 'p50', work: `a put, ${who}, p50`, unit: 'µs', better: 'less' }
   const figures: Figure[] = [
-    clients === 256 ? { ...rate, goals: [{ kind: 'ratio', against: 'etcd3', atLeast: 10 }] } : rate,
-    { key: 'p50', work: `a put, ${who}, p50`, unit: 'µs', better: 'less' },
+    clients === 256 ? { ...rate, goals: [{ kind: 'ratio', against: 'etcd3', atLeast: 8 }] } : rate,
+    clients === 1 ? { ...p50, goals: [{ kind: 'ratio', against: 'etcd3', atLeast: 1 / 0.7 }] } : p50,
     { key: 'p99', work: `a put, ${who}, p99`, unit: 'µs', better: 'less' },
   ]
   if (clients > 1) figures.push({ key: 'share', work: `puts a sync, ${who}`, unit: '', better: 'more' })

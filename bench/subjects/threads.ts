@@ -38,7 +38,13 @@ export const threads: Subject = {
             { kind: 'ratio', against: 'comlink', atLeast: 10 },
           ],
         },
-        { key: 'p99', work: 'ask across threads, busy, p99', unit: 'µs', better: 'less' },
+        {
+          key: 'p99',
+          work: 'ask across threads, busy, p99',
+          unit: 'µs',
+          better: 'less',
+          goals: [{ kind: 'ratio', against: 'postMessage', atLeast: 1 }],
+        },
       ],
     },
     {
