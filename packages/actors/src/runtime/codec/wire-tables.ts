@@ -4,9 +4,9 @@
 // Invariants: both sides' tables only grow, and no number is told of twice; so it means one text for ever. Of methods and
 // protocols a peer is told all, in order. Of threads it is told when a frame for it mentions them: otherwise each node
 // would tell each other one of all others, also of those that were gone before that one came. Only a peer of an earlier
-// release is told of all, as it takes no gaps. All that a peer names, here and in arguments, is checked, counted against its share, and put into this
-// process's own tables by the one thread that reads from it, methods of protocols too: no other thread comes to a table
-// without room by a peer's doing.
+// release is told of all, as it takes no gaps. All that a peer names, here and in arguments, is checked, counted against
+// its share, and put into this process's own tables by the one thread that reads from it, methods of protocols too: no
+// other thread comes to a table without room by a peer's doing.
 import { HUB, MOST_FAR, type Places } from '../../core/peers/places.ts'
 import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
 import { protocolIn } from '../../core/behaviors/protocol.ts'
