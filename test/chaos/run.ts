@@ -3,8 +3,11 @@
 import { generator, mib, resident } from './chance.ts'
 import type { Options, Outcome } from './main.ts'
 
-/** Bytes that a run may leave behind: buffers and pools that stay. */
-const MAY_STAY = 96 * 1024 * 1024
+/**
+ * Bytes that a run may leave behind: buffers and pools that stay, and garbage of the other threads, which this one cannot
+ * collect. Under load V8 lets the heap of a busy one grow to 180 MiB for 50 that live, and takes two minutes for that.
+ */
+const MAY_STAY = 160 * 1024 * 1024
 
 export abstract class Run {
   readonly violations: string[] = []
