@@ -121,3 +121,29 @@ describe('a program that ends in more than one way', () => {
     await expect(system.drain()).rejects.toMatchObject(closed)
   })
 })
+
+const rooted = behavior(import.meta, {
+  name: 'rooted',
+  state: () => 0,
+  handlers: { stay: ctx => resides(ctx), never: ctx => ctx.later<void>() },
+})
+test('an ask of an actor that ends with a node that leaves blames no thread', async () => {
+  const codes = new Set<string>()
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    await simulateNodes(seed, async cluster => {
+      const a = cluster.system('a')
+      const staying = await a.spawn(rooted, undefined, { on: node('abc'[seed % 3]!) })
+      await staying.move(node('b'))
+      await staying.ask.stay()
+      let isOver = false
+      const leaving = cluster.leave('b').then(() => (isOver = true))
+      while (!isOver) {
+        staying.ask.never().catch(({ code }: { code: string }) => codes.add(code))
+        await a.sleep(0.2)
+      }
+      await leaving
+    })
+  }
+  expect(codes).toContain('node-lost')
+  expect(codes).not.toContain('thread-lost')
+})

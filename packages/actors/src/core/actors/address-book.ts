@@ -78,4 +78,10 @@ export class MovedAddresses {
     if (route === undefined) return this.core.peers.standIn(home)
     return route.resident ? route.self : this.core.peers.standIn(route.place)
   }
+  /** The thread that an actor was lost with: not the one that stands in for that now. */
+  lostWith(any: Address): number {
+    const { route, home } = this.of(any)
+    const place = this.placeOf(any)
+    return [place, route?.place ?? home, home].find(thread => this.core.peers.hasLost(thread)) ?? place
+  }
 }

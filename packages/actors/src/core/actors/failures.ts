@@ -128,7 +128,7 @@ export class Failures {
       }
       case 'lost':
         if (this.#core.closing) return new SystemClosed(`${id}.${method}: the system is closed`, about)
-        return this.#core.nodes.lossOf(this.#core.routes.placeOf(to), what => `${id}.${method}: ${what}`, about)
+        return this.#core.nodes.lossOf(this.#core.routes.lostWith(to), what => `${id}.${method}: ${what}`, about)
       default:
         return assertNever(reason)
     }
