@@ -4,9 +4,10 @@ import { z } from 'zod'
 import { crunch } from '../harness/measure.ts'
 
 export const count = z.number().int()
-/** Some 1 ms of work; gives one more. */
+/** 1 ms of work, by the clock: a count of steps took one server longer than the other. Gives one more. */
 export function computed(n: number): number {
-  return crunch(1_000_000) === 0 ? 0 : n + 1
+  for (const until = performance.now() + 1; performance.now() < until;) crunch(1_000)
+  return n + 1
 }
 
 export const counter = behavior(import.meta, {
