@@ -1,6 +1,6 @@
 // What the subjects of `pnpm chaos` share: chance from a seed, counts, and how much memory this process has.
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { Session } from 'node:inspector/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /** A small generator: the same seed, the same plan, though not the same course of events. */
 export function generator(seed: number): () => number {
@@ -14,10 +14,24 @@ export function generator(seed: number): () => number {
 }
 
 export const mib = (bytes: number): number => Math.round(bytes / 2 ** 20)
-/** Bytes, without what is garbage. */
-export function resident(): number {
-  setFlagsFromString('--expose-gc')
-  ;(runInNewContext('gc') as () => void)()
+/** Bytes, without what is garbage. Each thread has a heap of its own, and only the inspector reaches those of the others. */
+export async function resident(): Promise<number> {
+  const collect = 'HeapProfiler.collectGarbage'
+  const session = new Session()
+  const threads = new Map<string, PromiseWithResolvers<void>>()
+  session.connect()
+  session.on('NodeWorker.attachedToWorker', ({ params }) => threads.set(params.sessionId, Promise.withResolvers()))
+  session.on('NodeWorker.receivedMessageFromWorker', ({ params }) => threads.get(params.sessionId)?.resolve())
+  session.on('NodeWorker.detachedFromWorker', ({ params }) => threads.get(params.sessionId)?.resolve())
+  await session.post('NodeWorker.enable', { waitForDebuggerOnStart: false })
+  const message = JSON.stringify({ id: 1, method: collect })
+  for (const [sessionId, collected] of [...threads]) {
+    await session.post('NodeWorker.sendMessageToWorker', { sessionId, message })
+    // one that hangs on purpose never answers
+    await Promise.race([collected.promise, sleep(2_000)])
+  }
+  await session.post(collect)
+  session.disconnect()
   return process.memoryUsage.rss()
 }
 

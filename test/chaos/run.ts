@@ -3,11 +3,8 @@
 import { generator, mib, resident } from './chance.ts'
 import type { Options, Outcome } from './main.ts'
 
-/**
- * Bytes that a run may leave behind: buffers and pools that stay, and garbage of the other threads, which this one cannot
- * collect. Under load V8 lets the heap of a busy one grow to 180 MiB for 50 that live, and takes two minutes for that.
- */
-const MAY_STAY = 160 * 1024 * 1024
+/** Bytes that a run may leave behind: buffers and pools that stay. */
+const MAY_STAY = 96 * 1024 * 1024
 
 export abstract class Run {
   readonly violations: string[] = []
@@ -41,10 +38,10 @@ export async function outcomeOf(run: Run, { seconds }: Options): Promise<Outcome
     await run.begin()
     // what each thread or process grows to under load is not what is to be found out
     await run.chaos(seconds * 500)
-    const before = resident()
+    const before = await resident()
     await run.chaos(seconds * 500)
     await run.settle()
-    const after = resident()
+    const after = await resident()
     const counts = await run.judge()
     if (after - before > MAY_STAY) run.violations.push(`memory: ${mib(before)} MiB before, ${mib(after)} MiB after`)
     return {
