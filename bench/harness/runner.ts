@@ -191,7 +191,7 @@ function verdictsOf(work: Work, rows: readonly Row[]): Verdict[] {
   )
 }
 
-/** `behind`: how many times as good as the goal's contender ours is, which all ratios are of. */
+/** Ratios compare 'troupe' with each other row. `behind`: that of the row whose goal it is; 1 for 'troupe' itself. */
 function reaches(row: Row, goal: Goal, behind: number): boolean | null {
   switch (goal.kind) {
     case 'ratio':

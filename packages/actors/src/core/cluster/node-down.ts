@@ -28,7 +28,7 @@ class Loss {
   /** Who stands in for it, if it has left in order. */
   standIn = NOBODY
   /** Its threads that are lost here, and not over; of those, which were met only when it had long been gone. */
-  open: number[] = []
+  readonly open: number[] = []
   readonly late = new Set<number>()
 }
 

@@ -23,7 +23,7 @@ export interface Fact {
 
 const RANK: Record<FactState, number> = { joining: 0, up: 1, leaving: 2, down: 3, left: 4 }
 /** Of those that have ended so many are remembered; an older one that turns up is known by the roster that it lacks. */
-const REMEMBERED = 256
+export const REMEMBERED = 256
 /**
  * Bytes of facts in one message: a beat holds 64 KiB, and rosters and votes need room, too. The longest fact takes
  * less.

@@ -6,7 +6,8 @@
 import { NO_HISTORY } from '../../core/peers/release.ts'
 import { FIRST_FAR } from '../../core/platform.ts'
 import { Backlog } from '../lanes/backlog.ts'
-import { FRAMES, MARK, TABLE, THREADS } from './records.ts'
+import { MARK } from '../lanes/far-lanes.ts'
+import { FRAMES, TABLE, THREADS } from './records.ts'
 import type { HubLink } from './hub.ts'
 import type { PeerTables, ToldTables } from '../codec/wire-tables.ts'
 
@@ -123,6 +124,8 @@ export class HubPeer {
   /** Whether a thread here, which has sent to one of these, is to hear again that it is over. True once. */
   reminds(from: number, to: number): boolean {
     const pair = to * FIRST_FAR + from
-    return this.#reminded.size < this.#reminded.add(pair).size
+    if (this.#reminded.has(pair)) return false
+    this.#reminded.add(pair)
+    return true
   }
 }

@@ -9,8 +9,6 @@ import { BadFrame } from '../codec/wire-bytes.ts'
 export const TABLE = 1
 /** Frames, each with one word behind it: the thread that it is for, the thread that it is from, and SYSTEM_BIT. */
 export const FRAMES = 2
-/** Bytes of one that stands for another, which came by a path: its length, its number, and the last word. */
-export const MARK = 12
 /** Threads of the sender's that are gone, and who follows them. */
 export const THREADS = 3
 /** No more user frames for a thread of the sender's, or some again. */

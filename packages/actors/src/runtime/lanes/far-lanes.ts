@@ -23,6 +23,8 @@ export const RETURNED_BIT = 1 << 31
 export const DOUBT_BIT = 1 << 29
 /** One word more stands before the last: the frame's number, as it may come by a path, too (runtime/paths). */
 export const NUMBERED_BIT = 1 << 28
+/** Bytes of a mark, which stands for a frame that goes by a path: its length, its number, and the last word. */
+export const MARK = 12
 export const NUMBER_BITS = 0xffff
 
 const SCRATCH = 64 * 1024

@@ -9,7 +9,7 @@
 // - System frames may go ahead of user frames, and never the other way round. System frames are never refused.
 import { HUB } from '../../core/peers/places.ts'
 import { Backlog, copyFrame } from '../lanes/backlog.ts'
-import { DOUBT_BIT, type FarPath, NUMBERED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
+import { DOUBT_BIT, type FarPath, MARK, NUMBERED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
 import { leave } from '../codec/wire-frame.ts'
 import type { ToldTables } from '../codec/wire-tables.ts'
 import type { Connection } from '../net/transport.ts'
@@ -38,9 +38,6 @@ export interface WriterParts {
 
 /** Takes a frame that comes back: it may have arrived, or cannot have. */
 export type GivenBack = (bytes: Uint8Array, words: Int32Array, how: 'doubtful' | 'unsent') => void
-
-/** Bytes of a mark: its length, its number, and the word that all frames end with. */
-const MARK = 12
 
 export class PathWriter implements FarPath {
   readonly to: number

@@ -7,6 +7,7 @@
 // real node does. Who comes knows of all that are there when it begins, and its hub of the last that have ended before;
 // the others hear of it by and by.
 import { type Again, bidFarewell } from '../../core/cluster/farewell.ts'
+import { REMEMBERED } from '../../core/membership/members.ts'
 import { type Drained, leaveNode } from '../../core/cluster/leave.ts'
 import type { SystemScope } from '../../core/context/scope.ts'
 import { Course, type CourseOptions } from './course.ts'
@@ -30,8 +31,6 @@ const SUSPECTED = 30
 const KNOWN = 40
 const EXPELLED = 60
 
-/** So many that have ended are known to whoever comes. */
-const REMEMBERED = 256
 /** After which nobody waits any more for a node that is no member. */
 const UNKNOWN = 1_000
 /** ms that actors have to leave a node, as by default. */
