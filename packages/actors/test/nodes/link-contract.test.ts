@@ -185,6 +185,13 @@ describe.each(media)('over $name', medium => {
     expect(before).toBeLessThan(1500)
   })
 
+  test('a beat that is too long for a datagram arrives as a beat, and as no record', async () => {
+    const [a, b] = await pair()
+    a.to(b).beat(new Uint8Array(200_000).fill(7))
+    await medium.until(() => b.beats.length > 0)
+    expect([b.beats, b.got]).toEqual([[7], []])
+  })
+
   describe('connections', () => {
     test('of two that dial each other at once one is left, also when they do it again and again', async () => {
       for (let round = 0; round < 10; round++) {

@@ -4,6 +4,7 @@
 // LinkFailed; whether the peer is given up is decided by who owns the link. What is received is acknowledged within
 // ACKNOWLEDGE ms, or with the next beat if there is one before.
 import { LinkFailed, nodeId, type NodeId } from '../../core/links/errors.ts'
+import { MOST_PAYLOAD } from '../../core/links/segment.ts'
 import type { Peer } from '../../core/links/handshake.ts'
 import type { LinkChoice } from '../../core/links/choice.ts'
 import type { TakeBack, TakeRecord } from '../../core/links/outgoing.ts'
@@ -32,6 +33,8 @@ export interface LinkEvents {
 const ACKNOWLEDGE = 20
 /** Bytes at once that no beat has: the link is in use. */
 const MUCH = 4096
+/** The kind of a record that is a beat, too long for a datagram: as the votes of a very large cluster are. */
+const LONG_BEAT = 255
 
 export class Link {
   readonly peer: Peer
@@ -66,12 +69,13 @@ export class Link {
       drained: () => this.#session.drained(),
       ended: end => this.#fail(end),
     }
-    const record: TakeRecord = (kind, bytes, start, end) => events.record(this, kind, bytes, start, end)
     const beat = (bytes: Uint8Array, start: number, end: number) => events.beat(this, bytes, start, end)
+    const record: TakeRecord = (kind, bytes, start, end) =>
+      kind === LONG_BEAT ? beat(bytes, start, end) : events.record(this, kind, bytes, start, end)
     this.#session = new LinkSession({ record, beat, room: () => events.room(this) }, limits)
   }
 
-  /** Accepts a record, which is copied. Nothing leaves before `flush`. Kinds are 0 to 255. */
+  /** Accepts a record, which is copied. Nothing leaves before `flush`. Kinds are 0 to 254. */
   send(kind: number, bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#busy = true
     this.#session.send(kind, bytes, start, end)
@@ -81,9 +85,13 @@ export class Link {
     this.#busy = true
     this.#session.join(kind, bytes, start, end)
   }
-  /** Sends a datagram of up to 65,528 bytes at once, or as soon as the connection has room; the newest only. */
+  /**
+   * Sends a datagram at once, or as soon as the connection has room; the newest only. One of more than 65,528 bytes goes
+   * behind the records that wait.
+   */
   beat(bytes: Uint8Array): void {
-    this.#session.beat(bytes)
+    if (bytes.length > MOST_PAYLOAD) this.#session.send(LONG_BEAT, bytes)
+    else this.#session.beat(bytes)
     this.#session.flush()
   }
   /** Writes what was accepted, as far as the connection and the window take it. */
