@@ -14,10 +14,12 @@ import { ENDED, MOVED } from '../frames/move-frame.ts'
 import { isGateway } from '../groups/groups.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/places.ts'
+import { RETIRES_WITH_SUM } from '../peers/release.ts'
 import { tellAll } from '../failover/revival.ts'
 import { beginStopping, requestStop } from '../supervision/lifecycle.ts'
 import { numbersOf, ThreadNumber, threadNumbers } from '../values/local-numbers.ts'
 import { FIRST_FAR } from '../platform.ts'
+import { sumOf } from './roll-call.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** ms between two looks whether something is left. */
@@ -38,6 +40,8 @@ export class Retirements {
   /** Who is to stand in for this thread. */
   #heir = NOBODY
   readonly #asked = new Map<number, Promise<unknown>>()
+  /** Of the threads that it has asked to part, and its heir. */
+  #sum = ''
 
   constructor(core: ClusterThread) {
     this.#core = core
@@ -71,17 +75,22 @@ export class Retirements {
   }
   /**
    * Resolves when this thread sends nothing there any more: with all threads of other nodes that it knows. `parted`:
-   * who has before.
+   * who has before. `sum`: of those that the other one knows. Where these are the same none is named, or the answers of
+   * all would grow with the square of the threads.
    */
-  async part(thread: number, heir: number, parted: readonly number[]): Promise<ThreadNumber[]> {
-    const { nodes, handoffs } = this.#core
+  async part(thread: number, heir: number, parted: readonly number[], sum?: string): Promise<ThreadNumber[]> {
+    const { nodes, handoffs, places, platform } = this.#core
     if (this.#core.peers.hasLost(thread)) return []
     this.#retiring.add(thread)
     await handoffs.senders.flushed(thread)
     this.#retiring.delete(thread)
     if (heir === this.#core.platform.thread) this.#parted.set(thread, new Set(parted))
     if (!this.#core.peers.hasLost(thread)) nodes.threadRetired(thread, heir)
-    return threadNumbers(nodes.hosts)
+    const staying = [platform.thread, ...nodes.everywhere].filter(one => places.node(one) !== places.node(thread))
+    return this.#sumOf(staying) === sum ? [] : threadNumbers(nodes.hosts)
+  }
+  #sumOf(threads: readonly number[]): string {
+    return sumOf(threads.map(thread => this.#core.places.text(thread)))
   }
 
   // ── as the heir ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -150,7 +159,9 @@ export class Retirements {
     this.#heir = heir
     for (;;) {
       const before = this.#asked.size
-      for (const thread of nodes.hosts) if (thread !== heir) this.introduce(thread)
+      const { hosts } = nodes
+      this.#sum = this.#sumOf(hosts)
+      for (const thread of hosts) if (thread !== heir) this.introduce(thread)
       await Promise.all(this.#asked.values())
       if (this.#asked.size > before) continue
       if (this.#core.peers.hasLost(heir) || this.#asked.has(heir)) return
@@ -185,8 +196,9 @@ export class Retirements {
   }
   async #ask(thread: number): Promise<void> {
     const parted = threadNumbers(thread === this.#heir ? this.#asked.keys() : [])
+    const sum = this.#core.nodes.releaseOf(thread) >= RETIRES_WITH_SUM ? [this.#sum] : []
     try {
-      const known = await this.#core.calls.ask(thread, 'retires', [new ThreadNumber(this.#heir), parted])
+      const known = await this.#core.calls.ask(thread, 'retires', [new ThreadNumber(this.#heir), parted, ...sum])
       // also those of which this node has not been told yet
       for (const one of numbersOf(known as ThreadNumber[]))
         if (one >= FIRST_FAR && one !== this.#heir) this.introduce(one)

@@ -94,7 +94,7 @@ export class RollCalls {
 }
 
 /** 64 bits that do not depend on the order. */
-function sumOf(names: readonly string[]): string {
+export function sumOf(names: readonly string[]): string {
   let [high, low] = [0, 0]
   for (const name of names) {
     let [one, two] = [0x811c9dc5, 0x9e3779b9]

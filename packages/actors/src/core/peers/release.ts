@@ -30,5 +30,7 @@ export const ENTRY_RUNS = 6
  * frames for it mention (runtime/codec/wire-tables.ts), and of nodes of which actors live (core/cluster/node-down.ts).
  */
 export const NO_HISTORY = 7
+/** From this one on, a thread that retires says in a sum which threads it knows (core/cluster/retire.ts). */
+export const RETIRES_WITH_SUM = 8
 
-export const RELEASE: Release = { number: NO_HISTORY, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }
+export const RELEASE: Release = { number: RETIRES_WITH_SUM, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }

@@ -46,8 +46,10 @@ export interface CoreCall extends Call<CalledThread> {
 }
 type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
 
-/** Any thread may make it, also one of another node: with these arguments. */
-export const byAll = <Args>(items: readonly Form[], run: Run<Args>): CoreCall => ({ by: 'all', form: { items }, run })
+/** Any thread may make it, also one of another node: with these arguments. Earlier releases give the first `least`. */
+export function byAll<Args>(items: readonly Form[], run: Run<Args>, least = items.length): CoreCall {
+  return { by: 'all', form: { items, least }, run }
+}
 /** Threads of this node ask it of each other. */
 export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', form: undefined, run })
 /** The hub of this process alone may say it. */

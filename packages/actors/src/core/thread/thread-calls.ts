@@ -73,8 +73,11 @@ export const threadCalls = {
    * By a thread of another node: it is about to end, and that one stands in for it. Resolves when nothing more is sent
    * there.
    */
-  retires: byAll(['thread', list('thread')], (core, [heir, parted]: [ThreadNumber, ThreadNumber[]], from) =>
-    core.retirements.part(from, heir.number, numbersOf(parted)),
+  retires: byAll(
+    ['thread', list('thread'), 'text'],
+    (core, [heir, parted, sum]: [ThreadNumber, ThreadNumber[], string?], from) =>
+      core.retirements.part(from, heir.number, numbersOf(parted), sum),
+    2,
   ),
   /** By a node that leaves: this thread is to stand in for those. Throws NodeRefused. */
   standIn: byAll([list('thread')], (core, [threads]: [ThreadNumber[]]) => core.retirements.agree(numbersOf(threads))),
