@@ -45,7 +45,7 @@ const installed = configDefaults.exclude
 /** What keeps threads and processes under fire, or starts many of them; and each benchmark, run once. */
 const lasting = [
   'packages/actors/test/{thread-loss,flood,moving/chain,http/hostile,channels/found-forgotten}.test.ts',
-  'packages/actors/test/nodes/{hostile,nats,nats-faults,nats-servers,remote-sites,processes-{errors,load,losses,near,paths}}.test.ts',
+  'packages/actors/test/nodes/{hostile,nats,nats-faults,nats-servers,remote-sites,processes-{errors,load,losses,near,paths,voters}}.test.ts',
   'packages/actors/test/events/{durable-faults,servers,sites}.test.ts',
   'packages/paxos/test/{replicas,replicated-nodes,backups,power-cuts,durable-events}.test.ts',
   'packages/ring/test/updating.test.ts',

@@ -77,7 +77,7 @@ function restarted({ world }: Course, random: Random): string | undefined {
 function left({ world }: Course, random: Random): string | undefined {
   if (world.living().length < 3) return undefined
   const node = pick(random, world.living())
-  world.leave(node, random.below(1_000))
+  world.leave(node, random.below(1_000), false)
   return `${node.id} leaves`
 }
 function joined({ world }: Course, random: Random): string | undefined {

@@ -55,6 +55,22 @@ test.each([true, false])('an end is known as soon as where all vote; of one that
   expect(alarms(world, since).filter(line => !line.includes(`"id":"${stopped!.id}"`))).toEqual([])
 })
 
+test.each([6, 7, 9, 12])(
+  'of %i nodes all that vote may leave at once: others have their votes before they go',
+  count => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const { world, audit } = formed(count, {}, seed)
+      const voters = world.nodes.filter(({ id }) => votersOf(world.nodes[0]!).includes(id))
+      for (const node of voters) world.leave(node, 0)
+      expect(world.until(() => voters.every(({ alive }) => !alive), 1_000)).toBeDefined()
+      expectAgreement(world, audit, 5_000)
+      expect(world.living()).toHaveLength(count - 5)
+      for (const { membership, skew } of world.living())
+        expect(membership.quorumUntil(world.now + skew)).toBeGreaterThan(0)
+    }
+  },
+)
+
 test('one that does not vote stays when nobody heard it for 0.7 s, and is down when it hears nobody', () => {
   for (const seed of [1, 2, 3]) {
     const { world } = formed(8, {}, seed)

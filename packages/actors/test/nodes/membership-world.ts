@@ -10,6 +10,7 @@ import { nameOf, type NodeId } from '../../src/core/membership/roster.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
 import { Membership } from '../../src/core/membership/membership.ts'
 import type { Random } from '../../src/testing/simulation/random.ts'
+import { Agenda } from './agenda.ts'
 
 /** The protocol as a release has it. */
 export interface Release {
@@ -42,11 +43,6 @@ export interface Told {
   readonly node: SimNode
   readonly effect: MembershipEffect
 }
-interface Due {
-  readonly at: number
-  readonly order: number
-  readonly run: () => void
-}
 
 export class World {
   readonly random: Random
@@ -64,12 +60,16 @@ export class World {
   delay = 5
   /** Until when nothing gets through anywhere. */
   darkUntil = 0
+  /** What travels of a message. The receiver's check copies it once more. */
+  copy: (message: object) => unknown = message => structuredClone(message)
   readonly told: Told[] = []
   /** Called after each step of a node, if anything. */
   watch: (node: SimNode, effects: readonly MembershipEffect[]) => void = () => {}
   messages = 0
-  #order = 0
-  #due: Due[] = []
+  readonly #agenda = new Agenda()
+  readonly #byId = new Map<NodeId, SimNode>()
+  /** Who has begun there last. */
+  readonly #byAddress = new Map<string, SimNode>()
 
   constructor(random: Random) {
     this.random = random
@@ -77,22 +77,14 @@ export class World {
 
   // ── time ────────────────────────────────────────────────────────────────────────────────────────────────────
   at(time: number, run: () => void): void {
-    const due = { at: time, order: ++this.#order, run }
-    let [low, high] = [0, this.#due.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (this.#due[middle]!.at > time) low = middle + 1
-      else high = middle
-    }
-    this.#due.splice(low, 0, due)
+    this.#agenda.add(time, run)
   }
   after(ms: number, run: () => void): void {
     this.at(this.now + ms, run)
   }
   run(ms: number): void {
     const end = this.now + ms
-    while (this.#due.length > 0 && this.#due.at(-1)!.at <= end) {
-      const due = this.#due.pop()!
+    for (let due; (due = this.#agenda.take(end)) !== undefined;) {
       this.now = due.at
       due.run()
     }
@@ -139,6 +131,8 @@ export class World {
       links: new Set(),
     }
     this.nodes.push(node)
+    if (!this.#byId.has(node.id)) this.#byId.set(node.id, node)
+    this.#byAddress.set(address, node)
     const tick = (): void => {
       if (!node.alive) return
       this.step(node, { kind: 'tick' })
@@ -174,8 +168,13 @@ export class World {
     }
     return [...found]
   }
+  /** Nobody looks at the dead any more: each of 1,000 holds a megabyte. */
+  forgetEnded(): void {
+    for (const { id, alive } of this.nodes) if (!alive) this.#byId.delete(id)
+    this.nodes.splice(0, Infinity, ...this.nodes.filter(({ alive }) => alive))
+  }
   get(id: NodeId): SimNode | undefined {
-    return this.nodes.find(node => node.id === id)
+    return this.#byId.get(id)
   }
 
   step(node: SimNode, event: MembershipEvent): void {
@@ -202,7 +201,7 @@ export class World {
 
   // ── the network ─────────────────────────────────────────────────────────────────────────────────────────────
   passes(from: NodeId, to: NodeId): boolean {
-    return this.now >= this.darkUntil && !this.cut.has(`${nameOf(from)}>${nameOf(to)}`)
+    return this.now >= this.darkUntil && (this.cut.size === 0 || !this.cut.has(`${nameOf(from)}>${nameOf(to)}`))
   }
   cutBoth(a: SimNode, b: SimNode): void {
     this.cutOne(a, b)
@@ -225,7 +224,7 @@ export class World {
   }
   #send(node: SimNode, { to, message }: Extract<MembershipEffect, { kind: 'send' }>): void {
     this.messages++
-    const wire = structuredClone(node.release.forWire(message))
+    const wire = this.copy(node.release.forWire(message))
     const times = this.random.unit() < this.doubles ? 2 : 1
     for (let i = 0; i < times; i++) {
       if (this.random.unit() < this.loss || !node.links.has(to)) continue
@@ -243,7 +242,7 @@ export class World {
     const fail = (why: 'refused' | 'replaced' | 'self' | 'unreachable', ms: number): void =>
       this.after(ms, () => this.step(node, { kind: 'failed', why, ...about }))
     this.after(this.#latency(), () => {
-      const target = this.nodes.findLast(one => addresses.some(each => each.replace('also-', '') === one.address))
+      const target = addresses.map(each => this.#byAddress.get(each.replace('also-', ''))).find(Boolean)
       if (target === undefined) return fail('refused', this.#latency())
       if (target === node) return fail('self', this.#latency())
       if (!this.passes(node.id, target.id) || !this.passes(target.id, node.id)) return fail('unreachable', 100)
@@ -290,13 +289,16 @@ export class World {
   pause(node: SimNode, ms: number): void {
     node.pausedUntil = Math.max(node.pausedUntil, this.now + ms)
   }
-  leave(node: SimNode, ms: number): void {
+  /** `waits`: until it may go, as `leave()` does. A system that is closed does not, nor one of an earlier release. */
+  leave(node: SimNode, ms: number, waits = node.release === CURRENT): void {
     this.step(node, { kind: 'leave' })
-    this.after(ms, () => {
+    const go = (): void => {
+      if (waits && !node.membership.mayGo(this.now + node.skew)) return this.after(5, go)
       this.step(node, { kind: 'left' })
       node.left = !node.expelled
       // what it has sent goes out before its connections close
       this.after(this.delay + 1, () => this.kill(node, true))
-    })
+    }
+    this.after(ms, go)
   }
 }

@@ -105,8 +105,8 @@ export class Council {
    */
   ages(peer: Peer, now: number): [NodeId, number][] {
     const ages: [NodeId, number][] = []
-    if (this.isLed && !this.isVoter(this.self)) return ages
-    const { members = [], voters = [] } = this.roster ?? {}
+    if (this.roster === undefined || (isLed(this.roster) && !this.isVoter(this.self))) return ages
+    const { members, voters } = this.roster
     for (const id of this.isVoter(peer.id) ? voters : members) {
       if (id === this.self || id === peer.id) continue
       const own = this.#peers.get(id)?.silence(now) ?? Infinity
@@ -231,16 +231,32 @@ export class Council {
   }
   /**
    * All members vote where they are few, or one of them has an earlier release, which knows nothing else: also one that
-   * is left out only now, as it may pass on what is voted on. Who votes goes on, unless a place has nobody who does.
+   * is left out only now, as it may pass on what is voted on. Who votes goes on, unless a place has nobody who does,
+   * or it leaves and another one can take its vote: a deployment may end all voters at once.
    */
   #elect(members: readonly NodeId[]): readonly NodeId[] {
     const canBeLed = (id: NodeId): boolean => {
       return id === this.self || (isLed(this.roster!) && this.isMember(id)) || this.#peers.get(id)?.canBeLed === true
     }
     if (members.length <= this.#most || ![...this.roster!.members, ...members].every(canBeLed)) return members
-    const others = members.filter(id => !this.isVoter(id) && this.#isReady(id))
-    const candidates = [...members.filter(id => this.isVoter(id)), ...others]
-    return electorate(candidates, this.#most, id => this.#placesOf(this.#members.get(id)!))
+    const voters = members.filter(id => this.isVoter(id))
+    const candidates = [...voters.filter(id => !this.#leaves(id)), ...members.filter(id => this.#isHeir(id))]
+    const elected = electorate(candidates, this.#most, id => this.#placesOf(this.#members.get(id)!))
+    return [...elected, ...voters.filter(id => this.#leaves(id))].slice(0, this.#most)
+  }
+  #leaves(id: NodeId): boolean {
+    return this.#members.get(id)?.state === 'leaving'
+  }
+  /** Whether it could take the place of one that votes. */
+  #isHeir(id: NodeId): boolean {
+    return !this.isVoter(id) && this.#isReady(id) && !this.#leaves(id)
+  }
+  /** Whether this node has a vote that another member could have. */
+  get canHandOver(): boolean {
+    if (!this.isLed || !this.isVoter(this.self)) return false
+    const { members, voters } = this.roster!
+    // more than usual: the heirs vote already, and the next roster is without those who leave
+    return voters.length > this.#most || members.some(id => this.#isHeir(id))
   }
   /**
    * A vote cannot be taken back when a slow one is heard again. So none begins before the leases have run out for which

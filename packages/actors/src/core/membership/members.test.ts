@@ -52,6 +52,15 @@ test('the living one of a name is found, the first where several want it; of the
   expect(members.ended('n299~1')).toBe(true)
 })
 
+test('however many members end at once, none is forgotten before a roster can have left it out', () => {
+  const members = new Members()
+  const ids = Array.from({ length: 1_000 }, (_, i) => `n${i}~1`)
+  for (const id of ids) members.merge(fact(id, 'up'), false)
+  for (const id of ids.slice(1)) members.raise(id, 'down', 'its zone is lost')
+  expect(ids.filter(id => !members.ended(id))).toEqual(['n0~1'])
+  expect(members.living).toBe(1)
+})
+
 test('a newcomer hears of all in messages that are not too long, and of the ended only that they have', () => {
   const members = new Members()
   const about = new Uint8Array(16_000)

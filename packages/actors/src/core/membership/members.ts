@@ -22,11 +22,14 @@ export interface Fact {
 }
 
 const RANK: Record<FactState, number> = { joining: 0, up: 1, leaving: 2, down: 3, left: 4 }
-/** Of those that have ended so many are remembered; an older one that turns up is known by the roster that it lacks. */
+/**
+ * Of those that have ended so many are remembered, or as many as have lived at one time: these may all end before a
+ * roster leaves them out. An older one that turns up is known by the roster that it lacks.
+ */
 export const REMEMBERED = 256
 /**
- * Bytes of facts in one message: a beat holds 64 KiB, and rosters and votes need room, too. The longest fact takes
- * less.
+ * Bytes of facts in one message: a beat of up to 64 KiB goes ahead of all else, and rosters and votes need room, too.
+ * The longest fact takes less.
  */
 const MOST_NEWS = 40_000
 const FACT_BYTES = 70
@@ -45,7 +48,9 @@ const NOTHING = new Uint8Array()
 
 interface Entry {
   fact: Fact
+  /** The number of its last change, and of its first. */
   changed: number
+  readonly added: number
 }
 
 export interface FactChange {
@@ -58,11 +63,20 @@ export class Members {
   readonly #byName = new Map<string, Set<NodeId>>()
   /** Whose ends this node has seen by itself. */
   readonly #witnessed = new Set<NodeId>()
-  /** How many have not ended. */
-  living = 0
+  /** Who has ended, by their last changes. */
+  readonly #ended = new Set<NodeId>()
+  /** The changes in their order, so that the news is found without a look at all. Some are out of date. */
+  #log: { readonly entry: Entry; readonly changed: number }[] = []
+  #remembered = REMEMBERED
+  /** Who has changed or was dropped, and whom the table's owner has added: these are to be looked at. */
+  readonly touched = new Set<NodeId>()
   /** Counts the changes. */
   changes = 0
 
+  /** How many have not ended. */
+  get living(): number {
+    return this.#entries.size - this.#ended.size
+  }
   get(id: NodeId): Fact | undefined {
     return this.#entries.get(id)?.fact
   }
@@ -70,24 +84,36 @@ export class Members {
     return [...this.#entries.values()].map(({ fact }) => fact)
   }
   ended(id: NodeId): boolean {
-    const fact = this.get(id)
-    return fact !== undefined && hasEnded(fact.state)
+    return this.#ended.has(id)
   }
   /** The living member of that name, the earlier one where two try to join. */
   named(name: string): Fact | undefined {
-    const all = Array.from(this.#byName.get(name) ?? [], id => this.get(id)!)
-    const living = all.filter(({ state }) => !hasEnded(state))
-    return living.toSorted((a, b) => RANK[b.state] - RANK[a.state] || compareIds(a.id, b.id))[0]
+    let first: Fact | undefined
+    for (const id of this.#byName.get(name) ?? []) {
+      const fact = this.get(id)!
+      if (hasEnded(fact.state)) continue
+      if (first === undefined || (RANK[first.state] - RANK[fact.state] || compareIds(id, first.id)) < 0) first = fact
+    }
+    return first
   }
   /** The changes behind that number, as many as fit into a message, and up to which number these are all. */
   since(seen: number): { facts: Fact[]; version: number } {
-    if (seen === this.changes) return { facts: [], version: seen }
-    const news = [...this.#entries.values()].filter(({ changed }) => changed > seen)
-    news.sort((a, b) => a.changed - b.changed)
+    const facts: Fact[] = []
     let room = MOST_NEWS
-    const end = news.findIndex(({ fact }) => (room -= bytesOf(fact)) < 0)
-    const version = end < 0 ? this.changes : news[end]!.changed - 1
-    return { facts: news.slice(0, end < 0 ? undefined : end).map(({ fact }) => fact), version }
+    const first = this.#log.findLastIndex(({ changed }) => changed <= seen) + 1
+    for (const { entry, changed } of this.#log.slice(first)) {
+      if (entry.changed !== changed) continue
+      if ((room -= bytesOf(entry.fact)) < 0) return { facts, version: changed - 1 }
+      facts.push(entry.fact)
+    }
+    return { facts, version: this.changes }
+  }
+  /** Those who are `touched`, in the order of `all`. They are not any more. */
+  takeTouched(): NodeId[] {
+    const placeOf = (id: NodeId): number => this.#entries.get(id)?.added ?? 0
+    const ids = [...this.touched].toSorted((a, b) => placeOf(a) - placeOf(b))
+    if (ids.length > 0) this.touched.clear()
+    return ids
   }
 
   /**
@@ -102,7 +128,7 @@ export class Members {
   }
   /** All of it is news again, for everybody. */
   renew(): void {
-    for (const entry of this.#entries.values()) entry.changed = ++this.changes
+    for (const entry of this.#entries.values()) this.#note(entry)
   }
 
   /** Takes in a fact; what its state was before, where that has changed. `told`: the node itself says so. */
@@ -119,48 +145,57 @@ export class Members {
     const { state, why } = rises ? theirs : ours
     const { addresses, about, version } = newer
     entry.fact = lasting({ id: ours.id, state, why, addresses, about, version })
-    if (rises || !told) entry.changed = ++this.changes
-    if (rises && hasEnded(state) && !hasEnded(ours.state)) {
-      this.living--
-      this.#forget()
-    }
+    if (rises || !told) this.#note(entry)
     return rises ? { fact: entry.fact, from: ours.state } : undefined
   }
   /** Raises a member's state; `isWitnessed`: by what this node alone may know. */
   raise(id: NodeId, state: FactState, why: string, isWitnessed = false): FactChange | undefined {
     if (isWitnessed) this.#witnessed.add(id)
-    const nothing = { addresses: [], about: new Uint8Array(), version: 0 }
-    return this.merge({ ...nothing, ...this.get(id), id, state, why }, false)
+    const known = this.get(id)
+    if (known !== undefined && RANK[known.state] >= RANK[state]) return undefined
+    const { addresses = [], about = NOTHING, version = 0 } = known ?? {}
+    return this.merge({ id, state, why, addresses, about, version }, false)
   }
   /** What this node tells of itself, anew: everybody is to hear it. */
   tell(id: NodeId, about: Uint8Array): void {
     const entry = this.#entries.get(id)!
     entry.fact = { ...entry.fact, about, version: entry.fact.version + 1 }
-    entry.changed = ++this.changes
+    this.#note(entry)
   }
 
   /** A joiner that is not heard of any more: it has not ended, as far as anybody knows. */
   drop(id: NodeId): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
-    if (!hasEnded(entry.fact.state)) this.living--
+    entry.changed = 0
     this.#entries.delete(id)
+    this.#ended.delete(id)
+    this.touched.add(id)
     this.#witnessed.delete(id)
     const same = this.#byName.get(nameOf(id))!
     same.delete(id)
     if (same.size === 0) this.#byName.delete(nameOf(id))
   }
   #add(fact: Fact): void {
-    const { id, state } = fact
-    this.#entries.set(id, { fact, changed: ++this.changes })
+    const { id } = fact
+    const entry = { fact, changed: 0, added: this.changes + 1 }
+    this.#entries.set(id, entry)
     const same = this.#byName.get(nameOf(id)) ?? new Set()
     this.#byName.set(nameOf(id), same.add(id))
-    if (hasEnded(state)) this.#forget()
-    else this.living++
+    this.#note(entry)
+    this.#remembered = Math.max(this.#remembered, this.living)
   }
-  #forget(): void {
-    const ended = [...this.#entries.values()].filter(({ fact }) => hasEnded(fact.state))
-    const oldest = ended.toSorted((a, b) => a.changed - b.changed).slice(0, Math.max(0, ended.length - REMEMBERED))
-    for (const { fact } of oldest) this.drop(fact.id)
+  /** It has changed. */
+  #note(entry: Entry): void {
+    const { id, state } = entry.fact
+    entry.changed = ++this.changes
+    this.touched.add(id)
+    this.#log.push({ entry, changed: entry.changed })
+    if (this.#log.length > 2 * this.#entries.size)
+      this.#log = this.#log.filter(one => one.changed === one.entry.changed)
+    if (!hasEnded(state)) return
+    this.#ended.delete(id)
+    this.#ended.add(id)
+    if (this.#ended.size > this.#remembered) this.drop(this.#ended.values().next().value!)
   }
 }

@@ -25,8 +25,12 @@ import { assertNever } from '../platform.ts'
 const MOST_MEMBERS = 1_024
 /** A joiner that has been silent for so long is forgotten, ms. */
 const GIVEN_UP = 10_000
+/** A voter that leaves waits so long at most for another one to take its vote, ms. */
+const HAND_OVER = 2_000
 /** What two heartbeats are apart at least, ms. */
 const TICK = 1 / 1_024
+/** So many peers are told each piece of news at once. More of them have it with their next answers, or a roster. */
+const CROWD = 32
 
 export class Membership {
   readonly id: NodeId
@@ -38,8 +42,6 @@ export class Membership {
   readonly #view: View
   readonly #refusals = new Set<string>()
   #effects: MembershipEffect[] = []
-  /** As of the last look at all peers: the changes of members, and the roster. */
-  #seen = [-1, -1]
   /** Who is to hear from this node at once. */
   readonly #urgent = new Set<NodeId>()
   /** Who has asked this node. */
@@ -49,6 +51,7 @@ export class Membership {
   #beatAt: number
   /** Of the last heartbeats: each has a later time. */
   #at = 0
+  #leavesSince = Infinity
   #left = false
   #over = false
 
@@ -83,6 +86,10 @@ export class Membership {
     if (this.#over || this.#left || !this.#council.isVoter(this.id)) return undefined
     return this.#council.quorum.side(this.#council.rosters, now)
   }
+  /** Whether one that has said that it leaves may say that it has left: it takes no vote with it that could stay. */
+  mayGo(now: number): boolean {
+    return now >= this.#leavesSince + HAND_OVER || this.quorumUntil(now) <= now || !this.#council.canHandOver
+  }
   get roster(): Roster | undefined {
     return this.#council.roster
   }
@@ -101,8 +108,9 @@ export class Membership {
   step(event: MembershipEvent, now: number): MembershipEffect[] {
     if (this.#over) return []
     this.#pass(now)
+    const { number } = this.#council
     this.#take(event)
-    if (!this.#over) this.#settle(event.kind === 'received' ? event.from : undefined)
+    if (!this.#over) this.#settle(number === this.#council.number ? subjectOf(event) : undefined)
     const effects = this.#effects
     this.#effects = []
     return effects
@@ -136,6 +144,7 @@ export class Membership {
       case 'about':
         return this.#members.tell(this.id, event.about)
       case 'leave':
+        this.#leavesSince = Math.min(this.#leavesSince, this.#now)
         return this.#announce('leaving', 'it leaves')
       case 'left':
         this.#announce('left', 'it has left')
@@ -150,9 +159,9 @@ export class Membership {
     for (const id of this.#peers.keys()) this.#urgent.add(id)
   }
   /** Everybody is to hear the news at once: of members that do not vote, from voters. */
-  #spread(): void {
-    for (const { id, lists } of this.#peers.values())
-      if (this.#isVocal || lists || this.#council.isVoter(id)) this.#urgent.add(id)
+  #spread(toAll = this.#peers.size <= CROWD): void {
+    for (const id of this.#council.roster?.voters ?? []) this.#urgent.add(id)
+    if (toAll) for (const { id, lists } of this.#peers.values()) if (this.#isVocal || lists) this.#urgent.add(id)
   }
   /** Whether it passes on to all what it hears: members that vote do. */
   get #isVocal(): boolean {
@@ -160,8 +169,8 @@ export class Membership {
   }
   /** Who votes is to hear of a vote at once. */
   #spreadVote(): void {
-    const { isLed } = this.#council
-    for (const id of this.#peers.keys()) if (!isLed || this.#council.isVoter(id)) this.#urgent.add(id)
+    const { isLed, roster } = this.#council
+    for (const id of isLed ? roster!.voters : this.#peers.keys()) this.#urgent.add(id)
   }
 
   #connected(id: NodeId): void {
@@ -215,6 +224,7 @@ export class Membership {
     const { roster } = this.#council
     if (roster !== undefined && message.cluster !== '' && message.cluster !== roster.cluster) return
     peer.trust(message, this.#now)
+    this.#council.quorum.heard(peer, this.#now)
     if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
     // an earlier release passes on a roster as if all voted: which is so where it is a member itself
     const isWhole = message.canBeLed || message.roster?.members.includes(from) === true
@@ -290,12 +300,12 @@ export class Membership {
     }
   }
 
-  /** `from`: who has said something, where nothing else has happened. If that is no news, all others are as before. */
-  #settle(from?: NodeId): void {
+  /** `subject`: the one node that an event was about. All others are as before, unless there was news of them. */
+  #settle(subject: NodeId | undefined): void {
     if (this.#council.roster === undefined) this.#mayFound()
-    const only = from !== undefined && this.#isSeen ? from : undefined
-    const peer = only === undefined ? undefined : this.#peers.get(only)
-    for (const one of only === undefined ? this.#peers.values() : peer ? [peer] : []) this.#attend(one)
+    const { touched } = this.#members
+    if (subject !== undefined) touched.add(subject)
+    for (const peer of subject === undefined ? this.#peers.values() : this.#those(touched)) this.#attend(peer)
     const linked = (id: NodeId): boolean => this.#peers.get(id)?.connected === true
     this.#effects.push(...this.#seeds.dial(linked, this.#council.isMember(this.id), this.#now))
     for (;;) {
@@ -304,20 +314,16 @@ export class Membership {
       const spreads = this.#council.votes.motion?.ballot.by === this.id
       this.#adopt(roster)
       if (this.#over) return
-      if (spreads) this.#spread()
+      if (spreads) this.#spread(true)
     }
-    this.#effects.push(...this.#view.changes(this.#now, this.#isSeen ? only : undefined))
-    this.#seen = [this.#members.changes, this.#council.number]
+    this.#effects.push(...this.#view.changes(this.#now))
     if (!this.#left) this.#effects.push(...this.#view.quorum(this.quorumUntil(this.#now), this.#now))
     this.#beat()
-  }
-  get #isSeen(): boolean {
-    return this.#seen[0] === this.#members.changes && this.#seen[1] === this.#council.number
   }
   #mayFound(): void {
     if (!this.#seeds.mayFound(this.#peers, id => this.#members.ended(id), this.#now)) return
     this.#adopt({ cluster: this.id, number: 1, members: [this.id], voters: [this.id], by: this.id })
-    this.#spread()
+    this.#spread(true)
   }
   #attend(peer: Peer): void {
     const { id } = peer
@@ -330,7 +336,8 @@ export class Membership {
       if (!this.#council.isMember(id)) this.#peers.delete(id)
       return
     }
-    peer.judge(this.#now)
+    if (peer.judge(this.#now)) this.#members.touched.add(id)
+    if (peer.connected && this.#council.isMember(id)) return
     const { state, addresses } = this.#members.get(id) ?? { state: 'joining', addresses: [] }
     if (state === 'joining' && !this.#council.isMember(id) && peer.silence(this.#now) > GIVEN_UP)
       return this.#giveUp(peer)
@@ -440,3 +447,7 @@ export class Membership {
   }
 }
 const NO_SILENCES = new Uint8Array()
+
+function subjectOf(event: MembershipEvent): NodeId | undefined {
+  return event.kind === 'received' ? event.from : 'id' in event ? event.id : undefined
+}

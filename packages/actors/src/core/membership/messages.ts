@@ -108,28 +108,28 @@ const list =
   <T>(each: Check<T>, most: number): Check<T[]> =>
   (value, path) =>
     Array.isArray(value) && value.length <= most
-      ? Array.from(value, (one: unknown, i) => each(one, `${path}[${i}]`))
+      ? [...(value as unknown[])].map((one, i) => each(one, `${path}[${i}]`))
       : wrong(path, `list of ${most} at most`)
 const distinct =
   <T>(each: Check<T>, keyOf: (one: T) => unknown): Check<T[]> =>
   (value, path) => {
     const found = list(each, MOST.members)(value, path)
-    return new Set(found.map(keyOf)).size === found.length ? found : wrong(path, 'list without repetitions')
+    const repeats = found.length > 1 && new Set(found.map(keyOf)).size < found.length
+    return repeats ? wrong(path, 'list without repetitions') : found
   }
 const orNull =
   <T>(check: Check<T>): Check<T | null> =>
   (value, path) =>
     value === null ? null : check(value, path)
-const record =
-  <T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Check<T> =>
-  (value, path) => {
+function record<T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Check<T> {
+  const checks = Object.entries<Check<unknown>>(fields).map(([key, check]) => ({ key, check, step: `.${key}` }))
+  return (value, path) => {
     if (typeof value !== 'object' || value === null) return wrong(path, 'object')
-    const made: Partial<T> = {}
-    for (const key of Object.keys(fields) as (keyof T & string)[]) {
-      made[key] = fields[key]((value as Record<string, unknown>)[key], `${path}.${key}`)
-    }
+    const made: Record<string, unknown> = {}
+    for (const { key, check, step } of checks) made[key] = check((value as Record<string, unknown>)[key], path + step)
     return made as T
   }
+}
 
 const ids = distinct(id, one => one)
 const why = text(MOST.why)

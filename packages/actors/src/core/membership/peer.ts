@@ -13,6 +13,8 @@ import type { MembershipTimes } from './times.ts'
 import type { Beat } from './messages.ts'
 import { compareIds, type NodeId } from './roster.ts'
 
+const NO_AGES: ReadonlyMap<NodeId, number> = new Map()
+
 export class Peer {
   readonly id: NodeId
   readonly #times: MembershipTimes
@@ -48,7 +50,7 @@ export class Peer {
   lists = false
   /** It has heard this node. */
   knows = false
-  ages: ReadonlyMap<NodeId, number> = new Map()
+  ages: ReadonlyMap<NodeId, number> = NO_AGES
   /** Of a release in which a few may vote for all. */
   canBeLed = false
   /** These two do not beat to each other all the time. */
@@ -69,7 +71,7 @@ export class Peer {
   constructor(id: NodeId, self: NodeId, times: MembershipTimes, now: number) {
     this.id = id
     this.#times = times
-    this.detector = new FailureDetector({ every: times.every, silence: times.silence, steady: times.steady }, now)
+    this.detector = new FailureDetector(times, now)
     this.reached = now
     this.#since = now
     this.touched = this.reported = this.#known = now
@@ -120,7 +122,7 @@ export class Peer {
     this.founds = beat.founds
     this.lists = beat.lists
     this.knows ||= beat.heard >= 0
-    this.ages = new Map(beat.ages)
+    this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
     this.canBeLed = beat.canBeLed
     return true
   }
@@ -189,9 +191,12 @@ export class Peer {
     const unanswered = this.isDistant && this.#needed !== undefined ? now - Math.max(this.#came, this.#needed) : 0
     return Math.max(this.silence(now), unanswered)
   }
-  /** Whether it is suspicious. What voters know of a distant one takes its time until it is here. */
-  judge(now: number): void {
-    this.detector.judge(now, this.absence(now) - (this.isDistant ? 2 * this.#times.every : 0))
+  /**
+   * Finds out whether it is suspicious: true if that has changed. What voters know of a distant one takes its time until
+   * it is here.
+   */
+  judge(now: number): boolean {
+    return this.detector.judge(now, this.absence(now) - (this.isDistant ? 2 * this.#times.every : 0)) !== undefined
   }
   /** For how long it has not heard this node, ms; a distant one, since there was something to hear. */
   #unreached(now: number): number {

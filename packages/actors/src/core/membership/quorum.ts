@@ -19,6 +19,8 @@ export class Quorum {
   /** Who has ended, whether this node had a quorum then or not; and when it last heard of one. */
   readonly #known = new Set<NodeId>()
   #lastEnd = -Infinity
+  /** Peers that have said lately that they have a quorum: a few of however many. */
+  readonly #lenders = new Set<Peer>()
 
   /** `most`: how many vote where there are more members. */
   constructor(self: NodeId, peers: ReadonlyMap<NodeId, Peer>, times: MembershipTimes, most: number) {
@@ -54,6 +56,12 @@ export class Quorum {
     return rosters.every(({ voters }) => voters.includes(this.#self))
   }
 
+  /** That one has been heard: it may lend its quorum. */
+  heard(peer: Peer, now: number): void {
+    if (peer.quorum <= now || this.#lenders.has(peer)) return
+    for (const one of this.#lenders) if (one.quorum <= now) this.#lenders.delete(one)
+    this.#lenders.add(peer)
+  }
   /** Takes note of voters that have ended, if this node may. */
   heed(rosters: readonly Roster[], ended: (id: NodeId) => boolean, now: number): void {
     const news = rosters[0]!.voters.filter(id => !this.#ends.has(id) && ended(id))
@@ -88,10 +96,10 @@ export class Quorum {
   side(rosters: readonly Roster[], now: number): NodeId[] | undefined {
     return this.#direct(rosters, now) ? rosters[0]!.voters.filter(id => this.holds(id, now)) : undefined
   }
-  /** Until when this node has a quorum, if no lease is renewed; 0: it has none. */
+  /** Until when this member has a quorum, if no lease is renewed; 0: it has none. */
   until(rosters: readonly Roster[], now: number): number {
-    const isMember = rosters.every(({ members }) => members.includes(this.#self))
-    return isMember ? Math.max(this.#directUntil(rosters, now), this.#through(now)) : 0
+    const stays = rosters[1]?.members.includes(this.#self) ?? true
+    return stays ? Math.max(this.#directUntil(rosters, now), this.#through(now)) : 0
   }
   #directUntil(rosters: readonly Roster[], now: number): number {
     if (!this.#direct(rosters, now)) return 0
@@ -101,8 +109,9 @@ export class Quorum {
   }
   #through(now: number): number {
     let until = 0
-    for (const { lease, quorum } of this.#peers.values()) {
-      if (lease > now && quorum > now) until = Math.max(until, Math.min(lease, quorum))
+    for (const peer of this.#lenders) {
+      const { id, lease, quorum } = peer
+      if (lease > now && quorum > now && this.#peers.get(id) === peer) until = Math.max(until, Math.min(lease, quorum))
     }
     return until
   }

@@ -42,20 +42,22 @@ export class View {
     return state === 'up' && this.#peers.get(id)?.detector.suspected === true ? 'suspect' : state
   }
 
-  /** What has changed of the members since the last time; of `only` one, where nothing else can have. */
-  *changes(now: number, only?: NodeId): Generator<MembershipEffect> {
-    const one = only === undefined ? undefined : this.#members.get(only)
-    for (const fact of only === undefined ? this.#members.all() : one === undefined ? [] : [one]) {
+  /** What has changed of the members since the last time; the table knows of whom something can have. */
+  *changes(now: number): Generator<MembershipEffect> {
+    for (const id of this.#members.takeTouched()) {
+      const fact = this.#members.get(id)
+      if (fact === undefined) {
+        this.#shown.delete(id)
+        continue
+      }
       const to = this.#stateOf(fact)
-      const from = this.#shown.get(fact.id)
+      const from = this.#shown.get(id)
       if (from === to) continue
-      this.#shown.set(fact.id, to)
+      this.#shown.set(id, to)
       const why =
-        to === 'suspect' ? this.#suspicion(fact.id, now) : from === 'suspect' && to === 'up' ? 'heard again' : fact.why
+        to === 'suspect' ? this.#suspicion(id, now) : from === 'suspect' && to === 'up' ? 'heard again' : fact.why
       yield { kind: 'changed', member: this.#member(fact), from, to, why }
     }
-    if (only !== undefined) return
-    for (const id of this.#shown.keys()) if (this.#members.get(id) === undefined) this.#shown.delete(id)
   }
   #suspicion(id: NodeId, now: number): string {
     const peer = this.#peers.get(id)!

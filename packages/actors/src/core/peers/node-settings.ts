@@ -82,7 +82,7 @@ export type Unconfirmed = readonly [id: string, bytes: number]
 export type HubOrder =
   | { readonly kind: 'behaviors'; readonly behaviors: readonly string[] }
   | { readonly kind: 'leave' }
-  /** `said` tells when others have received all that this node has sent. */
+  /** `said` tells when others have received all that this node has sent, and another one has its vote. */
   | { readonly kind: 'say' }
   /** `unconfirmed` tells it. */
   | { readonly kind: 'measure' }

@@ -297,7 +297,7 @@ class HubThread {
         this.#behaviors = order.behaviors
         return this.#members && this.#tellAbout()
       case 'say':
-        return void this.#sent(() => this.#hub.pending).then(() => this.#news({ kind: 'said' }))
+        return void this.#say()
       case 'measure':
         return this.#news({ kind: 'unconfirmed', links: this.#hub.unconfirmed })
       case 'leave':
@@ -308,6 +308,11 @@ class HubThread {
       case 'close':
         return void this.#close()
     }
+  }
+  async #say(): Promise<void> {
+    while (this.#members?.mayGo === false) await setTimeout(PAUSE)
+    await this.#sent(() => this.#hub.pending)
+    this.#news({ kind: 'said' })
   }
   /** Resolves when others have received all that was sent, or after a while. */
   async #sent(isPending: () => boolean): Promise<void> {

@@ -99,6 +99,10 @@ export class HubMembers {
     this.#parts.lease.renew(this.#membership.quorumUntil(now), now)
     for (const effect of effects) this.#do(effect)
   }
+  /** Whether this node may say that it has left. */
+  get mayGo(): boolean {
+    return this.#membership.mayGo(this.#parts.now())
+  }
   tick(): void {
     this.#need()
     this.step({ kind: 'tick' })
