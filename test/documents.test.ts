@@ -2,7 +2,8 @@
 // file, threads included, on the packages as they are published. It prints what the `text` block behind it says. (A
 // block that is a test file, as in docs/testing.md, is run by packages/actors/test/simulation-docs.test.ts.)
 // docs/errors.md names every error, ARCHITECTURE.md every room; and links lead somewhere.
-import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import * as actors from '@troupe/actors'
 import { describe, expect, inject, test } from 'vitest'
@@ -47,7 +48,10 @@ describe.each(programs)('$at', ({ at, code, prints }) => {
   test.skipIf(code.includes('NATS_URL') && server === undefined)(
     'runs, ends by itself, and prints what the document says',
     async () => {
-      const { stdout, stderr } = await node([`${at}.ts`], { cwd: folder, timeout: 120_000, env: { NATS_URL: server } })
+      // nodes find each other in the folder for temporary files: also those of the same program in another checkout
+      using own = mkdtempDisposableSync(join(tmpdir(), 'doc-'))
+      const env = { NATS_URL: server, TMPDIR: own.path, XDG_RUNTIME_DIR: undefined }
+      const { stdout, stderr } = await node([`${at}.ts`], { cwd: folder, timeout: 120_000, env })
       expect(stderr).toBe('')
       expect(stdout).toBe(prints)
     },

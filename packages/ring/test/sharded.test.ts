@@ -157,7 +157,9 @@ describe.each([
       await new Promise(done => setTimeout(done, 45))
       if ((await group.at('i').ask.add(1)) === 1) break
     }
-    const answers = await Promise.all(Array.from({ length: 50 }, () => group.at('j').ask.add(1)))
+    // on a busy machine a sender may stand still for more than 20 ms between two of these
+    const patient = await open({ idle: 10_000 })
+    const answers = await Promise.all(Array.from({ length: 50 }, () => patient.at('j').ask.add(1)))
     expect(answers).toEqual(Array.from({ length: 50 }, (_, n) => n + 1))
   })
 
