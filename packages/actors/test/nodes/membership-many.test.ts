@@ -1,6 +1,6 @@
 // Many nodes start at once, all of them restart, and a third of them is lost. Simulated.
 //
-// With 1,000 nodes it takes some 20 minutes and 4 GB, as each has each other one as a peer:
+// With 1,000 nodes it takes some 40 minutes and 4 GB, as each has each other one as a peer:
 //   COUNT=1000 NODE_OPTIONS=--max-old-space-size=8000 pnpm test:long membership-many
 import { expect, test } from 'vitest'
 import type { MembershipEffect } from '../../src/core/membership/events.ts'
