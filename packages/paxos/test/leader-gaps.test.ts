@@ -5,6 +5,7 @@ import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { replicas, replicated } from '@troupe/paxos'
 import { expect, test, vi } from 'vitest'
 import { nodeReplicas } from '../src/hosting/node-replicas.ts'
+import { ReplicaDriver } from '../src/hosting/replica-driver.ts'
 import { account } from './fixtures/replicated-actors.ts'
 
 /** How many leaders each test takes away. */
@@ -88,4 +89,27 @@ test('a client of a group without a majority looks for its replicas a few times 
     expect(asked.mock.calls.length).toBeLessThan(50)
   }
   await simulateNodes(1, run, { nodes: 4, latency: LATENCY })
+})
+
+// Followers named a leader that had stepped down, and the client sent all its calls there again with each round trip
+test('a client does not go back and forth between replicas of which none leads', async () => {
+  const sent = vi.spyOn(ReplicaDriver.prototype, 'submit')
+  const run = async (cluster: SimulatedNodes): Promise<void> => {
+    const client = cluster.system(CLIENT)
+    const ref = await client.spawn(kind, 0)
+    await ref.ask.deposit(1)
+    const between = (what: 'cut' | 'mend'): void => {
+      for (const one of REPLICAS) for (const other of REPLICAS) if (one !== other) cluster[what](one, other)
+    }
+    between('cut')
+    await client.sleep(800)
+    sent.mockClear()
+    const answer = ref.ask.deposit(1)
+    await client.sleep(500)
+    expect(sent.mock.calls.length).toBeGreaterThan(0)
+    expect(sent.mock.calls.length).toBeLessThanOrEqual(3 * REPLICAS.length)
+    between('mend')
+    expect(await answer).toBe(2)
+  }
+  for (let seed = 1; seed <= 5; seed++) await simulateNodes(seed, run, { nodes: 4, latency: LATENCY })
 })

@@ -27,7 +27,7 @@ import { type Calls, type GatewayContext, isIdle, noCalls, type Pending, soon, t
 import type { Answer, Command } from './command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
 import { replicasOf } from './group-status.ts'
-import { follow, idOf, inquire, isBetter, meet, seek, seekMissing } from './leader-search.ts'
+import { follow, hasDenied, idOf, inquire, isBetter, meet, seek, seekMissing, turnedAway } from './leader-search.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import type { Entry, KeyOf, Told } from './replica-driver.ts'
 
@@ -146,7 +146,7 @@ export const gateway = behavior(import.meta, {
       if (isAsked) state.heardAt = clock(ctx)
       let isLost = false
       for (const told of all) isLost = take(ctx, told) || isLost
-      if (isLost && isAsked) follow(ctx, leader)
+      if (isLost && isAsked) turnedAway(ctx, ctx.sender as unknown as Ref<Entry>, leader)
       else if (state.isHeld) soon(ctx)
     },
     settled(ctx, all: readonly (readonly [number, Sealed])[]): void {
@@ -196,8 +196,9 @@ export const gateway = behavior(import.meta, {
         return
       }
       const now = clock(ctx)
-      // any of them would name the one that has not answered
-      if (!state.isCutOff) follow(ctx, state.contacts[Math.floor(ctx.random() * found.length)])
+      // where it is cut off, any of them would name the one that has not answered
+      const untried = state.isCutOff ? [] : found.filter(({ ref }) => !hasDenied(ctx, ref))
+      if (untried.length > 0) follow(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
       else if (fresh.length > 0 || now - state.inquiredAt > SILENCE) inquire(ctx, now) // a new one remembers nobody who has asked
     },
     ended(ctx, id: string, _how: Ended): void {

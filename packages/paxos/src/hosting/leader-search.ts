@@ -2,9 +2,11 @@
 //
 //   a follower leads, or knows who does ─▶ it says so ─▶ followed
 //   the leader has ended, or is silent ──▶ all replicas that are known are asked, and looked for
+//   it says that it does not lead ─────▶ whom it names is followed, unless that one has just said the same
 //
-// Invariants: each replica that is known has been asked to say when another one leads. A later ballot wins. All that was
-// not answered goes to the next leader, in order.
+// Invariants: each replica that is known has been asked to say when another one leads. A later ballot wins, and what a
+// replica says of itself counts for more than what others say of it. All that was not answered goes to the next leader,
+// in order.
 import type { AnyRef, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
 import { type Ballot, compareBallots } from '../ballot.ts'
@@ -17,6 +19,11 @@ import type { Entry } from './replica-driver.ts'
 const [AGAIN, LONGEST] = [1_000, 30_000]
 /** ms after which a look that is not over may wait for a node that stands still, and another one begins. */
 const STUCK = 250
+/**
+ * ms for which a replica that does not lead is asked again only if it says itself that it does. Followers name their last
+ * leader until there is another one: going there again and again would take the processors from the election.
+ */
+const DENIED = 250
 
 export function idOf(ref: Ref<Entry> | undefined): string | undefined {
   return (ref as AnyRef | undefined)?.id
@@ -40,7 +47,7 @@ export function isBetter(
 ): boolean {
   const { state } = ctx
   // others may reach one that this client does not reach, or know less than this thread
-  if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader))) return false
+  if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || hasDenied(ctx, leader))) return false
   if (state.leader === undefined) return true
   // a relay is for those who have nobody to ask
   if (isRelayed) return false
@@ -68,6 +75,22 @@ export function follow(ctx: GatewayContext, named: Ref<Entry> | undefined, isRel
   ctx.watch(leader, 'ended', (leader as unknown as AnyRef).id)
   if (state.late.size > 0) leader.tell.waits([...state.late.keys()])
   soon(ctx)
+}
+/** `asked` did not lead when the calls came. `named`: who does now, as far as it knows. */
+export function turnedAway(ctx: GatewayContext, asked: Ref<Entry>, named: Ref<Entry> | undefined): void {
+  const { contacts, denied } = ctx.state
+  const id = idOf(asked)!
+  if (idOf(named) === id) return follow(ctx, named)
+  const now = clock(ctx)
+  for (const [other, at] of denied) if (now - at >= DENIED) denied.delete(other)
+  denied.set(id, now)
+  // it may be about to lead, and has to say so then
+  if (!contacts.some(one => idOf(one) === id)) asked.tell.leads()
+  follow(ctx, named !== undefined && hasDenied(ctx, named) ? undefined : named)
+}
+export function hasDenied(ctx: GatewayContext, replica: Ref<Entry>): boolean {
+  const at = ctx.state.denied.get(idOf(replica)!)
+  return at !== undefined && clock(ctx) - at < DENIED
 }
 /** Whoever has lost its leader waits for no node that stands still: a majority of the replicas knows the next one. */
 export function seek(ctx: GatewayContext): void {
