@@ -52,15 +52,17 @@ test('one replica alone decides once its own disk has it', () => {
   world.agenda.runTo(world.agenda.now + 50)
   expect(replies).toEqual(['opened', 'read'])
 })
-test('a candidate takes no reads: it does not know yet what has been decided', () => {
+/** 'a' of three, which stands for its first ballot; 'b' has answered all rounds but the one that has just begun. */
+function candidate(): Replica<Command, unknown> {
   const machine = { apply: () => 0, query: () => 0, snapshot: () => 0, restore: () => {} }
   const replica = new Replica<Command, unknown>(
     { member: 'a', founders: ['a', 'b', 'c'], machine, electionTimeout: 100 },
     0,
   )
-  for (let round = 1; replica.status.role !== 'candidate'; round++) {
+  for (let round = 1; ; round++) {
     expect(round).toBeLessThan(5)
     replica.step({ on: 'tick' }, replica.deadline)
+    if (replica.status.role === 'candidate') return replica
     const rest = {
       epoch: 0,
       ballot: { round: 0, node: 'b' },
@@ -72,8 +74,22 @@ test('a candidate takes no reads: it does not know yet what has been decided', (
     }
     replica.step({ on: 'message', from: 'b', message: { kind: 'alive', round, ...rest } }, replica.deadline - 1)
   }
+}
+test('a candidate takes no reads: it does not know yet what has been decided', () => {
+  const replica = candidate()
   const effects = replica.step({ on: 'read', id: 1, query: command }, replica.deadline - 1)
   expect(effects).toEqual([{ do: 'reply', id: 1, outcome: { kind: 'not-leader', leader: undefined } }])
+})
+// A long promise kept both busy, so that the heartbeat was answered late: the new leader stepped down at once
+test('the promises of a quorum count as its answers, for the round in which they come', () => {
+  const replica = candidate()
+  const promise = { kind: 'promise', ballot: replica.status.promised!, decided: 0, from: 1, votes: [] } as const
+  for (const from of ['a', 'b']) replica.step({ on: 'message', from, message: promise }, replica.deadline - 1)
+  const roles = [1_000, 2_000].map(now => {
+    replica.step({ on: 'tick' }, now)
+    return replica.status.role
+  })
+  expect(roles).toEqual(['leader', 'follower'])
 })
 // Two of three old voters could not elect a leader, as the disk of one had lost a vote; only the new voter knew that it
 // was no more theirs to do

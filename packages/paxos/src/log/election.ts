@@ -39,7 +39,10 @@ export class Election {
   #answers = new Map<string, Alive>()
   /** Whom it has followed, and who has ended since the last verdict. */
   #ended: string | undefined = undefined
-  /** It leads on in a new epoch, of which the others may not have known yet when they answered. */
+  /**
+   * It leads on although answers of this round are missing: a quorum has just promised, or a new epoch has begun of which
+   * the others may not have known yet.
+   */
   #leadsOn = false
 
   /**
@@ -83,6 +86,10 @@ export class Election {
   heard(from: string, alive: Alive): number {
     if (alive.round === this.#round) this.#answers.set(from, alive)
     return this.#round - alive.round
+  }
+  /** A quorum has promised. Those who had much to tell in their promises may answer the heartbeat late. */
+  won(): void {
+    this.#leadsOn = true
   }
   /** Nobody is missed in this round: a quorum has answered, and whom it follows. */
   isSettled({ members, leads }: ElectionView): boolean {

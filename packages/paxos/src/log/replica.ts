@@ -212,6 +212,7 @@ export class Replica<Command, Reply> {
     if (!this.#leadership.awaits(promise)) return
     this.#learn(promise.from, promise.votes.slice(0, Math.max(0, promise.decided + 1 - promise.from)), now)
     this.#leadership.promised(from, promise, now)
+    if (this.#leadership.isLeading) this.#election.won()
   }
   #asked(from: string, { ballot, from: slot, entries, decided, probe }: Accept<Command>, now: number): void {
     if (!this.#isOfThisEpoch(from, ballot, decided) || this.#rollback.asks) return
