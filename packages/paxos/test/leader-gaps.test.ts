@@ -91,23 +91,27 @@ test('a client of a group without a majority looks for its replicas a few times 
   await simulateNodes(1, run, { nodes: 4, latency: LATENCY })
 })
 
-// Followers named a leader that had stepped down, and the client sent all its calls there again with each round trip
-test('a client does not go back and forth between replicas of which none leads', async () => {
+// Followers named their last leader, and the client sent all its calls there again with each round trip
+test.each(['stepped down', 'ended'])('a client does not go back and forth to a leader that has %s', async how => {
   const sent = vi.spyOn(ReplicaDriver.prototype, 'submit')
+  const inquired = vi.spyOn(ReplicaDriver.prototype, 'leads')
   const run = async (cluster: SimulatedNodes): Promise<void> => {
     const client = cluster.system(CLIENT)
     const ref = await client.spawn(kind, 0)
     await ref.ask.deposit(1)
+    const { leader, replicas: all } = await replicas(ref).inspect()
     const between = (what: 'cut' | 'mend'): void => {
       for (const one of REPLICAS) for (const other of REPLICAS) if (one !== other) cluster[what](one, other)
     }
     between('cut')
     await client.sleep(800)
-    sent.mockClear()
+    if (how === 'ended') await all.find(({ member }) => member === leader)!.ref.stop()
+    for (const spy of [sent, inquired]) spy.mockClear()
     const answer = ref.ask.deposit(1)
     await client.sleep(500)
     expect(sent.mock.calls.length).toBeGreaterThan(0)
     expect(sent.mock.calls.length).toBeLessThanOrEqual(3 * REPLICAS.length)
+    expect(inquired.mock.calls.length).toBeLessThan(60)
     between('mend')
     expect(await answer).toBe(2)
   }

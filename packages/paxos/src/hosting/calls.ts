@@ -46,8 +46,8 @@ export interface Calls {
   isRelayed: boolean
   /** Whoever leads, or is said to, did not answer. Until one does, relays are welcome. */
   isCutOff: boolean
-  /** By their ids: when replicas have said that they do not lead. */
-  readonly denied: Map<string, number>
+  /** By their ids: until when replicas are not taken for the leader on the word of others. */
+  readonly ruledOut: Map<string, number>
   /** Which of its lives has answered; 0: none has yet. */
   life: number
   /** 0: there is none yet; whoever opens it is asked once. */
@@ -91,7 +91,7 @@ export function noCalls(group: string): Calls {
     ballot: undefined,
     isRelayed: false,
     isCutOff: false,
-    denied: new Map(),
+    ruledOut: new Map(),
     life: 0,
     session: 0,
     isOpening: false,

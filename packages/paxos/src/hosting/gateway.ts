@@ -27,7 +27,7 @@ import { type Calls, type GatewayContext, isIdle, noCalls, type Pending, soon, t
 import type { Answer, Command } from './command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
 import { replicasOf } from './group-status.ts'
-import { follow, hasDenied, idOf, inquire, isBetter, meet, seek, seekMissing, turnedAway } from './leader-search.ts'
+import { follow, idOf, inquire, isBetter, isRuledOut, meet, ruleOut, seek, seekMissing, turnedAway } from './leader-search.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import type { Entry, KeyOf, Told } from './replica-driver.ts'
 
@@ -197,11 +197,12 @@ export const gateway = behavior(import.meta, {
       }
       const now = clock(ctx)
       // where it is cut off, any of them would name the one that has not answered
-      const untried = state.isCutOff ? [] : found.filter(({ ref }) => !hasDenied(ctx, ref))
+      const untried = state.isCutOff ? [] : found.filter(({ ref }) => !isRuledOut(ctx, ref))
       if (untried.length > 0) follow(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
       else if (fresh.length > 0 || now - state.inquiredAt > SILENCE) inquire(ctx, now) // a new one remembers nobody who has asked
     },
     ended(ctx, id: string, _how: Ended): void {
+      ruleOut(ctx, id)
       if (idOf(ctx.state.leader) === id) follow(ctx, undefined)
     },
   },

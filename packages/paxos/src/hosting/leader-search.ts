@@ -23,7 +23,7 @@ const STUCK = 250
  * ms for which a replica that does not lead is asked again only if it says itself that it does. Followers name their last
  * leader until there is another one: going there again and again would take the processors from the election.
  */
-const DENIED = 250
+const RULED_OUT = 250
 
 export function idOf(ref: Ref<Entry> | undefined): string | undefined {
   return (ref as AnyRef | undefined)?.id
@@ -47,7 +47,7 @@ export function isBetter(
 ): boolean {
   const { state } = ctx
   // others may reach one that this client does not reach, or know less than this thread
-  if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || hasDenied(ctx, leader))) return false
+  if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || isRuledOut(ctx, leader))) return false
   if (state.leader === undefined) return true
   // a relay is for those who have nobody to ask
   if (isRelayed) return false
@@ -78,19 +78,22 @@ export function follow(ctx: GatewayContext, named: Ref<Entry> | undefined, isRel
 }
 /** `asked` did not lead when the calls came. `named`: who does now, as far as it knows. */
 export function turnedAway(ctx: GatewayContext, asked: Ref<Entry>, named: Ref<Entry> | undefined): void {
-  const { contacts, denied } = ctx.state
   const id = idOf(asked)!
   if (idOf(named) === id) return follow(ctx, named)
-  const now = clock(ctx)
-  for (const [other, at] of denied) if (now - at >= DENIED) denied.delete(other)
-  denied.set(id, now)
+  ruleOut(ctx, id)
   // it may be about to lead, and has to say so then
-  if (!contacts.some(one => idOf(one) === id)) asked.tell.leads()
-  follow(ctx, named !== undefined && hasDenied(ctx, named) ? undefined : named)
+  if (!ctx.state.contacts.some(one => idOf(one) === id)) asked.tell.leads()
+  follow(ctx, named !== undefined && isRuledOut(ctx, named) ? undefined : named)
 }
-export function hasDenied(ctx: GatewayContext, replica: Ref<Entry>): boolean {
-  const at = ctx.state.denied.get(idOf(replica)!)
-  return at !== undefined && clock(ctx) - at < DENIED
+/** That replica does not lead, or has ended, whatever others say. */
+export function ruleOut(ctx: GatewayContext, id: string): void {
+  const { ruledOut } = ctx.state
+  const now = clock(ctx)
+  for (const [other, until] of ruledOut) if (until <= now) ruledOut.delete(other)
+  ruledOut.set(id, now + RULED_OUT)
+}
+export function isRuledOut(ctx: GatewayContext, replica: Ref<Entry>): boolean {
+  return clock(ctx) < (ctx.state.ruledOut.get(idOf(replica)!) ?? -Infinity)
 }
 /** Whoever has lost its leader waits for no node that stands still: a majority of the replicas knows the next one. */
 export function seek(ctx: GatewayContext): void {
