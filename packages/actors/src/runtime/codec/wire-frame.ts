@@ -24,11 +24,14 @@ const CHANNEL_SERIAL_HIGH = 15
 
 /** A frame on its way to another process: the clocks of two have nothing in common. */
 export function leave(words: Int32Array, base: number, now: number): void {
-  const flags = words[base + 1]! >>> 8
-  const kind = frame.kindIn(words[base + 1]!)
-  if ((flags & frame.DEADLINE) === 0 || (kind !== frame.ASK && kind !== frame.TELL)) return
-  const at = base + deadlineAt(flags)
+  if (!hasDeadline(words, base)) return
+  const at = base + deadlineAt(words[base + 1]! >>> 8)
   words[at] = words[at]! - Math.floor(now)
+}
+export function hasDeadline(words: Int32Array, base: number): boolean {
+  const head = words[base + 1]!
+  const kind = frame.kindIn(head)
+  return ((head >>> 8) & frame.DEADLINE) !== 0 && (kind === frame.ASK || kind === frame.TELL)
 }
 function deadlineAt(flags: number): number {
   const routed = (flags & frame.ROUTED) === 0 ? 0 : frame.ROUTED_WORDS
@@ -106,9 +109,9 @@ export class FrameGate {
   #message(head: number, asked: boolean, now: number): void {
     const flags = this.#flags(head, asked ? ASK_FLAGS : MESSAGE_FLAGS)
     const words = this.#words
-    const { [this.#base + 5]: number } = words
+    const number = words[this.#base + 5]!
     // an ask that had ended when its message was sent on has no number either
-    if (asked ? number! < -1 : number !== -1) this.#bad('number of an ask', 5)
+    if (asked ? number < -1 : number !== -1) this.#bad('number of an ask', 5)
     this.#target(head)
     const method = this.#peer.method(words[this.#base + 4]! & 0xffff)
     if (method < 0) this.#bad('method', 4)
@@ -128,9 +131,10 @@ export class FrameGate {
   #answer(head: number, failed: boolean): void {
     this.#flags(head, 0)
     const words = this.#words
-    const { [this.#base + 2]: place, [this.#base + 3]: low, [this.#base + 4]: method } = words
-    if (place !== 0 || low !== 0 || method !== 0 || frame.targetHigh(head) !== 0) this.#bad('target of an answer', 2)
-    if (words[this.#base + 5]! < -1) this.#bad('number of an ask', 5)
+    const base = this.#base
+    const target = words[base + 2]! | words[base + 3]! | words[base + 4]! | frame.targetHigh(head)
+    if (target !== 0) this.#bad('target of an answer', 2)
+    if (words[base + 5]! < -1) this.#bad('number of an ask', 5)
     this.#arguments(head, frame.HEADER_WORDS, failed ? 'object' : 'one', failed ? errorForm : undefined)
   }
 

@@ -56,7 +56,7 @@ export abstract class WireMarks extends WireBytes {
     super.begin(bytes, start, end)
     this.marked = false
     this.made = this.#bigs = this.#bigKeys = this.#pattern = this.#classes = 0
-    this.#pending.length = 0
+    if (this.#pending.length > 0) this.#pending.length = 0 // setting it is a call into V8, for each frame
   }
 
   /** Whether a mark stands where the first item of an array does; then it is read. */

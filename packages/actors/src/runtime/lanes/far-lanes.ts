@@ -136,9 +136,9 @@ export class FarLanes {
   }
   /** Hands on the frame that has waited longest. */
   #shift(waiting: Backlog, take: (length: number) => void): void {
-    const { frontAt, frontBytes, frontLength } = waiting
+    const { frontAt, frontBytes, frontWords, frontLength } = waiting
     this.#reserve(frontLength)
-    this.#bytes.set(frontBytes.subarray(frontAt, frontAt + frontLength))
+    copyFrame(frontWords, frontBytes, frontAt, this.#words, this.#bytes, 0, frontLength)
     waiting.shift()
     take(frontLength)
   }

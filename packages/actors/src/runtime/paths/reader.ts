@@ -98,7 +98,8 @@ export class PathReader {
   read(budget: number): boolean {
     try {
       let left = budget
-      while (left-- > 0) if (!this.#next()) return false
+      const now = this.#parts.now() // all that is here has come by then
+      while (left-- > 0) if (!this.#next(now)) return false
       return true
     } catch (error) {
       if (!(error instanceof BadFrame)) throw error
@@ -110,7 +111,7 @@ export class PathReader {
     }
   }
   /** False where nothing is there, or it has to wait. */
-  #next(): boolean {
+  #next(now: number): boolean {
     const start = this.#start
     if (this.over || this.#end - start < TABLE_HEADER) return false
     const length = this.#words[start >> 2]!
@@ -122,13 +123,12 @@ export class PathReader {
     const at = (start + length - 8) >> 2
     const number = words[at]!
     const system = (words[at + 1]! & SYSTEM_BIT) !== 0
-    const { numbers, enter, receive, now: clock } = this.#parts
+    const { numbers, enter, receive } = this.#parts
     const ahead = numbers.ahead(this.from, system, number)
     if (ahead > 1) return false
     let isWanted = ahead === 1
     if (isWanted) {
       words[start >> 2] = length - 8
-      const now = clock()
       const sentAt = now - this.#delay.of(words[at + 1]!, now)
       isWanted = enter(this.#bytes, words, start >> 2, length - 8, this.#tables, this.from, sentAt)
       numbers.take(this.from, system, number)

@@ -10,7 +10,7 @@
 import { HUB } from '../../core/peers/places.ts'
 import { Backlog, copyFrame } from '../lanes/backlog.ts'
 import { DOUBT_BIT, type FarPath, MARK, NUMBERED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
-import { leave } from '../codec/wire-frame.ts'
+import { hasDeadline, leave } from '../codec/wire-frame.ts'
 import type { ToldTables } from '../codec/wire-tables.ts'
 import type { Connection } from '../net/transport.ts'
 import type { PathRing } from './ring.ts'
@@ -59,6 +59,8 @@ export class PathWriter implements FarPath {
   #acknowledged = 0
   /** The hub has not been shown all that is to come ahead of the ring. */
   #held = false
+  /** When the clock was last read. */
+  #now = 0
   /** Whether it is on the list of those that are to be flushed. */
   touched = false
 
@@ -200,9 +202,11 @@ export class PathWriter implements FarPath {
     const last = base + (length >> 2) - 1
     words[base] = length
     words[last - 1] = system ? (this.#system = (this.#system + 1) | 0) : (this.#user = (this.#user + 1) | 0)
-    const now = this.#parts.now()
-    words[last] = this.to | NUMBERED_BIT | (system ? SYSTEM_BIT : 0) | stampOf(now)
-    if (length !== MARK) leave(words, base, now)
+    const isTimed = length !== MARK && hasDeadline(words, base)
+    // of the others the first of each write is enough: the reader goes by the quickest frame (delay.ts)
+    if (isTimed || !this.touched) this.#now = this.#parts.now()
+    words[last] = this.to | NUMBERED_BIT | (system ? SYSTEM_BIT : 0) | stampOf(this.#now)
+    if (isTimed) leave(words, base, this.#now)
   }
 
   // ── by the hubs ───────────────────────────────────────────────────────────────────────────────────────────────
