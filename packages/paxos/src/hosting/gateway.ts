@@ -27,7 +27,18 @@ import { type Calls, type GatewayContext, isIdle, noCalls, type Pending, soon, t
 import type { Answer, Command } from './command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
 import { replicasOf } from './group-status.ts'
-import { follow, idOf, inquire, isBetter, isRuledOut, meet, ruleOut, seek, seekMissing, turnedAway } from './leader-search.ts'
+import {
+  follow,
+  idOf,
+  inquire,
+  isBetter,
+  isRuledOut,
+  meet,
+  ruleOut,
+  seek,
+  seekMissing,
+  turnedAway,
+} from './leader-search.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import type { Entry, KeyOf, Told } from './replica-driver.ts'
 
