@@ -4,11 +4,17 @@
 //   last word of a frame   … | 1: it says when it was sent | 11 bits: the sender's clock, in TICK ms | thread, 16 bits
 // Invariants: two clocks have nothing in common, so a frame has waited for as long as it came later than the quickest
 // one of late. It is never taken for older than it is, unless clocks drift apart by more than a tick within a WINDOW.
+// After a SILENCE it is taken for new.
 const TICK = 16
 const SAYS = 1 << 27
 const [SHIFT, MASK] = [16, 0x7ff]
 /** ms after which the quickest frame is another one. */
 const WINDOW = 10_000
+/**
+ * ms without a frame after which the next one may have waited for more than half a round of the stamps. It would seem to
+ * be the quickest, and all behind it old, until two windows have passed.
+ */
+const SILENCE = 15_000
 
 /** Of a frame that is sent now: for its last word. */
 export function stampOf(now: number): number {
@@ -32,6 +38,14 @@ export class Delay {
   /** What the others took longer, at least, since the last change. */
   #least = MASK
   #until = -Infinity
+  #heardAt: number
+  /** How many windows have to end before `#apart` can be trusted again. */
+  #doubtful = 0
+
+  /** `now`: nothing was sent before. */
+  constructor(now: number) {
+    this.#heardAt = now
+  }
 
   /** ms that the frame with that last word has waited on its way. */
   of(last: number, now: number): number {
@@ -42,6 +56,7 @@ export class Delay {
       this.#apart = this.#least === MASK ? apart : this.#apart + this.#least
       this.#until = now + WINDOW
       this.#least = MASK
+      if (this.#doubtful > 0) this.#doubtful--
       longer = signed(apart - this.#apart)
     }
     if (longer < 0) {
@@ -49,7 +64,9 @@ export class Delay {
       longer = 0
     }
     if (longer < this.#least) this.#least = longer
-    return inMs(longer - 1)
+    if (now - this.#heardAt >= SILENCE) this.#doubtful = 2
+    this.#heardAt = now
+    return this.#doubtful > 0 ? 0 : inMs(longer - 1)
   }
 }
 function signed(ticks: number): number {

@@ -48,7 +48,7 @@ export class PathReader {
   readonly #parts: ReaderParts
   readonly #tables: PeerTables
   readonly #connection: Connection
-  readonly #delay = new Delay()
+  readonly #delay: Delay
   #bytes = new Uint8Array(SMALLEST)
   #words = new Int32Array(this.#bytes.buffer)
   /** What has come and was not taken in lies between these two. */
@@ -68,6 +68,7 @@ export class PathReader {
     this.#connection = connection
     this.#tables = tables
     this.#parts = parts
+    this.#delay = new Delay(parts.now())
   }
 
   push(chunk: Uint8Array): void {
