@@ -59,8 +59,8 @@ export class PathWriter implements FarPath {
   #acknowledged = 0
   /** The hub has not been shown all that is to come ahead of the ring. */
   #held = false
-  /** When the clock was last read. */
-  #now = 0
+  /** What the clock said last, if it was read since the last flush. */
+  #now: number | undefined
   /** Whether it is on the list of those that are to be flushed. */
   touched = false
 
@@ -98,6 +98,7 @@ export class PathWriter implements FarPath {
     this.#news = []
     this.#written = this.#given = ring.tail
     this.#acknowledged = 0
+    this.#now = undefined
     this.mark()
   }
   /**
@@ -204,7 +205,7 @@ export class PathWriter implements FarPath {
     words[last - 1] = system ? (this.#system = (this.#system + 1) | 0) : (this.#user = (this.#user + 1) | 0)
     const isTimed = length !== MARK && hasDeadline(words, base)
     // of the others the first of each write is enough: the reader goes by the quickest frame (delay.ts)
-    if (isTimed || !this.touched) this.#now = this.#parts.now()
+    if (isTimed || this.#now === undefined) this.#now = this.#parts.now()
     words[last] = this.to | NUMBERED_BIT | (system ? SYSTEM_BIT : 0) | stampOf(this.#now)
     if (isTimed) leave(words, base, this.#now)
   }
@@ -260,6 +261,7 @@ export class PathWriter implements FarPath {
     const ring = this.#ring
     if (ring === undefined) return true
     this.#pump()
+    this.#now = undefined
     if (this.#held && (this.#held = !this.#parts.hubs.publish())) return false
     if (this.#written === ring.tail) return true
     ring.publish()
