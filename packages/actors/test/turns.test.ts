@@ -224,6 +224,7 @@ onBoth((the, threads) => {
       const { system } = the()
       const on = await system.spawn(gated, undefined, far)
       const holding = on.ask.hold('h')
+      await logged(on, '+h') // else `release`, which interleaves, may overtake it
       const error = await thrown(on.with({ deadline: 20 }).ask.note('never'))
       expect(error).toMatchObject({ code: 'expired' })
       await on.ask.release()

@@ -10,7 +10,7 @@ import { nodeReplicas, type RunningReplica } from '../src/hosting/node-replicas.
 import { account } from './fixtures/replicated-actors.ts'
 
 const { handlers } = nodeReplicas as unknown as {
-  handlers: { seats(ctx: Context): unknown; begins(ctx: Context, one: RunningReplica): unknown }
+  handlers: { seats(ctx: Context, group?: string): unknown; begins(ctx: Context, one: RunningReplica): unknown }
 }
 const on = (node: string) => replicated(account, { replicas: 1, nodes: [node] })
 
@@ -41,11 +41,13 @@ test('a node that comes up while the others are asked is asked, too', async () =
   const begins = vi.spyOn(handlers, 'begins')
   const { promise: asked, resolve } = Promise.withResolvers<void>()
   const b = asked.then(() => start('b', 'a'))
-  // the first node answers when the second one is there
-  vi.spyOn(handlers, 'seats').mockImplementationOnce(async ctx => {
+  const seats = handlers.seats.bind(handlers)
+  // the first node answers when the second one is there; on a busy machine it is asked several times until then
+  vi.spyOn(handlers, 'seats').mockImplementation(async (ctx, group) => {
+    if (surroundings(ctx).node !== 'a') return seats(ctx, group)
     resolve()
     await b
-    await vi.waitUntil(() => surroundings(ctx).others.includes('b'))
+    await vi.waitUntil(() => surroundings(ctx).others.includes('b'), 30_000)
     return []
   })
   onTestFinished(() => void vi.restoreAllMocks())

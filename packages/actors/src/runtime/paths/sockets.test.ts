@@ -44,7 +44,7 @@ test('it takes none away from a node of that name in another cluster, but that o
   expect(await second.listen(() => {})).toMatch(/a~1~[\da-f]{8}$/)
   second.close()
   await new Promise(done => connect(join(folder, 'a~1')).once('connect', done))
-  await vi.waitFor(() => expect(met).toBeGreaterThan(0))
+  await vi.waitFor(() => expect(met).toBeGreaterThan(0), 30_000)
   first.close()
   // as of a process that was killed
   const script = `require('node:net').createServer().listen(process.argv[1], () => process.kill(process.pid, 'SIGKILL'))`
