@@ -45,7 +45,7 @@ export class Nodes implements AsyncDisposable {
     this.#threads = threads
     for (const name of this.names.slice(1)) this.#start(name)
   }
-  #start(name: string): void {
+  #start(name: string): ChildProcess {
     const task: NodeTask = { threads: this.#threads, node: this.#options(name), folder: this.#folder! }
     const child = fork(join(import.meta.dirname, 'node.ts'), [JSON.stringify(task)], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
@@ -54,16 +54,29 @@ export class Nodes implements AsyncDisposable {
     })
     child.on('message', message => this.#tell(message as FromNode))
     this.#children.set(name, child)
+    return child
   }
 
-  /** One more joins, and is up when this resolves; gives its name. */
-  async join(system: System, name = `node-${this.names.length + 1}`): Promise<string> {
-    const up = new Promise<void>(done => {
-      system.on('nodeChanged', ({ node, to }) => node === name && to === 'up' && done())
+  /**
+   * One more joins, and is up when this resolves; gives its name. Undefined: Ctrl-C has ended its process, which cannot
+   * ignore that before it is loaded. Any other end is a loss.
+   */
+  join(system: System, name = `node-${this.names.length + 1}`): Promise<string | undefined> {
+    const child = this.#start(name)
+    return new Promise((done, fail) => {
+      const onExit = (): void => {
+        if (child.signalCode === 'SIGINT') return done(undefined)
+        const loss = { text: `${name} has ended instead of joining: ${howEnded(child)}` }
+        this.#tell({ kind: 'lost', loss })
+        fail(lost(loss))
+      }
+      child.once('exit', onExit)
+      system.on('nodeChanged', ({ node, to }) => {
+        if (node !== name || to !== 'up') return
+        child.off('exit', onExit)
+        done(name)
+      })
     })
-    this.#start(name)
-    await up
-    return name
   }
   /** One leaves, by default the last of those that were there from the start; resolves when it has. */
   async leave(name = this.names.at(-1)!): Promise<string> {

@@ -94,7 +94,7 @@ export function report(outcome: Outcome, names: ReadonlyMap<string, AirportName>
     `${counted(flights, 'flight')} landed at ${counted(airports.size, 'airport')} in ${seconds.toFixed(2)} s${rate}.`,
     ...(outcome.moves === undefined ? [] : movesTold(outcome.moves)),
     ...(outcome.loss === undefined ? [] : lossTold(outcome.loss)),
-    ...(outcome.changes === undefined ? [] : [changesTold(outcome.changes)]),
+    ...(outcome.changes === undefined ? [] : changesTold(outcome.changes)),
     verdict(outcome, screen),
     '',
   ].join('\n')
@@ -123,9 +123,10 @@ function movesTold({ wanted, done, failed, pauses, nodes }: MovesMade): string[]
   return [...lines, `${counted(failures, 'move')} did not take place: ${why}.`]
 }
 
-function changesTold({ joined, left, moved }: ClusterChanges): string {
+function changesTold({ joined, left, moved }: ClusterChanges): string[] {
   const both = [joined && `${joined} joined`, left && `${left} left`].filter(Boolean).join(', and ')
-  return `Half-way ${both}: ${counted(moved, 'actor')} moved to another node, live.`
+  // it may have been interrupted before
+  return both === '' ? [] : [`Half-way ${both}: ${counted(moved, 'actor')} moved to another node, live.`]
 }
 
 /** To a hundredth; null where there is none. */

@@ -62,8 +62,11 @@ async function carriedOut(
   const names = [...nodes.names]
   let last = names.length
   for await (const order of orders) {
-    if (order === 'grow') names.push(await nodes.join(system, `node-${++last}`))
-    else await nodes.leave(names.pop())
+    if (order === 'grow') {
+      const joined = await nodes.join(system, `node-${++last}`)
+      if (joined === undefined) return // all of it is about to end
+      names.push(joined)
+    } else await nodes.leave(names.pop())
     sight.tell.changed([...names])
   }
 }

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, inject, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest'
 
 const demo = join(import.meta.dirname, '../src/main.ts')
 const flights = join(import.meta.dirname, 'fixtures/flights.csv')
@@ -100,6 +100,35 @@ test('Ctrl-C, of which all processes hear, ends it with what has landed', { time
   expect([code, stderr]).toEqual([130, ''])
   expect(stdout).toContain('Interrupted: these figures are partial, and not verified.')
   expect(await sockets()).toEqual([])
+})
+
+// Its process ended before it could join, and the first one waited for it for ever
+describe.runIf(existsSync('/proc/self/task'))('while a node is about to join', { timeout: 60_000 }, () => {
+  async function joining(): Promise<[first: ChildProcess, pid: number]> {
+    const child = start('--nodes', '2', '--input', flights, '--join', '--leave')
+    for (; ; await sleep(1)) {
+      const found = (await childrenOf(child.pid!)).find(({ line }) => line.includes('"node-3"'))
+      if (found !== undefined) return [child, found.pid]
+    }
+  }
+
+  test('Ctrl-C ends it with what has landed', async () => {
+    const [child] = await joining()
+    process.kill(-child.pid!, 'SIGINT')
+    const { code, stdout, stderr } = await ended(child)
+    // so few flights may all have been read by then
+    expect([code, stderr]).toEqual([stdout.includes('Interrupted:') ? 130 : 0, ''])
+    expect(stdout).toMatch(/Interrupted:|Verified:/)
+    expect(await sockets()).toEqual([])
+  })
+  test('its end is told in one line', async () => {
+    const [child, pid] = await joining()
+    process.kill(pid, 'SIGKILL')
+    const { code, stderr } = await ended(child)
+    expect(code).toBe(1)
+    expect(stderr).toMatch(/^demo: node-3 (has ended instead of joining: SIGKILL|is down .*)\n$/)
+    expect(await sockets()).toEqual([])
+  })
 })
 
 test.runIf(existsSync('/proc/self/task'))(
