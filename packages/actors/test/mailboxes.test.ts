@@ -53,6 +53,18 @@ onBoth((the, threads) => {
       )
     })
 
+    test('of very many that are refused not each has a stack, which costs more than a call', async () => {
+      const { ref, holding } = await held(refusing)
+      for (let i = 0; i < 4; i++) ref.tell.note(String(i))
+      const frames = Error.stackTraceLimit
+      const errors = await Promise.all(Array.from({ length: 3_000 }, () => thrown(ref.ask.note('x'))))
+      expect(errors.every(error => error instanceof MailboxFull)).toBe(true)
+      expect(errors.some(({ stack }) => !stack!.includes('\n    at '))).toBe(true)
+      expect(Error.stackTraceLimit).toBe(frames)
+      await ref.ask.release()
+      await holding
+    })
+
     test('MailboxFull says that the handler did not run, and what to do', async () => {
       const { ref, holding } = await held(refusing)
       for (let i = 0; i < 4; i++) ref.tell.note(String(i))

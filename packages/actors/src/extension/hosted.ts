@@ -19,7 +19,8 @@ import { InvalidCall, inWords } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
 import { type HostedValue, isHosted, opening } from '../core/context/opening.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
-import { KeyedRefs, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { Intake } from '../core/turns/intake.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type InitOf } from '../api/behavior.ts'
 import type { Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
@@ -179,6 +180,16 @@ export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): bo
   const group = cell?.extra?.group
   if (group === undefined) throw new InvalidCall('direct: only a gateway, which keyed() has made, names routers')
   return groupOf(group).route(cell!, ways)
+}
+
+/**
+ * By a gateway, in any of its turns, while more calls come than its group can answer. After `limit(most)`, asks of `route` with so many
+ * messages ahead of them in its mailbox fail with `MailboxFull`. `refused`: how many messages have found no room there.
+ */
+export function intake(ctx: Sends): { limit(most: number): void; readonly refused: number } {
+  const { core, cell } = receiver(ctx)
+  if (cell?.extra?.group === undefined) throw new InvalidCall('intake: only a gateway, which keyed() has made, has one')
+  return (cell.extra.intake ??= new Intake(cell, core.platform.methods.intern(ROUTE)))
 }
 
 export { expendable } from '../core/actors/dead-letters.ts'

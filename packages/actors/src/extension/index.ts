@@ -7,6 +7,7 @@ export {
   expendable,
   hosted,
   hostedAs,
+  intake,
   keyed,
   openHosted,
   patience,

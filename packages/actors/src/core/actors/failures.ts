@@ -27,8 +27,13 @@ import type { ActorThread } from './thread.ts'
 
 type ErrorMaker = new (message: string, about?: ErrorAbout) => TroupeError
 
+/** So many refusals in so many ms have a stack. To take one costs more than a call, which a flood must not. */
+const [TRACED, TRACED_IN] = [100, 100]
+
 export class Failures {
   readonly #core: ActorThread
+  #traced = 0
+  #tracedUntil = 0
   constructor(core: ActorThread) {
     this.#core = core
   }
@@ -78,9 +83,23 @@ export class Failures {
       cause: cause === undefined ? undefined : this.portable(cause),
     }
     try {
-      return new Refusal(code, this.#core.copyFor(error.data, this.#core), about)
+      const data = this.#core.copyFor(error.data, this.#core)
+      return ran === 'no' ? this.#cheaply(() => new Refusal(code, data, about)) : new Refusal(code, data, about)
     } catch (failure) {
       return this.unsendable(failure, `the data of Refusal('${code}')`, id, method, ran)
+    }
+  }
+  /** The error of a call that was turned away, of which there may be very many. */
+  #cheaply(make: () => TroupeError): TroupeError {
+    const now = this.#core.platform.now()
+    if (now >= this.#tracedUntil) [this.#traced, this.#tracedUntil] = [0, now + TRACED_IN]
+    if (this.#traced++ < TRACED) return make()
+    const frames: unknown = Reflect.get(Error, 'stackTraceLimit')
+    Reflect.set(Error, 'stackTraceLimit', 0) // does not throw where intrinsics are frozen
+    try {
+      return make()
+    } finally {
+      Reflect.set(Error, 'stackTraceLimit', frames)
     }
   }
   unsendable(error: unknown, root: string, actor: Address['id'], method: string, ran: Ran): TroupeError {
@@ -113,7 +132,7 @@ export class Failures {
         )
       case 'full': {
         const text = `${id}.${method}: its mailbox, or the way to it, is full; wait for ref.ready(), or send less`
-        return new MailboxFull(text, about)
+        return this.#cheaply(() => new MailboxFull(text, about))
       }
       case 'unknown':
         return this.unknownMethod(to, method)

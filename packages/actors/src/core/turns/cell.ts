@@ -113,6 +113,7 @@ export class Cell implements LiveActor {
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     const limits = loaded ?? this.core.limits
+    if (extra?.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from)
     if (mailbox.count >= limits.capacity || (mailbox.bytes + bytes > limits.bytes && mailbox.count > 0)) {
       if (!this.#makeRoom(mailbox, head, from, bytes)) return
     }
@@ -150,19 +151,24 @@ export class Cell implements LiveActor {
 
   /** Makes room as the behavior says; false when the new message is the one that goes. */
   #makeRoom(queue: Mailbox, head: number, from: From, bytes: number): boolean {
-    const { core, loaded, address, status } = this
+    const { loaded, status } = this
     // what was taken in before a move is taken in after it, whatever its bytes are as a frame
     if (status === 'arriving' || status === 'moved') return true
     if (loaded === undefined || loaded.overflow !== 'dropOldest') {
-      core.undeliverable(address, head, from, 'full')
+      this.refuse(head, from)
       return false
     }
     const oldest: Taken = { head: 0, from: undefined, argument: undefined }
     while (queue.count > 0 && (queue.count >= loaded.capacity || queue.bytes + bytes > loaded.bytes)) {
       queue.take(oldest)
-      core.undeliverable(address, oldest.head, oldest.from, 'full')
+      this.refuse(oldest.head, oldest.from)
     }
     return true
+  }
+  /** The message has no room. */
+  refuse(head: number, from: From): void {
+    if (this.extra?.intake !== undefined) this.extra.intake.refused++
+    this.core.undeliverable(this.address, head, from, 'full')
   }
 
   // ── turns ───────────────────────────────────────────────────────────────────────────────────────────────────

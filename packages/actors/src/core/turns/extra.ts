@@ -9,6 +9,7 @@ import type { EffectRecorder, SenderFence, Sending } from '../actors/live-actor.
 import type { Checkpoint } from './checkpoint.ts'
 import type { Followed, Hears } from './followed.ts'
 import type { ActorId, TroupeError } from '../errors.ts'
+import type { Intake } from './intake.ts'
 import type { Mailbox } from './mailbox.ts'
 import type { UserTimer, Watch } from './own-calls.ts'
 import type { Pipe } from './pipes.ts'
@@ -71,7 +72,9 @@ export class Extra implements Sending {
   side: Mailbox | undefined = undefined
   /** Those of them that may run beside a waiting turn. */
   sideAside: Mailbox | undefined = undefined
-  /** Whether nothing waits in these. */
+  /** Set where it says itself how many asks may wait. */
+  intake: Intake | undefined = undefined
+  /** Whether nothing waits beside the mailbox. */
   get empty(): boolean {
     return !this.aside?.count && !this.side?.count && !this.sideAside?.count
   }
