@@ -15,14 +15,15 @@ import { grounds } from './test/built.ts'
 process.env['NODE_COMPILE_CACHE'] ??= `${import.meta.dirname}/node_modules/.cache/compiled`
 
 /**
- * Each order of the steps of small programs, or rules that are broken until a program shows it: these cannot be short.
+ * Each order of the steps of small programs, rules that are broken until a program shows it, or a million calls: these cannot
+ * be short.
  */
 const exploring = [
   'packages/actors/test/{moving,channels,nodes}/explore.test.ts',
   'packages/actors/test/nodes/{{moves,lost-threads}.simulation,paths}.test.ts',
   'packages/actors/test/{moving/{simulation,losses},balance-model,checkpoints/simulation,nodes/membership{,-rules,-many}}.test.ts',
   'packages/ring/test/sharded-nodes.simulation.test.ts',
-  'packages/paxos/test/explore.test.ts',
+  'packages/paxos/test/{explore,overload}.test.ts',
 ]
 /** Random programs: how many is said by the environment. */
 const searching = [

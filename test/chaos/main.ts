@@ -10,6 +10,7 @@ import { lock } from './lock.ts'
 import { type HostingName, hostings } from './lock-hosting.ts'
 import { moving } from './moving.ts'
 import { leaving, nodes } from './nodes.ts'
+import { overload } from './overload.ts'
 import { paxos, volatile } from './paxos.ts'
 import { type Fault, KINDS } from './plan.ts'
 import { rolling } from './rolling.ts'
@@ -37,6 +38,7 @@ const subjects: Readonly<Record<string, (options: Options) => Promise<Outcome>>>
   paxos,
   volatile,
   leaders,
+  overload,
   lock,
   all,
   available: outagesOfCopies,

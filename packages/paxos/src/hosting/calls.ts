@@ -5,8 +5,11 @@
 import type { Context, Later, Ref } from '@troupe/actors'
 import type { CallKey, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
+import { Flood } from './flood.ts'
+import type { GroupRefused } from './group-errors.ts'
 import type { Entry } from './replica-driver.ts'
 import { Throughput } from './throughput.ts'
+import { Window } from './window.ts'
 
 export interface Waiting {
   readonly reply: Later<unknown> | undefined
@@ -75,7 +78,14 @@ export interface Calls {
   /** Handlers that change nothing: they need no entry in the log. */
   readonly: ReadonlySet<string>
   reads: number
-  readonly throughput: Throughput
+  /** For calls, and as many reads beside them. */
+  readonly window: Window
+  readonly writeSpeed: Throughput
+  readonly readSpeed: Throughput
+  readonly flood: Flood
+  /** How many calls were too many, or have waited in vain; and what one is told now that is too many. */
+  refused: number
+  refusal: GroupRefused | undefined
 }
 type Names = 'flush' | 'look' | 'sought' | 'ended'
 export type GatewayContext = Context<Calls, Names>
@@ -111,7 +121,12 @@ export function noCalls(group: string): Calls {
     isLooking: false,
     readonly: new Set(),
     reads: 0,
-    throughput: new Throughput(),
+    window: new Window(),
+    writeSpeed: new Throughput(),
+    readSpeed: new Throughput(),
+    flood: new Flood(),
+    refused: 0,
+    refusal: undefined,
   }
 }
 export function isIdle({ pending, reading, late, heard, isOpening }: Calls): boolean {

@@ -40,6 +40,7 @@ import {
   turnedAway,
 } from './leader-search.ts'
 import type { RunningReplica } from './node-replicas.ts'
+import { admit, review } from './overload.ts'
 import type { Entry, KeyOf, Told } from './replica-driver.ts'
 
 /** Keys of a group's one actor: how it is called. */
@@ -60,12 +61,6 @@ const RETURN = 5_000
 const AHEAD = 2 * LOOK
 /** ms for which a tell is tried. */
 const TELLS = 30_000
-const MOST = 65_536
-/**
- * Calls that the leader has from this client at a time. Others wait here, so that a client that asks for too much keeps
- * neither other clients waiting nor the next leader.
- */
-const WINDOW = 1_024
 
 export const gateway = behavior(import.meta, {
   name: 'way to replicas',
@@ -77,18 +72,12 @@ export const gateway = behavior(import.meta, {
       const method = once === undefined ? called : (args.shift() as string)
       if (key === MEMBERS) return manage(ctx, method, args)
       const handler = handlerOf(ctx, method, true)
-      if (state.pending.size + state.reading.size >= MOST)
-        throw new GroupRefused(
-          `${state.group}: ${MOST} calls wait for its replicas already, which is the limit; send less, or try again later`,
-        )
-      if (isIdle(state)) state.heardAt = clock(ctx)
       const ms = patience(ctx)
       const asked = ms < Infinity
-      const rate = state.throughput.isTooLowFor(state.pending.size, ms)
-      if (rate !== undefined)
-        throw new GroupRefused(
-          `${state.group}: ${state.pending.size} calls wait for its replicas, which answer ${rate} a second: ask for less`,
-        )
+      const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
+      if (isRead) admit(state, key === STALE ? 'stale' : 'read', ms)
+      else admit(state, 'write', asked ? Math.min(ms, TELLS) : Infinity)
+      if (isIdle(state)) state.heardAt = clock(ctx)
       // ahead of the state, which may be made of it
       if (key === BEGIN && args[1] !== undefined)
         enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELLS)
@@ -96,7 +85,7 @@ export const gateway = behavior(import.meta, {
       const command: Command = key === BEGIN ? ['begin', args[0]] : once === undefined ? call : [...call, once.key]
       const sealed = seal(ctx, command)
       const reply = ctx.later<unknown>()
-      if (asked && (key === STALE || (key === CALL && state.readonly.has(handler)))) {
+      if (isRead) {
         const since = clock(ctx)
         const reading = {
           reply,
@@ -140,6 +129,7 @@ export const gateway = behavior(import.meta, {
       all: readonly Told[],
       isRelayed = false,
       ballot?: Ballot,
+      cost?: number,
     ): void {
       const { state } = ctx
       const from = ctx.sender?.id
@@ -154,7 +144,10 @@ export const gateway = behavior(import.meta, {
       }
       if (all.length === 0 && idOf(leader) === idOf(state.leader)) state.ballot = ballot
       if (all.length === 0) return
-      if (isAsked) state.heardAt = clock(ctx)
+      if (isAsked) {
+        state.heardAt = clock(ctx)
+        state.window.fit(cost)
+      }
       let isLost = false
       for (const told of all) isLost = take(ctx, told) || isLost
       if (isLost && isAsked) turnedAway(ctx, ctx.sender as unknown as Ref<Entry>, leader)
@@ -178,10 +171,11 @@ export const gateway = behavior(import.meta, {
       if (state.heard.length > 0) {
         enqueue(ctx, seal(ctx, ['heard', state.heard.splice(0)] satisfies Command), undefined, TELLS)
       }
-      if (isIdle(state)) return
       const now = clock(ctx)
+      review(ctx, now)
+      if (state.flood.isOn) beat(ctx) // also when nothing waits, until it is seen to be over
+      if (isIdle(state)) return
       const silence = now - state.heardAt
-      state.throughput.measure(state.pending.size, now)
       turnStale(state, now)
       seekMissing(ctx, now)
       if (state.leader !== undefined && silence > SILENCE) {
@@ -283,20 +277,27 @@ function send(ctx: GatewayContext): void {
     return leader.tell.open(0)
   }
   const held = submit(ctx, leader)
-  state.isHeld = held < Infinity
-  // behind the calls that came before them
-  for (const [number, read] of reading) {
-    if (read.isSent || read.next > held) continue
+  const hasMoreReads = query(ctx, leader, held)
+  state.isHeld = held < Infinity || hasMoreReads
+}
+/** Reads go behind the calls that came before them. Gives whether some have no room in their window. */
+function query({ state }: GatewayContext, leader: Ref<Entry>, held: number): boolean {
+  let room = state.window.size
+  for (const [number, read] of state.reading) {
+    if (read.next > held) return false
+    if (!read.isStale && room-- === 0) return true
+    if (read.isSent) continue
     read.isSent = true
     leader.tell.read(number, read.query, read.isStale)
   }
+  return false
 }
 /**
  * In runs: between two calls that wait others may have been answered. Gives the first number that is held back, or
  * Infinity.
  */
 function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
-  const { session, pending, next } = ctx.state
+  const { session, pending, next, window } = ctx.state
   const answered = pending.keys().next().value ?? next
   let first = 0
   let run: (Sealed | undefined)[] = []
@@ -308,7 +309,7 @@ function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
     keys = undefined
   }
   let held = Infinity
-  let room = WINDOW
+  let room = window.size
   for (const [number, call] of pending) {
     if (room-- === 0) {
       held = number
@@ -374,7 +375,8 @@ export function take(ctx: GatewayContext, [what, number, outcome, session]: Told
       renew(ctx, number, call.open === 0)
       return false
     case 'done':
-      state.throughput.answered()
+      state.writeSpeed.answered()
+      state.window.answered(state.heardAt - call.since)
       give(ctx, call, outcome.reply)
       call.arrived?.resolve()
       break
@@ -394,12 +396,15 @@ function takeRead(ctx: GatewayContext, number: number, outcome: Outcome<Sealed>)
     return false
   }
   reading.delete(number)
+  ctx.state.readSpeed.answered()
+  if (!read.isStale) ctx.state.window.answered(ctx.state.heardAt - read.since)
   give(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
 }
 /** `age`: of a reader who wants to know it. */
 function give(ctx: GatewayContext, waiting: Waiting, sealed: Sealed, age?: number): void {
   const answer = unseal(ctx, sealed) as Answer
+  ctx.state.flood.answered++
   if ('late' in answer) {
     ctx.state.late.set(answer.late, waiting)
     ctx.state.leader?.tell.waits([answer.late])
@@ -449,6 +454,7 @@ function expire(ctx: GatewayContext): void {
   for (const [number, call] of pending) {
     if (call.until > due || call.command === undefined) continue
     fail(state, call)
+    state.refused++
     pending.set(number, {
       ...call,
       reply: undefined,
@@ -461,6 +467,7 @@ function expire(ctx: GatewayContext): void {
   for (const [number, read] of reading) {
     if (read.until > due) continue
     fail(state, read)
+    state.refused++
     reading.delete(number)
   }
 }

@@ -18,6 +18,7 @@ import type { Stored, StoreEffect } from '../log/storage.ts'
 import { inRuns } from './entry-runs.ts'
 import type { GroupMachine } from './machine.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { Cost } from './window.ts'
 
 /** What replicas say to each other. */
 export interface Peer {
@@ -28,9 +29,16 @@ export interface Client {
   /**
    * `life`: of the replica that says it, which knows nothing of what was asked of an earlier one. `leader`: whom to ask
    * next, as far as it knows. `isDetour`: it comes by way of another replica. `ballot`: with which that one leads; left out
-   * where there are answers, and by earlier releases.
+   * where there are answers, and by earlier releases. `cost`: ms that it takes to apply a call, where that is long (window.ts).
    */
-  answers(life: number, leader: Ref<Entry> | undefined, all: readonly Told[], isDetour?: boolean, ballot?: Ballot): void
+  answers(
+    life: number,
+    leader: Ref<Entry> | undefined,
+    all: readonly Told[],
+    isDetour?: boolean,
+    ballot?: Ballot,
+    cost?: number,
+  ): void
   settled(late: readonly (readonly [number, Sealed])[]): void
 }
 /** The client's own number for what it has asked, and what became of it; of a call also its session. */
@@ -133,6 +141,7 @@ export class ReplicaDriver {
   #isWhole = false
   /** Who was not given the state, as it is too large. */
   readonly #withheld = new Set<string>()
+  readonly #cost = new Cost()
   #hereAt = -Infinity
   /** When the next tick comes, as the last one has said. */
   #due = Infinity
@@ -187,7 +196,12 @@ export class ReplicaDriver {
     this.#isWhole = isWhole
   }
   step(event: ReplicaEvent<Sealed>): void {
-    this.#do(this.replica.step(event, this.#port.now()))
+    const now = this.#port.now()
+    const effects = this.replica.step(event, now)
+    let replies = 0
+    for (const effect of effects) if (effect.do === 'reply') replies++
+    if (replies > 0) this.#cost.add(replies, this.#port.now() - now)
+    this.#do(effects)
   }
   #do(effects: readonly ReplicaEffect<Sealed, Sealed>[]): void {
     let hasChanged = false
@@ -395,8 +409,11 @@ export class ReplicaDriver {
     const { member } = this.#spec
     const { leader } = this.replica
     const next = leader === member ? self : leader === undefined ? undefined : this.#port.peer(leader)
-    for (const { client, all } of this.#told.values())
-      client.tell.answers(this.#port.life, next as Ref<Entry> | undefined, all)
+    const [{ life }, cost] = [this.#port, this.#cost.ms]
+    for (const { client, all } of this.#told.values()) {
+      if (cost === undefined) client.tell.answers(life, next as Ref<Entry> | undefined, all)
+      else client.tell.answers(life, next as Ref<Entry> | undefined, all, false, undefined, cost)
+    }
     this.#told = new Map()
   }
   /** Who leads, to those who have just asked; or to all, once there is another one. */

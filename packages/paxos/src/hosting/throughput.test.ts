@@ -1,29 +1,35 @@
 import { expect, test } from 'vitest'
 import { Throughput } from './throughput.ts'
 
-/** Calls come faster than they are answered: `rate` a ms, for so many ms. */
-function run(throughput: Throughput, waiting: number, rate: number, from: number, to: number): void {
+/** `rate` calls a ms are answered, for so many ms. */
+function run(throughput: Throughput, isCrowded: boolean, rate: number, from: number, to: number): void {
   for (let now = from; now <= to; now += 50) {
     for (let n = 0; n < rate * 50; n++) throughput.answered()
-    throughput.measure(waiting, now)
+    throughput.measure(isCrowded, now)
   }
 }
 
-test('calls are refused that would wait for longer than they have, and only while many wait', () => {
+test('it is known how long calls would wait, and only while many wait', () => {
   const throughput = new Throughput()
-  run(throughput, 5_000, 1, 0, 1_000)
-  expect(throughput.isTooLowFor(3_000, 5_000)).toBeUndefined()
-  expect(throughput.isTooLowFor(5_000, 5_000)).toBeGreaterThan(900)
-  expect(throughput.isTooLowFor(5_000, 60_000)).toBeUndefined()
-  run(throughput, 10, 0.1, 1_050, 1_100)
-  expect(throughput.isTooLowFor(20_000, 5_000)).toBeUndefined()
+  run(throughput, true, 1, 0, 1_000)
+  expect(throughput.msFor(5_000)).toBeCloseTo(5_000, -2)
+  run(throughput, false, 0.1, 1_050, 1_100)
+  expect(throughput.msFor(20_000)).toBe(0)
 })
 
 test('few calls, or a time without any answer, say nothing of what a group can do', () => {
   const throughput = new Throughput()
-  run(throughput, 10, 0.1, 0, 1_000)
-  expect(throughput.isTooLowFor(50_000, 5_000)).toBeUndefined()
-  run(throughput, 5_000, 10, 1_050, 2_000)
-  run(throughput, 5_000, 0, 2_050, 6_000)
-  expect(throughput.isTooLowFor(30_000, 5_000)).toBeUndefined()
+  run(throughput, false, 0.1, 0, 1_000)
+  expect(throughput.msFor(50_000)).toBe(0)
+  run(throughput, true, 10, 1_050, 2_000)
+  run(throughput, true, 0, 2_050, 6_000)
+  expect(throughput.msFor(30_000)).toBeCloseTo(3_000)
+})
+
+test('a crowd that a change of leaders has left behind does not make the group look slow', () => {
+  const throughput = new Throughput()
+  run(throughput, false, 1, 0, 1_000)
+  run(throughput, true, 0, 1_050, 1_800)
+  run(throughput, true, 1, 1_850, 1_950)
+  expect(throughput.msFor(1_000)).toBeCloseTo(1_000)
 })

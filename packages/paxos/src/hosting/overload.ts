@@ -1,0 +1,89 @@
+// What a gateway does with more calls than its group can answer: it refuses them, when they come or while they wait.
+//
+//   caller ─▶ the gateway's mailbox ─▶ calls that wait ─▶ window ─▶ leader
+//             long where the caller's   long where the
+//             thread cannot keep up     group cannot
+//
+// A burst may fill both queues. In a flood both are kept short.
+//
+// Invariants: only what was never sent is refused, so `ran` is 'no'. What stays keeps its order, and no number is left out.
+// Twice a window may always wait, so the group never runs dry. Tells have nobody to hear a refusal: they wait, up to a
+// fixed limit.
+import { intake } from '@troupe/actors/hosting'
+import type { Calls, GatewayContext, Waiting } from './calls.ts'
+import { GroupRefused } from './group-errors.ts'
+import type { Throughput } from './throughput.ts'
+import { WIDEST } from './window.ts'
+
+const MOST = 65_536
+/** Of the time that a call has, how much it may wait. */
+const [IN_BURST, IN_FLOOD] = [0.8, 0.05]
+
+/** Throws unless a call that has so many ms may wait. Stale reads have no window: any replica answers them. */
+export function admit(state: Calls, kind: 'write' | 'read' | 'stale', ms: number): void {
+  const { pending, reading, writeSpeed, readSpeed } = state
+  const isInTime =
+    kind === 'write'
+      ? fits(state, writeSpeed, pending.size, ms)
+      : kind === 'stale' || fits(state, readSpeed, reading.size, ms)
+  if (isInTime && pending.size + reading.size < MOST) return
+  state.refused++
+  throw refusal(state)
+}
+function fits({ flood, window }: Calls, speed: Throughput, ahead: number, ms: number): boolean {
+  return ahead < 2 * window.size || speed.msFor(ahead) <= (flood.isOn ? IN_FLOOD : IN_BURST) * ms
+}
+
+/** With each look. In a flood it refuses what was let in while that looked like a burst. */
+export function review(ctx: GatewayContext, now: number): void {
+  const { state } = ctx
+  const { flood, window } = state
+  state.writeSpeed.measure(state.pending.size > window.size, now)
+  state.readSpeed.measure(state.reading.size > window.size, now)
+  state.refusal = undefined
+  const mailbox = intake(ctx)
+  const answered = flood.measure(mailbox.refused + state.refused, now)
+  if (answered === undefined) return
+  mailbox.limit(flood.isOn ? 2 * Math.max(WIDEST, answered) : Infinity)
+  if (!flood.isOn) return
+  shedWrites(state)
+  shedReads(state)
+}
+function shedWrites(state: Calls): void {
+  const { pending, reading, writeSpeed } = state
+  const all = [...pending]
+  // numbers that a replica may have seen stay as they are
+  const unsent = all.slice(all.findLastIndex(([, { open }]) => open !== undefined) + 1)
+  if (unsent.length === 0) return
+  for (const [number] of unsent) pending.delete(number)
+  state.next = unsent[0]![0]
+  for (const [, call] of unsent) {
+    if (stays(state, call, writeSpeed, pending.size)) pending.set(state.next++, call)
+    else call.reply?.reject(refusal(state))
+  }
+  for (const read of reading.values()) read.next = Math.min(read.next, state.next)
+}
+function shedReads(state: Calls): void {
+  const { reading, readSpeed } = state
+  let ahead = 0
+  for (const [number, read] of reading) {
+    if (read.isStale || read.isSent || stays(state, read, readSpeed, ahead)) ahead++
+    else {
+      reading.delete(number)
+      read.reply?.reject(refusal(state))
+    }
+  }
+}
+function stays(state: Calls, { reply, since, until }: Waiting, speed: Throughput, ahead: number): boolean {
+  return reply === undefined || fits(state, speed, ahead, until - since)
+}
+
+/** One for all until the next look: to make an error takes longer than to answer a call. Each asker gets a copy. */
+function refusal(state: Calls): GroupRefused {
+  if (state.refusal !== undefined) return state.refusal
+  const why =
+    state.pending.size + state.reading.size >= MOST
+      ? `${MOST} calls wait for its replicas already, which is the limit; send less, or try again later`
+      : 'more calls wait for its replicas than they can answer in time; ask for less, or try again later'
+  return (state.refusal = new GroupRefused(`${state.group}: ${why}`))
+}
