@@ -183,8 +183,9 @@ export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): bo
 }
 
 /**
- * By a gateway, in any of its turns, while more calls come than its group can answer. After `limit(most)`, asks of `route` with so many
- * messages ahead of them in its mailbox fail with `MailboxFull`. `refused`: how many messages have found no room there.
+ * By a gateway, in any of its turns, while more calls come than its group can answer. After `limit(most)`, asks of `route`
+ * with so many messages ahead of them in its mailbox fail with `MailboxFull`. `refused`:
+ * how many messages have found no room there.
  */
 export function intake(ctx: Sends): { limit(most: number): void; readonly refused: number } {
   const { core, cell } = receiver(ctx)

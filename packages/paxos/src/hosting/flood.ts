@@ -8,12 +8,10 @@
 // Invariants: calls that have waited in vain count as refused. A time without any answer, as while a leader is replaced,
 // makes no flood.
 
-/** ms in which refusals and answers are counted; and so many of these times in a row make a flood. */
+/** ms in which refusals and answers are counted; and so many of these times in a row begin a flood, or end it. */
 const [PERIOD, PERIODS] = [150, 2]
 /** Refusals for each answer that are many. */
 const MANY = 1 / 4
-/** ms without a refusal after which it is over. A thread that is held up for a period refuses nothing either. */
-const CALM = 500
 
 export class Flood {
   /** Since the period began. */
@@ -21,9 +19,10 @@ export class Flood {
   #since = 0
   /** How many had been refused by then. */
   #refused = 0
-  #refusedAt = 0
   /** Periods in a row with many refusals, up to PERIODS. */
   #crowded = 0
+  /** Those without any. One says little: a thread that is held up refuses nothing either. */
+  #calm = 0
 
   get isOn(): boolean {
     return this.#crowded === PERIODS
@@ -36,8 +35,8 @@ export class Flood {
     if (now - this.#since < PERIOD) return undefined
     const { answered } = this
     const refused = refusals - this.#refused
-    if (refused > 0) this.#refusedAt = now
-    if (now - this.#refusedAt >= CALM) this.#crowded = 0
+    this.#calm = refused === 0 ? this.#calm + 1 : 0
+    if (this.#calm >= PERIODS) this.#crowded = 0
     else if (!this.isOn && answered > 0) this.#crowded = refused > MANY * answered ? this.#crowded + 1 : 0
     this.answered = 0
     this.#refused = refusals

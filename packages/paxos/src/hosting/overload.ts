@@ -4,11 +4,9 @@
 //             long where the caller's   long where the
 //             thread cannot keep up     group cannot
 //
-// A burst may fill both queues. In a flood both are kept short.
-//
-// Invariants: only what was never sent is refused, so `ran` is 'no'. What stays keeps its order, and no number is left out.
-// Twice a window may always wait, so the group never runs dry. Tells have nobody to hear a refusal: they wait, up to a
-// fixed limit.
+// Invariants: a burst may fill both queues; in a flood both are short. Twice a window may always wait, so the group never
+// runs dry. Only asks that were never sent are refused, so `ran` is 'no'; tells wait, up to a fixed limit. What stays keeps
+// its order, and no number is left out.
 import { intake } from '@troupe/actors/hosting'
 import type { Calls, GatewayContext, Waiting } from './calls.ts'
 import { GroupRefused } from './group-errors.ts'
@@ -38,8 +36,9 @@ function fits({ flood, window }: Calls, speed: Throughput, ahead: number, ms: nu
 export function review(ctx: GatewayContext, now: number): void {
   const { state } = ctx
   const { flood, window } = state
-  state.writeSpeed.measure(state.pending.size > window.size, now)
-  state.readSpeed.measure(state.reading.size > window.size, now)
+  // in a flood the queues are short as they are kept so
+  state.writeSpeed.measure(flood.isOn || state.pending.size > window.size, now)
+  state.readSpeed.measure(flood.isOn || state.reading.size > window.size, now)
   state.refusal = undefined
   const mailbox = intake(ctx)
   const answered = flood.measure(mailbox.refused + state.refused, now)

@@ -30,6 +30,14 @@ test('a crowd that a change of leaders has left behind does not make the group l
   const throughput = new Throughput()
   run(throughput, false, 1, 0, 1_000)
   run(throughput, true, 0, 1_050, 1_800)
-  run(throughput, true, 1, 1_850, 1_950)
+  run(throughput, true, 1, 1_850, 2_400)
   expect(throughput.msFor(1_000)).toBeCloseTo(1_000)
+})
+
+test('nor does one slow round trip', () => {
+  const throughput = new Throughput()
+  run(throughput, true, 20, 0, 0)
+  run(throughput, true, 0, 50, 350)
+  run(throughput, true, 20, 400, 400)
+  expect(throughput.msFor(20_000)).toBe(0)
 })

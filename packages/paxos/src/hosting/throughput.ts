@@ -2,19 +2,23 @@
 // only expire are refused at once.
 //
 // Invariants: what is measured is what the group can do, not what it is asked for: only times count in which many calls
-// waited all along. A time in which nothing at all is answered, as while a leader is replaced, says nothing.
+// waited all along. A time in which nothing at all is answered, as while a leader is replaced, says nothing; nor does a
+// short one, which may be a single slow round trip.
 
-/** ms that are measured at least, and over which it is smoothed. */
-const [SHORTEST, SMOOTH] = [50, 500]
+/** ms that are measured before anything is known; and after which what was measured counts a third. */
+const [ENOUGH, MEMORY] = [500, 1_000]
 /** ms without an answer after which it is no matter of speed. */
 const OUTAGE = 1_000
 
 export class Throughput {
-  /** Answers a ms; 0 while that is not known. */
-  #rate = 0
+  /** Answers, and the ms that they took, both fading; and all ms that were measured. */
+  #calls = 0
+  #ms = 0
+  #measured = 0
+  /** Since the last measure. */
   #answered = 0
   #since = 0
-  /** It was answering a crowd when this time began. Else the crowd may be there because it has paused. */
+  /** It was answering a crowd then. Else the crowd may be there because it has paused. */
   #isBusy = false
 
   answered(): void {
@@ -23,11 +27,13 @@ export class Throughput {
   /** To be called all the time while calls wait. `isCrowded`: more than the leader gets at a time. */
   measure(isCrowded: boolean, now: number): void {
     const ms = now - this.#since
-    if (!isCrowded) this.#rate = 0
-    else if (ms < SHORTEST || (this.#answered === 0 && ms < OUTAGE)) return
+    if (!isCrowded) this.#calls = this.#ms = this.#measured = 0
+    else if (this.#answered === 0 && ms < OUTAGE) return
     else if (ms < OUTAGE && this.#isBusy) {
-      const rate = this.#answered / ms
-      this.#rate += (rate - this.#rate) * (this.#rate === 0 ? 1 : Math.min(1 / 2, ms / SMOOTH))
+      const kept = Math.exp(-ms / MEMORY)
+      this.#calls = kept * this.#calls + this.#answered
+      this.#ms = kept * this.#ms + ms
+      this.#measured += ms
     }
     this.#isBusy = isCrowded && this.#answered > 0
     this.#answered = 0
@@ -35,6 +41,6 @@ export class Throughput {
   }
   /** How long so many calls take; 0 while that is not known. */
   msFor(calls: number): number {
-    return this.#rate === 0 ? 0 : calls / this.#rate
+    return this.#measured < ENOUGH ? 0 : (calls * this.#ms) / this.#calls
   }
 }
