@@ -92,8 +92,11 @@ export type MembershipEffect =
   | { readonly kind: 'send'; readonly to: NodeId; readonly message: MembershipMessage }
   /** To a node at one of its addresses, tried in turn; or to whoever is at a seed's. */
   | { readonly kind: 'connect'; readonly id?: NodeId; readonly address?: string; readonly addresses: readonly string[] }
-  /** That node has ended, cannot become a member, or never became one: its session is over. */
-  | { readonly kind: 'disconnect'; readonly id: NodeId; readonly why: string }
+  /**
+   * That node has ended, cannot become a member, or never became one: its session is over. `mayReturn`: it is refused for
+   * now, as its name is taken, so only its connection ends.
+   */
+  | { readonly kind: 'disconnect'; readonly id: NodeId; readonly why: string; readonly mayReturn?: boolean }
   | {
       readonly kind: 'changed'
       readonly member: Member

@@ -181,7 +181,10 @@ export class Membership {
     if (this.#isVocal || !this.#council.isMember(this.id) || this.#council.isMember(id)) this.#urgent.add(id)
   }
   #turnAway(id: NodeId, { kind, why }: Objection): void {
-    this.#effects.push({ kind: 'send', to: id, message: { kind, by: this.id, why } }, { kind: 'disconnect', id, why })
+    const mayReturn = kind === 'refused'
+    this.#effects.push({ kind: 'send', to: id, message: { kind, by: this.id, why } })
+    this.#effects.push({ kind: 'disconnect', id, why, mayReturn })
+    if (mayReturn) this.#peers.get(id)?.close(this.#now) // else its silence would be taken for its end
   }
   #peerOf(id: NodeId): Peer {
     let peer = this.#peers.get(id)

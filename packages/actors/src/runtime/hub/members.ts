@@ -160,7 +160,7 @@ export class HubMembers {
       case 'connect':
         return this.#connect(effect.id, effect.address, effect.addresses, [])
       case 'disconnect':
-        return this.#disconnect(effect.id, effect.why)
+        return this.#disconnect(effect)
       case 'changed':
         return this.#changed(effect)
       case 'majority':
@@ -217,10 +217,10 @@ export class HubMembers {
     const doubtful = refusal?.reason === 'declared-down' && trusted !== true
     return own || doubtful ? { reason: 'error', message: failure.message } : failure
   }
-  #disconnect(id: NodeId, why: string): void {
+  #disconnect({ id, why, mayReturn }: Extract<MembershipEffect, { kind: 'disconnect' }>): void {
     const { hub, links } = this.#parts
     const member = this.#membership.members().find(one => one.id === id)
-    if (member !== undefined && !hasEnded(member.state)) return links.get(id as never)?.cut()
+    if (mayReturn === true || (member !== undefined && !hasEnded(member.state))) return links.get(id as never)?.cut()
     links.giveUp(expected(id))
     hub.end(id, why)
   }
