@@ -4,7 +4,8 @@ import { createSystem, type System, type SystemOptions } from '@troupe/actors'
 import { INJECTED } from './injected.ts'
 import { EXPELLED, type News } from './processes.ts'
 
-export const tell = (news: News): void => void process.send?.(news)
+/** The first process may have ended at this moment: then this one is about to. */
+export const tell = (news: News): void => void process.send?.(news, () => {})
 
 /** What replicas say of disks that are made to fail. A store has words of its own for one that is full. */
 const OF_DISKS = new RegExp(`${INJECTED}|the disk is full`)

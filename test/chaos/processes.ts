@@ -86,8 +86,12 @@ export class Processes {
     return join(this.#folder, name)
   }
 
-  /** Resolves when it is a member. `again`: whom it asks when it comes back. */
-  start(name: string, seeds: readonly string[], again = seeds): Promise<void> {
+  /** Resolves when it is a member, and rejects if it ends before. `again`: whom it asks when it comes back. */
+  async start(name: string, seeds: readonly string[], again = seeds): Promise<void> {
+    if (!(await this.#live(name, seeds, again))) throw new Error(`${name} has ended before it was a member`)
+  }
+  /** Whether this process of the name has become a member. */
+  #live(name: string, seeds: readonly string[], again: readonly string[]): Promise<boolean> {
     const options: SystemOptions = { threads: 1, node: this.options(name, seeds), dataDir: this.dataOf(name) }
     const told = [options, this.#role(name, ++this.counts.started) ?? null]
     const args = told.map(value => JSON.stringify(value))
@@ -102,9 +106,10 @@ export class Processes {
       if (this.#over || (code === 0 && this.#finishing.has(name))) return
       this.#note(name, child, code, signal)
       this.#heard(name, 'ended')
-      void this.start(name, again)
+      void this.#live(name, again, again)
     })
     return new Promise(done => {
+      child.once('exit', () => done(false))
       child.on('message', message => {
         const news = message as News
         this.#heard(name, news)
@@ -113,7 +118,7 @@ export class Processes {
         if (news !== 'ready') return
         this.#struck.set(child, new Set(this.#isCut(name) ? ['cut'] : []))
         if (this.#finishing.has(name)) child.send('finish')
-        done()
+        done(true)
       })
     })
   }

@@ -11,7 +11,7 @@ import { type News, Processes } from './processes.ts'
 const [TOGETHER, SEEDS] = [3, 4]
 /** A call has come to a node that had just left: whoever made it was told, and promised nothing. */
 const LATE = /this node has left the cluster/
-/** ms in which all must be there in the end. */
+/** ms in which a node must have left or be back, and in which all must be there in the end. */
 const WITHIN = 120_000
 
 export async function rolling({ signal, clients: count = 30 }: Options): Promise<Outcome> {
@@ -55,7 +55,11 @@ class Rolling {
     else if ('shown' in news) this.#shown = news.shown
   }
   async #whole(names = this.#names): Promise<void> {
-    while (!names.every(name => this.#open.has(name))) await sleep(20)
+    for (const name of names) await this.#until(() => this.#open.has(name), `${name} has not opened the counters`)
+  }
+  async #until(holds: () => boolean, otherwise: string): Promise<void> {
+    for (const until = performance.now() + WITHIN; !holds(); await sleep(20))
+      if (performance.now() > until) throw new Error(`${otherwise} within ${WITHIN / 1000} s`)
   }
 
   async begin(): Promise<void> {
@@ -72,8 +76,8 @@ class Rolling {
     for (const name of this.#names) {
       if (signal.aborted) return
       const began = performance.now()
-      while (!this.#processes.strike(name, 'leave', 0)) await sleep(20)
-      while (this.#open.has(name)) await sleep(20)
+      await this.#until(() => this.#processes.strike(name, 'leave', 0), `${name} is no member`)
+      await this.#until(() => !this.#open.has(name), `${name} has not left`)
       await this.#whole([name])
       this.#took.push(performance.now() - began)
     }
