@@ -1,7 +1,7 @@
 // How selects end that no channel ends, and channels with an overflow policy, on every ground. (What Go has no test
 // for, as it has no settled promises, signals, or channels that drop.)
-import { createSystem, type Events } from '@troupe/actors'
-import { describe, expect, test } from 'vitest'
+import { after, createSystem, type Events, select } from '@troupe/actors'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { everywhere } from './everywhere.ts'
 import * as endings from './programs/endings.ts'
 import { overflow, overflowWhileReceived } from './programs/overflow.ts'
@@ -65,6 +65,35 @@ everywhere(({ run, rounds, oneThread }) => {
       expect(received).toEqual([...new Set(received)].sort((a, b) => a - b)),
     ),
   )
+})
+
+describe('the shorter of two times wins, though the thread stands still between them', () => {
+  function late<T>(value: T): T {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
+    return value
+  }
+  test('without a channel', async () => {
+    const real = setTimeout
+    const slow = vi.spyOn(globalThis, 'setTimeout').mockImplementation((fire, ms) => late(real(fire, ms)))
+    const won = select({ long: after(5), short: after(1) })
+    slow.mockRestore()
+    expect(await won).toEqual({ case: 'short' })
+  })
+  test('with one', async () => {
+    const system = await createSystem({ threads: 0 })
+    onTestFinished(() => system.close())
+    const cases = {
+      quiet: system.channel().receiving(),
+      get long() {
+        return late(after(5))
+      },
+      get short() {
+        return late(after(1))
+      },
+    }
+    // they are looked at in a random order
+    for (let n = 0; n < 12; n++) expect(await select(cases)).toEqual({ case: 'short' })
+  })
 })
 
 test('what a channel drops is counted as dead letters', async () => {

@@ -113,16 +113,23 @@ function bare(cases: Cases, signal: AbortSignal | undefined): Promise<object> {
       for (const one of leave) one()
       then()
     }
-    for (const [name, one] of Object.entries(cases)) {
-      if (one instanceof TimeCase) leave.push(bareClock.after(one.ms, () => end(() => resolve({ case: name }))))
+    const time = soonest(cases)
+    if (time !== undefined) leave.push(bareClock.after(time.ms, () => end(() => resolve({ case: time.name }))))
+    for (const [name, one] of Object.entries(cases))
       if (one instanceof PromiseCase) leave.push(one.whenSettled(() => end(() => resolve(one.try(name)!))))
-    }
     if (signal === undefined) return
     const abort = (): void => end(() => reject(aborted(signal)))
     signal.addEventListener('abort', abort, { once: true })
     leave.push(() => signal.removeEventListener('abort', abort))
   })
   return bareClock.noted(promise)
+}
+/** Only this one is waited for: of two timers, the longer may come first if the thread stood still between setting them. */
+function soonest(cases: Cases): { name: string; ms: number } | undefined {
+  let found: { name: string; ms: number } | undefined
+  for (const [name, one] of Object.entries(cases))
+    if (one instanceof TimeCase && (found === undefined || one.ms < found.ms)) found = { name, ms: one.ms }
+  return found
 }
 
 // ── one select that waits ────────────────────────────────────────────────────────────────────────────────────
@@ -175,6 +182,7 @@ export class Selection implements Listed {
   }
 
   #prepare(names: readonly string[], cases: Cases): void {
+    let since: number | undefined // the same for all times: the thread may stand still between two cases
     for (const name of names) {
       const one = cases[name]
       if (one instanceof ChannelCase) {
@@ -184,7 +192,7 @@ export class Selection implements Listed {
       } else if (one instanceof TimeCase) {
         const timer = new Alarm(() => this.#chosenBy(() => this.#end({ case: name })))
         this.#timers.push(timer)
-        this.core.timers.set(timer, this.core.platform.now() + one.ms)
+        this.core.timers.set(timer, (since ??= this.core.platform.now()) + one.ms)
       } else if (one instanceof PromiseCase) {
         this.#leave.push(one.whenSettled(() => this.#chosenBy(() => this.#end(one.try(name)!))))
       }
