@@ -2,7 +2,7 @@
 // before it was a member, and comes again by itself.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { createSystem, type System, type SystemOptions } from '@troupe/actors'
 import { NodeProcess, TestCluster } from '../fixtures/node-cluster.ts'
 import { Wire } from '../fixtures/wire.ts'
@@ -21,8 +21,8 @@ async function founder(options: SystemOptions): Promise<NodeProcess> {
   await made.heard('ready')
   return made
 }
-async function second(): Promise<System> {
-  const node = cluster.options('second', [cluster.address('first')])
+async function second(first = cluster.address('first')): Promise<System> {
+  const node = cluster.options('second', [first])
   return (system = await createSystem({ threads: 0, node }))
 }
 const names = (of: System): string[] => of.nodes().map(({ node, state }) => `${node} ${state}`)
@@ -48,6 +48,19 @@ test('without one it hears whom it should have joined', async () => {
   const again = await founder({})
   const { why } = await again.heard('expelled')
   expect(why).toMatch(/can be joined at \['unix:.*second.sock'\]\)?; this node started without join/)
+})
+test('it hears so later if a connection is lost with the first word of it', async () => {
+  cluster = new TestCluster('restarts')
+  const wire = new Wire(cluster.address('wire'), cluster.address('first'))
+  onTestFinished(() => wire.close())
+  await founder({})
+  const other = await second(wire.address)
+  cluster.get('first').signal('SIGKILL')
+  await expect.poll(() => names(other)).toEqual(['second up'])
+  wire.loseAt('the larger one goes on')
+  const again = await founder({})
+  const { why } = await again.heard('expelled')
+  expect(why).toMatch(/^first~\w+ was declared down: .*the larger one goes on.*; this node started without join/)
 })
 
 test('a node that was declared down before it was a member comes back as a new one', async () => {

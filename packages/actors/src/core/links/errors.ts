@@ -34,6 +34,7 @@ export const REFUSALS = [
   'late', // the handshake took too long
   'malformed', // not what the handshake has here
   'not-admitted', // for another reason, that the message says
+  'found-down', // `declared-down`, said by the dialer; an earlier release takes it for malformed
 ] as const
 export type RefusalReason = (typeof REFUSALS)[number]
 

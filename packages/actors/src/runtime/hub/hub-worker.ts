@@ -172,7 +172,10 @@ class HubThread {
       events: {
         ...events,
         admit: peer => this.#impostor(peer) ?? this.#members?.admit(peer),
-        turnedAway: failure => this.#news({ kind: 'turnedAway', message: failure.message }),
+        turnedAway: failure => {
+          this.#news({ kind: 'turnedAway', message: failure.message })
+          this.#members?.turnedAway(failure)
+        },
       },
     })
   }

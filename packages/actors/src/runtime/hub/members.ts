@@ -141,6 +141,14 @@ export class HubMembers {
     if (objection === undefined) return undefined
     return { reason: objection.kind === 'expelled' ? 'declared-down' : 'name-taken', message: objection.why }
   }
+  /**
+   * Whoever has dialed may say that this node is down. That is all that it hears where it knows no address of the others,
+   * as in a cluster that was founded apart, and their first word of it was lost.
+   */
+  turnedAway({ refusal, trusted, peer }: GreetingFailure): void {
+    if (refusal?.reason !== 'found-down' || trusted !== true || peer === undefined) return
+    this.step({ kind: 'failed', id: nodeIdOf(peer.name, peer.incarnation), why: 'expelled', reason: refusal.message })
+  }
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void {
     const nobody = { place: () => false, protocol: () => false }
     this.#scan.body(bytes, start, end, nobody)

@@ -176,7 +176,7 @@ export class Links {
     const { self } = this.#options
     const parts = {
       ...{ role, self, expects, seal: this.#seal },
-      admit: (peer: Peer) => this.#admit(peer),
+      admit: (peer: Peer) => this.#admit(peer, role),
       standing: (peer: NodeIdentity) => this.#standing(peer),
     }
     const greeting = new Greeting(parts, this.#owner, open, late => this.#after(this.#limits.handshake, late))
@@ -184,9 +184,11 @@ export class Links {
     return greeting
   }
 
-  #admit(peer: Peer): LinkRefusal | undefined {
+  #admit(peer: Peer, role: 'dialer' | 'acceptor'): LinkRefusal | undefined {
     // whoever owns the links knows more of it
     const refusal = this.#options.events.admit(peer)
+    // whoever is dialed must tell this from a refusal of its own, and from a link that was merely given up
+    if (role === 'dialer' && refusal?.reason === 'declared-down') return { ...refusal, reason: 'found-down' }
     if (refusal !== undefined || this.#givenUp.get(peer.name)?.has(peer.incarnation) !== true) return refusal
     const message = `node ${nodeId(peer)} was declared down by ${nodeId(this.#options.self)}: it must come back as a new one`
     return { reason: 'declared-down', message }
