@@ -11,3 +11,12 @@ test('no thread of another node is about to be replaced here, whatever number it
     Array.from({ length: 65_536 - FIRST_FAR }, (_, at) => FIRST_FAR + at).filter(one => platform.awaited(one))
   expect(awaited()).toEqual([])
 })
+
+test('a timer that is set after the end does not keep the process alive', () => {
+  const platform = new NodePlatform(createParts(1, 1, 0), 0, () => {})
+  const timers = (): number => process.getActiveResourcesInfo().filter(kind => kind === 'Timeout').length
+  const before = timers()
+  platform.close()
+  platform.wakeAt(platform.now() + 60_000)
+  expect(timers()).toBe(before)
+})

@@ -73,6 +73,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #emit: ((event: string, data: unknown) => void) | undefined
   readonly #openPaths: OpenPaths | undefined
   #core!: ServedThread
+  #isClosed = false
   #loop: EventLoop | undefined
   #timeout: NodeJS.Timeout | undefined
   #armed = Infinity
@@ -193,6 +194,7 @@ export class NodePlatform implements ThreadPlatform {
   /** Leaves nothing open. */
   close(): void {
     this.#paths?.close(false)
+    this.#isClosed = true
     clearTimeout(this.#timeout)
     this.#loop?.close()
   }
@@ -223,6 +225,8 @@ export class NodePlatform implements ThreadPlatform {
       },
       Math.min(2 ** 31 - 1, Math.max(1, Math.ceil(at - this.now()))),
     )
+    // calls that come after the end may set timers, but nothing of a closed system keeps its process alive
+    if (this.#isClosed) this.#timeout.unref()
   }
 
   post(to: number, frame: Uint8Array, length: number, system: boolean, alone = false, kept = false): boolean {
