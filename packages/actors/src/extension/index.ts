@@ -38,6 +38,7 @@ export {
 export type { Answered, BehaviorNames, Call, Moment, Outcome, Sealed, Surroundings, Wanted } from './recorded.ts'
 export {
   bereft,
+  closing,
   handlerOf,
   isGone,
   isPlaceGone,

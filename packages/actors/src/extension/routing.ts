@@ -69,6 +69,14 @@ export function isGone(ctx: Sends, ref: AnyRef): boolean {
   return address.present === undefined && core.unreachable(address) !== undefined
 }
 /**
+ * Gives a function that says whether the system closes: then what is missing has stopped, and that is nobody's fault.
+ * Unlike the context, it outlasts the actor.
+ */
+export function closing(ctx: Sends): () => boolean {
+  const { core } = receiver(ctx)
+  return () => core.closing
+}
+/**
  * Whether the thread, or the node, is gone where an actor was last, as far as that is known on this thread. It may have
  * gone elsewhere, or come back: whoever watches it hears of its end once all nodes have said what they know, and one of
  * them may stand still.

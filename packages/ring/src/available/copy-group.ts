@@ -15,6 +15,7 @@ import {
   type Later,
   type Ref,
   select,
+  settled,
 } from '@troupe/actors'
 import {
   behaviorNamed,
@@ -186,7 +187,7 @@ export class CopyGroup implements CopyHost {
       const copy = this.#copies.get(legacy.shard)!
       return legacy.owners.map(owner => giveTo(this.#peerAt(owner)!.ref, this.#life, legacy, seen => copy.legacy(seen)))
     })
-    await Promise.race([Promise.allSettled(given), select({ later: after(LAST) })])
+    await select({ given: settled(Promise.allSettled(given)), later: after(LAST) })
   }
   /** The others have declared this node down: no turn begins any more, and what they lack is given. */
   async leave(): Promise<Sealed | undefined> {

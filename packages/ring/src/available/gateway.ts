@@ -2,9 +2,10 @@
 // and is passed by from then on.
 //
 // Invariant: it forwards in the order in which messages have come. Where nobody knows of the group for GIVEN_UP ms, it
-// says so to all that waits.
+// says so to all that waits. In a system that closes it does not wait so long, and that is no fault.
 import { after, behavior, type Context, InvalidCall, type Ref, select } from '@troupe/actors'
-import { direct, isGone, keepsSessions, type Router, sites } from '@troupe/actors/hosting'
+import { closing, direct, isGone, keepsSessions, type Router, sites } from '@troupe/actors/hosting'
+import { closed } from '../hosting/closed.ts'
 import { SESSION } from './copied-actor.ts'
 import { HOST, hostOn } from './settings.ts'
 
@@ -40,6 +41,7 @@ function pass(ctx: Ctx, forward: (host: Ref<Router>) => void): void | Promise<vo
 }
 async function find(ctx: Ctx): Promise<void> {
   const { state } = ctx
+  const isClosing = closing(ctx)
   for (let waited = 0; waited < GIVEN_UP; waited += AGAIN) {
     for (const { id, state: is } of sites(ctx)) {
       if (is === 'suspect') continue
@@ -48,6 +50,10 @@ async function find(ctx: Ctx): Promise<void> {
       if (found === undefined || isGone(ctx, found)) continue
       state.host = found
       return
+    }
+    if (isClosing()) {
+      ctx.stop() // it may have begun after all others were told to
+      throw closed(state.group)
     }
     await select({ later: after(AGAIN) })
   }

@@ -4,9 +4,10 @@
 // Invariants: it forwards in the order in which messages have come. What is for a shard that is lost waits here until
 // there is another one, and all behind it; of all other shards nothing comes here meanwhile. Its mailbox bounds what
 // waits, and an ask waits no longer than whoever has asked. Where nobody knows of the group for GIVEN_UP ms, it ends,
-// and says so to all that waits.
+// and says so to all that waits. In a system that closes it does not wait so long, and that is no fault.
 import { after, behavior, type Context, InvalidCall, type Ref, select, SystemClosed, TurnEnded } from '@troupe/actors'
-import { direct, isGone, keyed, lasting, type Router, slotOf } from '@troupe/actors/hosting'
+import { closing, direct, isGone, keyed, lasting, type Router, slotOf } from '@troupe/actors/hosting'
+import { closed } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 import { ANY, BY_SHARD, HOST, hostGateway, hostGatewayName, NoShard, ONCE } from './host-gateway.ts'
 import { shardCoordinator } from './shard-coordinator.ts'
@@ -80,7 +81,10 @@ export const shardGateway = behavior(import.meta, {
       const { news, group } = state
       if (table === undefined) {
         news.promise.catch(() => {}) // nobody may be waiting
-        news.reject(new InvalidCall(`there is no group '${group}': spawn sharded(…) first`))
+        const isClosing = closing(ctx)
+        news.reject(
+          isClosing() ? closed(group) : new InvalidCall(`there is no group '${group}': spawn sharded(…) first`),
+        )
         return ctx.stop()
       }
       state.table = table
@@ -170,6 +174,7 @@ async function follow(ctx: Ctx): Promise<void> {
 }
 /** Undefined where there is no coordinator to tell of one. */
 async function next(ctx: Ctx, told: Told): Promise<Told | undefined> {
+  const isClosing = closing(ctx)
   for (let waited = 0; waited < GIVEN_UP; waited += AGAIN) {
     try {
       const coordinator = await ctx.lookup(shardCoordinator, ctx.state.group)
@@ -182,6 +187,7 @@ async function next(ctx: Ctx, told: Told): Promise<Told | undefined> {
     } catch (error) {
       if (error instanceof SystemClosed || error instanceof TurnEnded) break
     }
+    if (isClosing()) break
     await select({ later: after(AGAIN) })
   }
   return undefined

@@ -18,7 +18,8 @@ import {
   select,
   ThreadLost,
 } from '@troupe/actors'
-import { behaviorNamed, keyed, lasting, tellOnce } from '@troupe/actors/hosting'
+import { behaviorNamed, closing, keyed, lasting, tellOnce } from '@troupe/actors/hosting'
+import { closed } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 import type { Report } from './shard.ts'
 
@@ -96,6 +97,7 @@ function pass(
 
 async function found(ctx: Ctx): Promise<Destination> {
   const { group, key } = ctx.state
+  const isClosing = closing(ctx)
   const gateway = await behaviorNamed(ctx, 'shard gateway')
   const shard = keyed(ctx, gateway, gateway as never, group).at(key) as unknown as UntypedRef
   for (;;) {
@@ -105,6 +107,7 @@ async function found(ctx: Ctx): Promise<Destination> {
       // one of an earlier release says how it is, whatever it is asked
       return 'keys' in said ? { ref: shard, isShard: true } : { ref: said, isShard: false }
     } catch (error) {
+      if (isClosing()) throw closed(group)
       // the shard is lost, with whatever it was about to open: the next one opens it, or finds it
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
         throw error

@@ -17,6 +17,7 @@ import {
 } from '@troupe/actors'
 import {
   bereft,
+  closing,
   composed,
   expendable,
   isGone,
@@ -267,8 +268,9 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
 function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
   const isNamed = replicasKnowKeys(ctx)
   const { log } = ctx
+  const isClosing = closing(ctx)
   const opened = openHost(ctx, inner, settings, key, isNamed).catch((error: unknown) => {
-    log.error(`${settings.group}/${key} could not be opened`, error)
+    if (!isClosing()) log.error(`${settings.group}/${key} could not be opened`, error)
     return error instanceof Refusal ? error : undefined // which says what is missing
   })
   ctx.pipe(opened, 'opened', key)
