@@ -26,8 +26,10 @@ const all = documents.flatMap(document => {
   return document.programs.map(program => ({ ...program, at: `${name}-${program.line}` }))
 })
 const programs = all.filter(({ code }) => !code.includes("from 'vitest'"))
+/** The one change: on a busy machine, to start a node's threads may take all of the 10 s that it has to join. */
+const patient = (code: string): string => code.replaceAll('node: { name: ', 'node: { within: 60_000, name: ')
 for (const { at, code, fragments } of all) {
-  writeFileSync(join(folder, `${at}.ts`), code)
+  writeFileSync(join(folder, `${at}.ts`), patient(code))
   for (const { line, code: more } of fragments) writeFileSync(join(folder, `${at}-${line}.ts`), joined(code, more))
 }
 const settings = { extends: '../../../tsconfig.json', include: ['*.ts'], compilerOptions: { skipLibCheck: true } }

@@ -86,7 +86,7 @@ describe('a goroutine in a simulation', () => {
     }))
 
   test('one that waits for the real world is found', async () => {
-    const outside = goroutine(import.meta, 'outside', () => new Promise(done => setTimeout(done, 5)))
+    const outside = goroutine(import.meta, 'outside', () => new Promise(done => setTimeout(done, 60_000).unref()))
     const failed = await simulate(1, sim => sim.go(outside()).done).catch((error: unknown) => error)
     expect(failed).toBeInstanceOf(SimulationFailed)
     const { cause } = failed as SimulationFailed

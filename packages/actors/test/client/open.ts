@@ -64,6 +64,7 @@ export async function proxyTo(url: string, spoil: (path: string, count: number) 
       response.writeHead(answer.statusCode!, answer.headers)
       answer.pipe(response)
     })
+    inner.on('error', () => response.destroy()) // also when it is ended below before it has an answer
     response.on('close', () => inner.destroy())
     request.pipe(inner)
   })

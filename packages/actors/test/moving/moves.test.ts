@@ -97,6 +97,8 @@ describe.each(places)('$name', ({ name, run }) => {
     for (let n = 103; n <= 110; n++) ref.tell.note(n)
     await other.ask.tellThere(ref, [111])
     expect(await ref.ask.where()).toBe(2)
+    // the other's reply may overtake its tell, which still goes by the old place
+    while (!(await ref.ask.told()).includes(111));
     const told = await ref.ask.told()
     expect(told[0]).toBe('before')
     const mine = told.filter(n => typeof n === 'number' && (n <= 100 || (n > 102 && n < 111)))
