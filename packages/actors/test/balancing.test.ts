@@ -163,8 +163,8 @@ test('on one thread, or off, there are no rounds', async () => {
     await using alone = await createSystem({ threads: 0, balance: { every: 1, policy } })
     const one = await alone.spawn(worker)
     one.tell.work(1)
-    await new Promise(done => setTimeout(done, 50))
-    expect(await one.ask.done()).toBeGreaterThan(0)
+    // its timer is as quick as the rounds would be
+    await until(async () => (await one.ask.done()) > 20)
   }
   expect(policy).not.toHaveBeenCalled()
 })
