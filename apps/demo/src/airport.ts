@@ -131,11 +131,15 @@ const airportNamed = (name: string, kept: boolean) =>
     ...(kept ? { checkpoint: 'turn' as const } : {}),
   })
 
-/** What was asked for, or under way, is lost with the thread. */
+/**
+ * What was asked for, or under way, is lost with the thread. So may be the word that the runway before is free; not that of
+ * an earlier one, as the request behind it was answered.
+ */
 function revived(ctx: Context<Airport, 'permitted'>): void {
   const { state } = ctx
   state.clearing = []
-  if (state.approach !== undefined) state.locks.tell.giveUp(state.approach.id)
+  for (const number of [state.approaches - 1, state.approaches])
+    if (number > 0) state.locks.tell.giveUp(idOf(ctx, number))
   approachNext(ctx)
 }
 
@@ -148,10 +152,12 @@ function approachNext(ctx: Context<Airport, 'permitted'>): void {
     for (const reply of state.clearing.splice(0)) reply.resolve()
     return
   }
-  const id = `${ctx.self.id} ${++state.approaches}`
+  const id = idOf(ctx, ++state.approaches)
   state.approach = { destination, id }
   ctx.pipe(runway(state.locks, destination, id), 'permitted', id)
 }
+
+const idOf = (ctx: Context<Airport, 'permitted'>, approach: number): string => `${ctx.self.id} ${approach}`
 
 /** Resolves when they have landed, or are lost with a thread. */
 async function down(to: Ref<Destination>, permit: Grant, delays: readonly number[], kept: boolean): Promise<void> {

@@ -3,8 +3,18 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Channel, createSystem, type Place, type Refusal, type System, type Task, thread } from '@troupe/actors'
+import {
+  type Channel,
+  createSystem,
+  type Place,
+  type Ref,
+  type Refusal,
+  type System,
+  type Task,
+  thread,
+} from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
+import type { LockServer } from '@troupe/lock'
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Batch, BATCH, Batcher } from './batch.ts'
@@ -53,6 +63,7 @@ describe('the feeder, simulated', () => {
     batches: Channel<Batch>
     standings: Channel<Standing>
     feeding: Task<Flown>
+    locks: Ref<LockServer>
   }
   async function stage(sim: Simulation, threads: number, on: Place, moves = 0, crash?: ThreadCrash): Promise<Stage> {
     const batches = sim.channel<Batch>({ capacity: 2 })
@@ -60,7 +71,7 @@ describe('the feeder, simulated', () => {
     const losses = firstLossOf(sim, crash !== undefined)
     const locks = await openRunways(sim)
     const feeding = sim.go(feeder(batches, standings, losses, placementOf(threads), locks, moves, crash), { on })
-    return { batches, standings, feeding }
+    return { batches, standings, feeding, locks }
   }
   async function send(batches: readonly Batch[], to: Channel<Batch>): Promise<void> {
     for (const batch of batches) await to.send(batch)
@@ -126,7 +137,7 @@ describe('the feeder, simulated', () => {
     const { batches: all, figures } = made(portions)
     const [due, done] = [sim.channel<null>(), sim.channel<null>()]
     const crash: ThreadCrash = { thread: at, due: due.sender, done: done.receiver }
-    const { batches, feeding } = await stage(sim, threads, thread(0), 0, crash)
+    const { batches, feeding, locks } = await stage(sim, threads, thread(0), 0, crash)
     const sending = send(all, batches)
     await due.receive()
     await sim.sleep(after)
@@ -134,6 +145,9 @@ describe('the feeder, simulated', () => {
     await done.send(null)
     await sending
     const { airports, crashed } = await feeding.done
+    await sim.sleep(1_000)
+    // three permits that nobody gives back would close an airport
+    expect(await locks.ask.inspect()).toMatchObject({ holders: 0, waiters: 0 })
     return reconcile(airports, figures, new Set(crashed))
   }
 
@@ -153,6 +167,19 @@ describe('the feeder, simulated', () => {
       ),
       { numRuns: 60 },
     )
+  })
+
+  test('but no runway stays taken, though the word that it is free may be lost', async () => {
+    for (let seed = 0; seed < 200; seed++) {
+      await simulate(
+        seed,
+        async sim => {
+          const { unexplained } = await crashHalfWay(sim, 1, 1, [toOne, toOne, toOne], seed % 10)
+          expect(unexplained).toEqual([])
+        },
+        { threads: 1 },
+      )
+    }
   })
 
   test('what it had may be flights', async () => {
