@@ -78,7 +78,6 @@ export interface Calls {
   /** Handlers that change nothing: they need no entry in the log. */
   readonly: ReadonlySet<string>
   reads: number
-  /** For calls, and as many reads beside them. */
   readonly window: Window
   readonly writeSpeed: Throughput
   readonly readSpeed: Throughput

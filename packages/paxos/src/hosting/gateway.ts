@@ -129,7 +129,8 @@ export const gateway = behavior(import.meta, {
       all: readonly Told[],
       isRelayed = false,
       ballot?: Ballot,
-      cost?: number,
+      writeCost?: number,
+      readCost?: number,
     ): void {
       const { state } = ctx
       const from = ctx.sender?.id
@@ -146,7 +147,7 @@ export const gateway = behavior(import.meta, {
       if (all.length === 0) return
       if (isAsked) {
         state.heardAt = clock(ctx)
-        state.window.fit(cost)
+        state.window.fit(writeCost, readCost)
       }
       let isLost = false
       for (const told of all) isLost = take(ctx, told) || isLost
@@ -282,7 +283,7 @@ function send(ctx: GatewayContext): void {
 }
 /** Reads go behind the calls that came before them. Gives whether some have no room in their window. */
 function query({ state }: GatewayContext, leader: Ref<Entry>, held: number): boolean {
-  let room = state.window.size
+  let room = state.window.reads
   for (const [number, read] of state.reading) {
     if (read.next > held) return false
     if (!read.isStale && room-- === 0) return true
@@ -309,7 +310,7 @@ function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
     keys = undefined
   }
   let held = Infinity
-  let room = window.size
+  let room = window.writes
   for (const [number, call] of pending) {
     if (room-- === 0) {
       held = number

@@ -42,11 +42,11 @@ const relay = behavior(import.meta, {
       all: readonly Told[],
       _isDetour?: boolean,
       ballot?: Ballot,
-      cost?: number,
+      ...costs: [write?: number, read?: number]
     ): void {
       const { client, leader } = ctx.state
       const isSame = (next as AnyRef | undefined)?.id === (leader as AnyRef).id
-      client.tell.answers(life, isSame ? (ctx.self as unknown as Ref<Entry>) : next, all, true, ballot, cost)
+      client.tell.answers(life, isSame ? (ctx.self as unknown as Ref<Entry>) : next, all, true, ballot, ...costs)
     },
     settled: (ctx, late: readonly (readonly [number, Sealed])[]) => ctx.state.client.tell.settled(late),
     over: ctx => ctx.stop(),

@@ -18,7 +18,7 @@ import type { Stored, StoreEffect } from '../log/storage.ts'
 import { inRuns } from './entry-runs.ts'
 import type { GroupMachine } from './machine.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
-import { Cost } from './window.ts'
+import { Costs } from './window.ts'
 
 /** What replicas say to each other. */
 export interface Peer {
@@ -29,7 +29,8 @@ export interface Client {
   /**
    * `life`: of the replica that says it, which knows nothing of what was asked of an earlier one. `leader`: whom to ask
    * next, as far as it knows. `isDetour`: it comes by way of another replica. `ballot`: with which that one leads; left out
-   * where there are answers, and by earlier releases. `cost`: ms that it takes to apply a call, where that is long (window.ts).
+   * where there are answers, and by earlier releases. `writeCost`, `readCost`: ms that such a call takes, where that is long
+   * (window.ts).
    */
   answers(
     life: number,
@@ -37,7 +38,8 @@ export interface Client {
     all: readonly Told[],
     isDetour?: boolean,
     ballot?: Ballot,
-    cost?: number,
+    writeCost?: number,
+    readCost?: number,
   ): void
   settled(late: readonly (readonly [number, Sealed])[]): void
 }
@@ -141,7 +143,7 @@ export class ReplicaDriver {
   #isWhole = false
   /** Who was not given the state, as it is too large. */
   readonly #withheld = new Set<string>()
-  readonly #cost = new Cost()
+  readonly #costs = new Costs()
   #hereAt = -Infinity
   /** When the next tick comes, as the last one has said. */
   #due = Infinity
@@ -158,7 +160,7 @@ export class ReplicaDriver {
       {
         member,
         founders,
-        machine,
+        machine: this.#costs.watch(machine, () => port.now()),
         ...(contacts && { contacts }),
         ...(stored && { stored }),
         ...(quorums && { quorums }),
@@ -198,9 +200,7 @@ export class ReplicaDriver {
   step(event: ReplicaEvent<Sealed>): void {
     const now = this.#port.now()
     const effects = this.replica.step(event, now)
-    let replies = 0
-    for (const effect of effects) if (effect.do === 'reply') replies++
-    if (replies > 0) this.#cost.add(replies, this.#port.now() - now)
+    this.#costs.stepped(this.#port.now() - now)
     this.#do(effects)
   }
   #do(effects: readonly ReplicaEffect<Sealed, Sealed>[]): void {
@@ -409,10 +409,10 @@ export class ReplicaDriver {
     const { member } = this.#spec
     const { leader } = this.replica
     const next = leader === member ? self : leader === undefined ? undefined : this.#port.peer(leader)
-    const [{ life }, cost] = [this.#port, this.#cost.ms]
+    const [{ life }, write, read] = [this.#port, this.#costs.write.ms, this.#costs.read.ms]
     for (const { client, all } of this.#told.values()) {
-      if (cost === undefined) client.tell.answers(life, next as Ref<Entry> | undefined, all)
-      else client.tell.answers(life, next as Ref<Entry> | undefined, all, false, undefined, cost)
+      if (write === undefined && read === undefined) client.tell.answers(life, next as Ref<Entry> | undefined, all)
+      else client.tell.answers(life, next as Ref<Entry> | undefined, all, false, undefined, write, read)
     }
     this.#told = new Map()
   }

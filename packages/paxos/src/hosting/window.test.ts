@@ -1,22 +1,43 @@
 import { expect, test } from 'vitest'
-import { Cost, NARROWEST, WIDEST, Window } from './window.ts'
+import { Costs, NARROWEST, WIDEST, Window } from './window.ts'
 
-/** After steps of ten calls, each of which has taken so many ms, where the quickest call took `trip`. */
-function sizeAfter(costs: readonly number[], trip: number): number {
-  const [cost, window] = [new Cost(), new Window()]
-  for (const ms of costs) cost.add(10, 10 * ms)
+/** A replica whose calls are the ms that they take, and a client of it whose quickest call took `trip`. */
+function group(trip = 1) {
+  const [costs, window] = [new Costs(), new Window()]
+  let now = 0
+  const take = (ms: number): number => (now += ms)
+  const machine = costs.watch({ apply: take, query: take, snapshot: () => now, restore() {} }, () => now)
   for (const ms of [3 * trip, trip, 2 * trip]) window.answered(ms)
-  window.fit(cost.ms)
-  return window.size
+  return (writes: readonly number[], reads: readonly number[] = []): Window => {
+    const since = now
+    for (const ms of writes) machine.apply(ms, { slot: 1, time: 0 })
+    for (const ms of reads) machine.query(ms)
+    costs.stepped(now - since)
+    window.fit(costs.write.ms, costs.read.ms)
+    return window
+  }
 }
+const many = (count: number, ms: number): number[] => new Array<number>(count).fill(ms)
 
 test('a slow handler gets few calls at a time, and more of them where the replicas are far apart', () => {
-  expect([1, 50, 5_000].map(trip => sizeAfter([2, 2, 2, 2], trip))).toEqual([27, 125, 225])
-  expect(sizeAfter([100, 100, 100, 100], 1)).toBe(NARROWEST)
+  expect([1, 50, 5_000].map(trip => group(trip)(many(500, 2)).writes)).toEqual([27, 125, 225])
+  expect(group()(many(4, 100)).writes).toBe(NARROWEST)
 })
 
-test('a pause of the machine, or a first call that is compiled, is no slow handler', () => {
-  expect(sizeAfter([0.01, 0.01, 0.01, 90, 90], 1)).toBe(WIDEST)
-  expect(sizeAfter([5], 1)).toBe(WIDEST)
-  expect(sizeAfter([2, 2, 2, 2, 0.01], 1)).toBe(WIDEST)
+test('a few quick calls between slow ones leave the window narrow', () => {
+  const step = group()
+  step(many(100, 5))
+  for (let n = 0; n < 10; n++) expect(step([0]).writes).toBeLessThan(20)
+})
+
+test('reads and writes do not count for each other, even in one step', () => {
+  expect(group()(many(500, 2), many(1_000, 0))).toMatchObject({ writes: 27, reads: WIDEST })
+  expect(group()(many(1_000, 0), many(500, 2))).toMatchObject({ writes: WIDEST, reads: 27 })
+})
+
+test.each([5, 100, 5_000])('a pause of %i ms narrows it for a few round trips only', pause => {
+  const step = group()
+  let trips = 0
+  for (let window = step([pause]); window.writes < WIDEST; trips++) window = step(many(window.writes, 0.01))
+  expect(trips).toBeLessThan(20)
 })
