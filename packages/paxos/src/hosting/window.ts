@@ -7,9 +7,7 @@
 // uneven network, where a narrow window would starve the group.
 //
 // Invariants: a cost is a mean over calls, so a few quick ones do not open the window for a burst of slow ones, and a pause
-// of the machine narrows it for a few round trips only. Reads have a cost and a window of their own, as there may be any
-// number of quick ones between two writes. Followers time the writes too: else a new leader would be given all that waits,
-// fall silent over it, and be replaced in its turn. A leader of an earlier release may say no cost, and gets the widest window.
+// of the machine narrows it for a few round trips only. A leader that says no cost gets the widest window.
 import type { Machine } from '../log/state-machine.ts'
 
 export const [NARROWEST, WIDEST] = [8, 1_024]
@@ -34,7 +32,11 @@ class Cost {
   }
 }
 
-/** The replica's part. Writes are timed by the step, as the clock would cost a quick one too much. */
+/**
+ * The replica's part. Followers time the writes too: else a new leader would be given all that waits, fall silent over it,
+ * and be replaced in its turn. Reads have a cost of their own, as there may be any number of quick ones between two writes.
+ * Writes are timed by the step: the clock would slow a quick one down.
+ */
 export class Costs {
   readonly write = new Cost()
   readonly read = new Cost()
