@@ -194,15 +194,13 @@ onBoth((the, threads) => {
       const { system } = the()
       const [one, two] = [await system.spawn(member, undefined, near), await system.spawn(member, undefined, far)]
       await Promise.all([one.ask.join(two), two.ask.join(one)])
-      const both = [one.with({ deadline: 300 }).ask.cross(), two.with({ deadline: 300 }).ask.cross()]
-      const errors = await Promise.all(both.map(reply => thrown(reply)))
-      for (const error of errors) expect(rootOf(error)).toBeInstanceOf(Expired)
-      await eventually(
-        async () => the().of('fault', one).length + the().of('fault', two).length,
-        faults => faults > 0,
-      )
-      const texts = [...the().of('fault', one), ...the().of('fault', two)].map(({ error }) => String(error))
-      expect(texts.some(text => text.includes(one.id) && text.includes(two.id))).toBe(true)
+      // the first deadline frees its actor, which then answers the other: so they are far apart
+      const [early, late] = [thrown(one.ask.cross(50)), two.ask.cross(60_000)]
+      expect(rootOf(await early)).toBeInstanceOf(Expired)
+      expect(await late).toBe(0)
+      const { error } = await the().until('fault', ({ actor }) => actor === one.id)
+      expect(String(error)).toContain(one.id)
+      expect(String(error)).toContain(two.id)
     })
   })
 
