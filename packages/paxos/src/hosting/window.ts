@@ -7,7 +7,7 @@
 // uneven network, where a narrow window would starve the group.
 //
 // Invariants: a cost is a mean over calls, so a few quick ones do not open the window for a burst of slow ones, and a pause
-// of the machine narrows it for a few round trips only. A leader that says no cost gets the widest window.
+// of the machine narrows it for a few round trips only. A leader that says no cost, as older ones do, gets the widest window.
 import type { Machine } from '../log/state-machine.ts'
 
 export const [NARROWEST, WIDEST] = [8, 1_024]
