@@ -32,5 +32,7 @@ export const ENTRY_RUNS = 6
 export const NO_HISTORY = 7
 /** From this one on, a thread that retires says in a sum which threads it knows (core/cluster/retire.ts). */
 export const RETIRES_WITH_SUM = 8
+/** The release after commit 9861549. Nodes of release 8 do not understand the messages that it adds. */
+export const RELEASE_9 = 9
 
-export const RELEASE: Release = { number: RETIRES_WITH_SUM, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }
+export const RELEASE: Release = { number: RELEASE_9, oldest: { number: FIRST_RELEASE, version: '0.1.0' } }
