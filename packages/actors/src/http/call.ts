@@ -1,20 +1,18 @@
 // One call of an actor's handler, from its arguments to the answer.
 //
-// Invariants: the reply leaves as the handler's third argument of `takes` lets it. A stream is asked for its next value
-// when the caller has taken the last one.
+// Invariants: the reply leaves as the handler's third argument of `takes` lets it.
 import { createHash } from 'node:crypto'
 import { toJson } from '../client/value.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import type { CallKey, RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import { InvalidCall, UnknownMethod } from '../core/errors.ts'
-import type { Receiver } from '../api/channel.ts'
 import { sessionMethod } from '../extension/sessions.ts'
 import type { Answer } from './answer.ts'
 import type { Shown } from './door.ts'
 import type { Incoming } from './incoming.ts'
 import { toMsgpack } from './msgpack.ts'
-import { eventText, type Message } from './outlet.ts'
+import { isReceiver, streamedReply } from './streamed-reply.ts'
 
 type Called = Record<string, (...args: readonly unknown[]) => Promise<unknown>>
 
@@ -87,20 +85,16 @@ export function patienceOf(incoming: Incoming, usual: number, most: number): num
   return wait === null ? usual : Math.max(1, Math.min(Number(wait[1]) * 1_000, most))
 }
 
-export const isReceiver = (reply: unknown): reply is Receiver<unknown> =>
-  typeof reply === 'object' && reply !== null && Symbol.asyncIterator in reply && 'receive' in reply
-
 /** `problem`: an error as it is told to callers, as JSON. */
 export function answerOf(incoming: Incoming, reply: unknown, problem: (error: unknown) => string): Answer {
   if (reply === undefined) return { status: 204, headers: {} }
-  if (isReceiver(reply)) return { status: 200, headers: { ...STREAM }, body: new Values(reply, problem) }
+  if (isReceiver(reply)) return streamedReply(reply, problem)
   const accept = incoming.header('accept') ?? ''
   if (accept.includes('application/msgpack')) return body(incoming, 'application/msgpack', toMsgpack(reply))
   if (reply instanceof Uint8Array && !accept.includes('application/json'))
     return body(incoming, 'application/octet-stream', reply)
   return body(incoming, 'application/json', toJson(reply))
 }
-export const STREAM = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' }
 
 function body(incoming: Incoming, type: string, content: string | Uint8Array): Answer {
   const { method } = incoming
@@ -113,45 +107,4 @@ function body(incoming: Incoming, type: string, content: string | Uint8Array): A
     .some(one => one.trim().replace(/^W\//, '') === etag)
   if (known === true) return { status: 304, headers }
   return { status: 200, headers: { ...headers, 'content-type': type }, body: content }
-}
-
-/** Each value as a message, then `end`. Leaving it does not wait for the next value. */
-export class Values implements AsyncIterable<string> {
-  readonly #values: Receiver<unknown>
-  readonly #problem: (error: unknown) => string
-  #isOver = false
-  constructor(values: Receiver<unknown>, problem: (error: unknown) => string) {
-    this.#values = values
-    this.#problem = problem
-  }
-  async next(): Promise<Message | undefined> {
-    if (this.#isOver) return undefined
-    const message = await nextOf(this.#values, this.#problem)
-    this.#isOver ||= message.event !== undefined
-    return message
-  }
-  leave(): void {
-    this.#isOver = true
-  }
-  /** As server-sent events. */
-  [Symbol.asyncIterator](): AsyncIterator<string, undefined> {
-    return {
-      next: async () => {
-        const message = await this.next()
-        return message === undefined ? { done: true, value: undefined } : { value: eventText(message) }
-      },
-      return: async () => {
-        this.leave()
-        return { done: true, value: undefined }
-      },
-    }
-  }
-}
-async function nextOf(values: Receiver<unknown>, problem: (error: unknown) => string): Promise<Message> {
-  try {
-    const { done, value } = await values.receive()
-    return done === true ? { event: 'end', data: 'true' } : { data: toJson(value) }
-  } catch (error) {
-    return { event: 'problem', data: problem(error) }
-  }
 }

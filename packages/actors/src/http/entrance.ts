@@ -29,10 +29,11 @@ export interface Visit {
 }
 
 /** A page's own answer: whoever `identify` does not want to let in. */
-export class Turned extends Error {
+export class Turned extends Denied {
   readonly response: Response
   constructor(response: Response) {
-    super('identify has answered by itself')
+    // where no response can be sent, as in a WebSocket, the caller gets this problem
+    super(401, 'unauthorized', 'this caller is not let in')
     this.response = response
   }
 }
@@ -98,10 +99,6 @@ export class Entrance {
     }
   }
 
-  /** Whether everybody is nobody. */
-  get isOpen(): boolean {
-    return this.#options.identify === undefined
-  }
   /** Throws Denied, or Turned. */
   async identify(incoming: Incoming): Promise<Identity | undefined> {
     const { identify } = this.#options

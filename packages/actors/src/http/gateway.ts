@@ -10,31 +10,30 @@ import { createHash } from 'node:crypto'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
-import { fromJson, toJson } from '../client/value.ts'
+import { toJson } from '../client/value.ts'
 import type { Identity } from '../api/identity.ts'
 import type { CallKey } from '../core/actors/keyed-ref.ts'
 import { type FeedThread, threadOf } from '../core/feeds/thread.ts'
 import { receiver } from '../extension/host.ts'
-import { ActorFault, InvalidCall, inWords, SystemClosed } from '../core/errors.ts'
+import { ActorFault, InvalidCall, inWords } from '../core/errors.ts'
 import { inTrace } from '../extension/in-trace.ts'
 import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
+import { Admission } from './admission.ts'
 import { type Answer, responseOf, write } from './answer.ts'
 import { argumentsOf, PIECES_OF_A_FILE } from './arguments.ts'
-import { answerOf, asked, askedInSession, patienceOf, STREAM, told } from './call.ts'
+import { answerOf, asked, askedInSession, patienceOf, told } from './call.ts'
 import { clientScript } from './client-script.ts'
 import { type OpenDoor, openDoor } from './door.ts'
-import { Entrance, Turned, type Visit } from './entrance.ts'
-import { GatewayFeeds, Streamed } from './gateway-feeds.ts'
-import { type Incoming, InnerIncoming, NodeIncoming, WebIncoming } from './incoming.ts'
+import { Turned, type Visit } from './entrance.ts'
+import { ALL_FEEDS, FeedRoutes } from './feed-routes.ts'
+import { type Incoming, NodeIncoming, WebIncoming } from './incoming.ts'
 import { Counts, type Limits } from './limits.ts'
 import { openapi } from './openapi.ts'
-import { eventText, type Message, numberedText, Outlet } from './outlet.ts'
 import { Denied, nothingHere, problemOf } from './problem.ts'
 import { Keys } from './keys.ts'
 import { inDoubt, Repeats } from './repeats.ts'
-import { Sockets } from './sockets.ts'
-import { type Wish, wishesIn } from './wishes.ts'
+import { Upgrades } from './upgrades.ts'
 
 /** The options of `gateway`. */
 export interface GatewayOptions {
@@ -92,7 +91,7 @@ export function gateway<D extends Readonly<Record<string, AnyDoor>>>(
 
 const OPTIONS = new Set(['identify', 'base', 'origins', 'limits', 'address'])
 /** What a gateway has besides doors: names with a dot are its own. */
-const [ALL_FEEDS, CLIENT, OFFER] = ['all.feeds', 'client.js', 'openapi.json']
+const [CLIENT, OFFER] = ['client.js', 'openapi.json']
 /** The header with what a caller has seen; and its characters, as servers and proxies take no endless headers. */
 const [SESSION, LONGEST_SESSION] = ['troupe-session', 4_096]
 /** ms that callers wait, where they say nothing; that they may wait; and for a file on its way. */
@@ -106,15 +105,14 @@ export class OpenGateway implements ObservedGateway {
   readonly #core: FeedThread
   readonly system: System
   readonly #doors: ReadonlyMap<string, OpenDoor>
-  readonly #entrance: Entrance
+  readonly #admission: Admission
   readonly #counts: Counts
-  readonly #feeds: GatewayFeeds
+  readonly #feeds: FeedRoutes
   readonly #repeats = new Repeats()
   readonly #keys: Keys
-  #sockets: Sockets | undefined
+  #upgrades: Upgrades | undefined
   #offer = { text: '', hash: '' }
   #offerAt = Number.NEGATIVE_INFINITY
-  #isClosing = false
   #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(system: System, doors: Readonly<Record<string, AnyDoor>>, options: GatewayOptions) {
@@ -132,9 +130,18 @@ export class OpenGateway implements ObservedGateway {
     this.#core = threadOf(receiver(system))
     this.#keys = new Keys(receiver(system).core)
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(checkedName(name), door)]))
-    this.#entrance = new Entrance(this.#doors, options, error => this.#warn(error))
     this.#counts = new Counts(options.limits ?? {})
-    this.#feeds = new GatewayFeeds(this.#core.feeds, this.#counts, error => toJson(this.#problem(error)))
+    this.#admission = new Admission(this.#doors, options, this.#counts, error => this.#warn(error))
+    this.#feeds = new FeedRoutes({
+      admission: this.#admission,
+      counts: this.#counts,
+      feeds: this.#core.feeds,
+      base,
+      offer: () => this.offer,
+      answer: incoming => this.answer(incoming),
+      problem: error => this.#problem(error),
+      observe: (incoming, startedAt, problem) => this.#tell(incoming, startedAt, problem),
+    })
     this.#offered()
     const { all, listeners } = gatewaysOf(system)
     all.add(this)
@@ -163,8 +170,8 @@ export class OpenGateway implements ObservedGateway {
     return [...this.#doors.keys()]
   }
   get upgrade(): Gateway<unknown>['upgrade'] {
-    const sockets = (this.#sockets ??= new Sockets(this, this.#feeds, this.#counts.limits.body))
-    return (request, socket, head) => sockets.upgrade(request, socket, head)
+    const upgrades = (this.#upgrades ??= new Upgrades(this.#admission, this.#feeds, this.#counts.limits.body))
+    return (request, socket, head) => upgrades.handle(request, socket, head)
   }
   openapi(): object {
     return openapi(this.#doors, this['~base'])
@@ -192,8 +199,8 @@ export class OpenGateway implements ObservedGateway {
     let own: Record<string, string> = {}
     let answer: Answer
     try {
-      const [path, query] = this.#entrance.pathOf(incoming)
-      own = this.#entrance.origin(incoming)
+      const [path, query] = this.#admission.pathOf(incoming)
+      own = this.#admission.checkOrigin(incoming)
       answer = await this.#answer(incoming, path, query, own)
     } catch (error) {
       if (error instanceof Turned) {
@@ -206,7 +213,7 @@ export class OpenGateway implements ObservedGateway {
     const { headers } = answer
     for (const name in own) headers[name] = own[name]!
     headers['troupe-offer'] = this.offer
-    if (this.#sockets?.isReady === true) headers['troupe-feeds'] = 'websocket'
+    if (this.#upgrades?.isReady === true) headers['troupe-feeds'] = 'websocket'
     return answer
   }
   /** Tells those who observe the system, if there were any when it began. */
@@ -269,16 +276,14 @@ export class OpenGateway implements ObservedGateway {
     own: Record<string, string>,
   ): Promise<Answer> {
     const { method } = incoming
-    if (method === 'OPTIONS') return { status: 204, headers: this.#entrance.preflight(incoming, own) }
+    if (method === 'OPTIONS') return { status: 204, headers: this.#admission.preflight(incoming, own) }
     if (path.includes('.') && !path.includes('/')) return await this.#file(incoming, path, query)
-    if (this.#isClosing) throw new SystemClosed('this server is about to end: ask again')
-    const who = this.#entrance.isOpen ? undefined : await this.#entrance.identify(incoming)
-    return await this.#visit(incoming, this.#entrance.visit(incoming, path, query, who))
+    return await this.#visit(incoming, this.#admission.admit(incoming, await this.#admission.identify(incoming)))
   }
   /** What is no door's. */
   async #file(incoming: Incoming, path: string, query: string | undefined): Promise<Answer> {
     const headers = { 'cache-control': 'no-cache' }
-    if (path === ALL_FEEDS && incoming.method === 'POST') return await this.#allFeeds(incoming)
+    if (path === ALL_FEEDS && incoming.method === 'POST') return await this.#feeds.multiplexed(incoming)
     if (path === OFFER)
       return { status: 200, headers: { ...headers, 'content-type': 'application/json' }, body: this.#offered().text }
     const script = path === CLIENT ? clientScript(new URLSearchParams(query).get('part') ?? undefined) : undefined
@@ -288,13 +293,12 @@ export class OpenGateway implements ObservedGateway {
 
   async #visit(incoming: Incoming, visit: Visit): Promise<Answer> {
     const { method } = incoming
-    const { counted, key, shown, event } = visit
-    this.#counts.call(counted, key)
+    const { shown, event } = visit
     const isGet = method === 'GET' || method === 'HEAD'
     if (!isGet && method !== 'POST')
       throw new Denied(405, 'method-not-allowed', `${method} is not supported: use GET or POST`)
     const isFeed = event !== undefined || incoming.header('accept')?.includes('text/event-stream') === true
-    if (isGet && isFeed) return await this.#feed(incoming, visit)
+    if (isGet && isFeed) return await this.#feeds.single(incoming, visit)
     if (shown === undefined || (isGet && !shown.isRead))
       throw new Denied(405, 'method-not-allowed', isGet ? 'use POST here' : 'use GET here')
     const once = isGet ? undefined : incoming.header('idempotency-key')
@@ -353,84 +357,6 @@ export class OpenGateway implements ObservedGateway {
     }
   }
 
-  // ── feeds ─────────────────────────────────────────────────────────────────────────────────────────────────────
-
-  async #feed(incoming: Incoming, visit: Visit): Promise<Answer> {
-    const outlet = new Outlet(':\n\n')
-    const say = (message: Message): void => {
-      outlet.push(eventText(message))
-      if (message.event !== undefined && message.event !== 'missed') outlet.end()
-    }
-    try {
-      await this.follow(incoming, visit, outlet, say)
-    } catch (error) {
-      outlet.cut()
-      if (error instanceof Streamed) return answerOf(incoming, error.values, one => toJson(this.#problem(one)))
-      throw error
-    }
-    this.#feeds.keep(outlet)
-    return { status: 200, headers: { ...STREAM }, body: outlet }
-  }
-  async follow(incoming: Incoming, visit: Visit, outlet: Outlet, say: (message: Message) => void): Promise<() => void> {
-    const args = visit.event === undefined ? await argumentsOf(incoming, visit.query, visit.shown?.schemas, 0) : []
-    return await this.#feeds.follow(visit, incoming, args, outlet, say)
-  }
-
-  /** Several feeds in one stream. */
-  async #allFeeds(incoming: Incoming): Promise<Answer> {
-    if (this.#isClosing) throw new SystemClosed('this server is about to end: ask again')
-    const body = await incoming.read(this.#counts.limits.body)
-    const wishes = wishesIn(read(body))
-    const who = await this.#entrance.identify(incoming)
-    const outlet = new Outlet(':\n\n')
-    this.#feeds.keep(outlet, incoming.header('troupe-line'))
-    const gone = new AbortController()
-    outlet.onEnd(() => gone.abort())
-    for (const wish of wishes) {
-      const say = (message: Message): void => outlet.push(`data: ${numberedText(wish.of, message)}\n\n`)
-      void this.wished(incoming, wish, who, outlet, gone.signal, say)
-    }
-    return { status: 200, headers: { ...STREAM }, body: outlet }
-  }
-  /** Follows what is wished for, in the name of somebody; whatever goes wrong is said. */
-  async wished(
-    outer: Incoming,
-    { path, headers = {} }: Wish,
-    who: Identity | undefined,
-    outlet: Outlet,
-    gone: AbortSignal,
-    say: (message: Message) => void,
-  ): Promise<(() => void) | undefined> {
-    const began = performance.now()
-    const own = { ...headers, accept: 'text/event-stream' }
-    const inner = new InnerIncoming(outer, `${this['~base']}${path}`, own, gone)
-    try {
-      if (this.#isClosing) throw new SystemClosed('this server is about to end: ask again')
-      const visit = this.#entrance.visit(inner, ...this.#entrance.pathOf(inner), who)
-      this.#counts.call(visit.counted, visit.key)
-      const stop = await this.follow(inner, visit, outlet, say)
-      this.#tell(inner, began, undefined)
-      return stop
-    } catch (error) {
-      const problem = this.#problem(
-        error instanceof Streamed ? new Denied(405, 'method-not-allowed', error.message) : error,
-      )
-      this.#tell(inner, began, problem.code)
-      say({ event: 'problem', data: toJson(problem) })
-      return undefined
-    }
-  }
-  identify(incoming: Incoming): Promise<Identity | undefined> {
-    return this.#entrance.identify(incoming)
-  }
-  /** Throws Denied where a page of that origin must not open a WebSocket, or it is meant for somebody else. */
-  isOwn(incoming: Incoming): boolean {
-    const [path] = this.#entrance.pathOf(incoming)
-    if (path !== ALL_FEEDS) return false
-    this.#entrance.origin(incoming)
-    return true
-  }
-
   get waiting(): number {
     return this.#counts.waiting
   }
@@ -446,11 +372,11 @@ export class OpenGateway implements ObservedGateway {
 
   /** Takes calls, also where it has been closed before. */
   open(): void {
-    this.#isClosing = false
+    this.#admission.isClosing = false
   }
   /** Takes no new calls, and tells all who follow to come again. */
   close(): void {
-    this.#isClosing = true
+    this.#admission.isClosing = true
     this.#feeds.close()
   }
 }
@@ -464,13 +390,6 @@ function checkedName(name: string): string {
 }
 function unlessRun(error: unknown): void {
   if ((error as { ran?: string }).ran !== 'yes') throw error
-}
-function read(body: Buffer): unknown {
-  try {
-    return fromJson(body.toString(), 10)
-  } catch {
-    throw new Denied(400, 'bad-request', 'the body is not valid JSON')
-  }
 }
 /** Hono passes the connection on, Deno the address. */
 function addressIn(more: unknown): string | undefined {

@@ -4,56 +4,33 @@
 // Invariants: what a message asks for is answered as a request would be, with the same limits. Who breaks the rules is
 // cut off. A connection whose other end does not answer a ping is dead, and ends; one that takes nothing has no more
 // waiting than an event stream has.
-import { createRequire } from 'node:module'
-import type { IncomingMessage } from 'node:http'
-import type { Duplex } from 'node:stream'
-import type * as Library from 'ws'
-import type { RawData, WebSocket, WebSocketServer } from 'ws'
+import type { RawData, WebSocket } from 'ws'
 import { fromJson, toJson } from '../client/value.ts'
-import { Values } from './call.ts'
-import type { OpenGateway } from './gateway.ts'
+import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import type { GatewayFeeds } from './gateway-feeds.ts'
-import { type Incoming, InnerIncoming, NodeIncoming } from './incoming.ts'
+import { type Incoming, InnerIncoming } from './incoming.ts'
 import { type Message, numberedText, Outlet } from './outlet.ts'
 import type { Answer } from './answer.ts'
+import { Values } from './streamed-reply.ts'
 import { type Wish, wishIn } from './wishes.ts'
 
-const PROTOCOL = 'troupe'
 /** Codes of the WebSocket protocol. */
 const [AWAY, BROKEN] = [1001, 1008]
 const PING = 20_000
 
 export class Sockets {
-  readonly #gateway: OpenGateway
+  readonly #deps: FeedDeps
+  readonly #routes: FeedRoutes
   readonly #feeds: GatewayFeeds
-  readonly #server: WebSocketServer | undefined
 
-  constructor(gateway: OpenGateway, feeds: GatewayFeeds, maxPayload: number) {
-    this.#gateway = gateway
+  constructor(deps: FeedDeps, routes: FeedRoutes, feeds: GatewayFeeds) {
+    this.#deps = deps
+    this.#routes = routes
     this.#feeds = feeds
-    this.#server = load(maxPayload)
-  }
-  /** Whether clients can use it. */
-  get isReady(): boolean {
-    return this.#server !== undefined
   }
 
-  upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const incoming = new NodeIncoming(request)
-    let isOwn = false
-    try {
-      isOwn = this.#gateway.isOwn(incoming)
-    } catch {
-      return refuse(socket, '403 Forbidden')
-    }
-    const { server } = request.socket as unknown as { server?: { listenerCount(event: string): number } }
-    // somebody else may take it
-    if (!isOwn) return (server?.listenerCount('upgrade') ?? 1) > 1 ? undefined : refuse(socket, '404 Not Found')
-    if (this.#server === undefined) return refuse(socket, '501 Not Implemented')
-    this.#server.handleUpgrade(request, socket, head, link => this.#serve(link, incoming))
-  }
-
-  #serve(link: WebSocket, incoming: Incoming): void {
+  /** `incoming` is the upgrade request, whose host and origin have been checked. */
+  serve(link: WebSocket, incoming: Incoming): void {
     const outlet = new Outlet('{}')
     const open = new Map<number, () => void>()
     let isAlive = true
@@ -75,10 +52,10 @@ export class Sockets {
       try {
         this.#take(incoming, outlet, open, fromJson(textOf(data), 100))
       } catch (error) {
-        link.close(BROKEN, (error as Error).message.slice(0, 100))
+        link.close(BROKEN, closeReason(error))
       }
     })
-    outlet.push(`{"offer":"${this.#gateway.offer}"}`)
+    outlet.push(`{"offer":"${this.#deps.offer()}"}`)
     void pump(outlet, link)
   }
 
@@ -110,10 +87,7 @@ export class Sockets {
     gone: AbortSignal,
     say: (said: Message) => void,
   ): Promise<void> {
-    const headers = { ...wish.headers }
-    const inner = new InnerIncoming(outer, wish.path, headers, gone)
-    const who = await this.#gateway.identify(inner).catch(() => undefined)
-    const stop = await this.#gateway.wished(outer, wish, who, outlet, gone, say)
+    const stop = await this.#routes.subscribe(outer, wish, outlet, gone, say)
     if (stop === undefined) return
     if (gone.aborted) stop()
     else gone.addEventListener('abort', stop)
@@ -126,13 +100,11 @@ export class Sockets {
     say: (said: Message) => void,
   ): Promise<void> {
     const own = { ...headers, accept: 'application/json', 'content-type': 'application/json' }
-    const inner = new InnerIncoming(outer, this.#gateway['~base'] + path, own, gone, toJson(args))
+    const inner = new InnerIncoming(outer, this.#deps.base + path, own, gone, toJson(args))
     try {
-      await tell(await this.#gateway.answer(inner), gone, say)
-    } catch {
-      // `identify` has an answer of its own, which only a request can have
-      const problem = { status: 401, code: 'unauthorized', detail: 'this caller is not let in', ran: 'no' }
-      say({ event: 'problem', data: toJson(problem) })
+      await tell(await this.#deps.answer(inner), gone, say)
+    } catch (error) {
+      say({ event: 'problem', data: toJson(this.#deps.problem(error)) })
     }
   }
 }
@@ -155,17 +127,8 @@ async function pump(outlet: Outlet, link: WebSocket): Promise<void> {
   link.close(AWAY)
 }
 
+/** The reason of a close frame has at most 123 bytes, and `ws` throws for a longer one. The text may quote the caller. */
+const closeReason = (error: unknown): string => (error as Error).message.slice(0, 100).replaceAll(/[^ -~]/g, '?')
+
 const textOf = (data: RawData): string =>
   (Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer)).toString()
-
-function load(maxPayload: number): WebSocketServer | undefined {
-  try {
-    const { WebSocketServer: Server } = createRequire(import.meta.url)('ws') as typeof Library
-    return new Server({ noServer: true, maxPayload, handleProtocols: all => (all.has(PROTOCOL) ? PROTOCOL : false) })
-  } catch {
-    return undefined // it is not installed: feeds are event streams
-  }
-}
-function refuse(socket: Duplex, status: string): void {
-  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
-}
