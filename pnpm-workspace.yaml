@@ -2,6 +2,7 @@ packages:
   - packages/*
   - apps/*
   - bench
+  - test/openapi
 # The packages are at hand for documents, tests and bench, though the root's package.json does not name them: npm, which builds
 # an installation from git, has no word for that.
 publicHoistPattern: ['@troupe/*']

@@ -1,0 +1,2 @@
+// @troupe/actors/react: hooks for live answers and events. docs/react.md is the guide.
+export {}
