@@ -20,6 +20,7 @@ import { receiver, type Sends } from './host.ts'
 import { type HostedValue, isHosted, opening } from '../core/context/opening.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
 import { KeyedRefs, ROUTE, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { HostKeyRef } from '../core/actors/host-key-ref.ts'
 import { Intake } from '../core/turns/intake.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type InitOf } from '../api/behavior.ts'
@@ -79,6 +80,8 @@ export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => 
 export interface HostOptions extends SpawnOptions {
   readonly key?: string | undefined
 }
+/** The names given to `hostedAs`. */
+const hostNames = new Set<string>()
 /** What opens one: in `system`, with the init, and the options of the spawn, whose `name` is the group's. */
 type OpenOne<Options> = (
   system: Opener,
@@ -118,6 +121,7 @@ export function hostedAs<Options>(
     return Object.freeze(value)
   }
   define('wrapper', meta.url, name, wrap)
+  hostNames.add(name)
   return wrap as never
 }
 /** Opens what `hostedAs` has made, in the name of an actor; undefined for any other behavior, which is spawned. */
@@ -132,12 +136,14 @@ export function openHosted(
 }
 
 /**
- * The ref of another key in the group that a ref is of: hosts have keys of their own. Throws InvalidCall for a ref that
- * is of no group.
+ * The ref of another key in the group that a ref is of: hosts have keys of their own. For a key of
+ * `sharded(replicated(…))` that group is the key's host. Throws InvalidCall for a ref that is of no group.
  */
 export function withKey(ref: AnyRef, key: string): AnyRef {
   const routed: unknown = ref
   if (routed instanceof RoutedRef) {
+    const [layer, inner] = routed.protocol.name.split('(')
+    if (inner !== undefined && hostNames.has(layer!)) return new HostKeyRef(routed, key)
     return new RoutedRef(routed.group, routed.protocol, key, routed.owner, routed.limits)
   }
   throw new InvalidCall(`${ref?.id ?? inWords(ref)} is not a ref of a sharded or replicated behavior`)
@@ -215,10 +221,17 @@ export function composed<Options, B extends AnyBehavior>(
   name: string,
   make: (inner: AnyBehavior, options: Options) => Made<B>,
 ): (inner: AnyBehavior, options: Options) => B {
+  // a thread makes a table of methods for each value, and hosts compose the same behavior again for each of their keys
+  const withoutOptions = new WeakMap<BehaviorValue, BehaviorValue>()
   const wrap: Wrap = (inner, options) => {
     if (inner?.[source] === undefined) {
       throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or a wrapper`)
     }
+    if (options !== undefined) return compose(inner, options)
+    if (!withoutOptions.has(inner)) withoutOptions.set(inner, compose(inner, undefined))
+    return withoutOptions.get(inner)!
+  }
+  const compose = (inner: BehaviorValue, options: unknown): BehaviorValue => {
     const definition = make(inner, options as Options)
     checkParts(`composed '${name}'`, definition, PARTS)
     const own = `${name}(${inner.name})`

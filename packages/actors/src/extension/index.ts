@@ -56,6 +56,8 @@ export {
 export type { CallKey, Site } from './routing.ts'
 export { keepsSessions } from './sessions.ts'
 export { spawnSheltered } from './shelter.ts'
+export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'
+export { HOST_KEY } from '../core/actors/host-key-ref.ts'
 export { packStored } from '../disk/batch.ts'
 export type { Disk, DiskFile } from '../disk/disk.ts'
 export { makeDirectory, syncDirectory } from '../disk/node-disk.ts'

@@ -24,7 +24,9 @@ export interface Pending extends Waiting {
   isSent: boolean
   /** How many times it was sent and may still be applied; undefined: it was never sent. */
   open?: number
-  /** Of what may come again: told when the group has it, or it is given up. */
+  /** A tell of another group: it is never given up, and the group drops a repeat. */
+  readonly isNumbered?: boolean
+  /** Of the last of a batch of those: told when the group has it. */
   readonly arrived?: Later<void> | undefined
   /** It may be made again, by way of any client. */
   readonly key?: CallKey | undefined
@@ -85,6 +87,8 @@ export interface Calls {
   /** How many calls were too many, or have waited in vain; and what one is told now that is too many. */
   refused: number
   refusal: GroupRefused | undefined
+  /** The log has reported that numbered tells wait, and none has arrived since. */
+  isStallLogged: boolean
 }
 type Names = 'flush' | 'look' | 'sought' | 'ended'
 export type GatewayContext = Context<Calls, Names>
@@ -126,6 +130,7 @@ export function noCalls(group: string): Calls {
     flood: new Flood(),
     refused: 0,
     refusal: undefined,
+    isStallLogged: false,
   }
 }
 export function isIdle({ pending, reading, late, heard, isOpening }: Calls): boolean {

@@ -7,18 +7,20 @@
 // Invariants: calls are applied in the order in which they came, each at most once, however often they are sent: the
 // group knows session and number. A number is never left out: of a call that is given up the number goes on without it,
 // so it is not made later. A call is answered by the group, or fails with NoQuorum shortly before whoever asks would
-// give up without knowing why; with `ran: 'no'` only if it was never sent.
+// give up without knowing why; with `ran: 'no'` only if it was never sent. A tell of another group is never given up.
 import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
 import {
   type CallKey,
   clock,
   expendable,
   handlerOf,
+  type NumberedTell,
   ONCE,
   patience,
   remembersCalls,
   seal,
   type Sealed,
+  TELL_BATCH,
   unseal,
 } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
@@ -98,7 +100,7 @@ export const gateway = behavior(import.meta, {
           tries: 0,
         }
         state.reading.set(++state.reads, reading)
-      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELLS), undefined, once)
+      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELLS), once)
       soon(ctx)
       beat(ctx)
       return reply
@@ -108,8 +110,11 @@ export const gateway = behavior(import.meta, {
       const { state } = ctx
       if (isIdle(state)) state.heardAt = clock(ctx)
       const arrived = ctx.later<void>()
-      const command = seal(ctx, ['once', from, number, method, args] satisfies Command)
-      enqueue(ctx, command, undefined, TELLS, arrived)
+      const tells = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args] as const]
+      const commands = tells.map(tell => seal(ctx, ['once', from, ...tell] satisfies Command))
+      const call = { reply: undefined, since: clock(ctx), until: Infinity, isSent: false, isNumbered: true }
+      for (const [at, command] of commands.entries())
+        state.pending.set(state.next++, { ...call, command, arrived: at === commands.length - 1 ? arrived : undefined })
       soon(ctx)
       beat(ctx)
       return arrived
@@ -253,12 +258,11 @@ function enqueue(
   command: Sealed,
   reply: Later<unknown> | undefined,
   ms: number,
-  arrived?: Later<void>,
   key?: CallKey,
 ): void {
   const { state } = ctx
   const since = clock(ctx)
-  state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, arrived, key })
+  state.pending.set(state.next++, { reply, since, until: since + ms, command, isSent: false, key })
 }
 
 // ── out ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -380,6 +384,7 @@ export function take(ctx: GatewayContext, [what, number, outcome, session]: Told
       state.window.answered(state.heardAt - call.since)
       give(ctx, call, outcome.reply)
       call.arrived?.resolve()
+      state.isStallLogged = false
       break
     default:
       if (call.key === undefined) fail(state, call)
@@ -426,7 +431,7 @@ function renew(ctx: GatewayContext, from: number, isSure: boolean): void {
   state.next = 1
   for (const [number, call] of all) {
     const isLost = call.open && !(isSure && number >= from)
-    if (isLost && call.arrived === undefined) fail(state, call)
+    if (isLost && call.isNumbered !== true) fail(state, call)
     else pending.set(state.next++, Object.assign(call, { isSent: false, open: call.open && 0 }))
   }
   for (const read of state.reading.values()) read.next = state.next
@@ -446,6 +451,11 @@ function fail(state: Calls, { reply, since, until, open, arrived }: Waiting & Pa
   arrived?.resolve()
   reply?.reject(new NoQuorum({ group, waited: until - since, seen }, open === undefined ? 'no' : 'unknown'))
 }
+function logStall({ state, log }: GatewayContext): void {
+  if (state.isStallLogged) return
+  state.isStallLogged = true
+  log.warn(`${state.group}: no majority of its replicas answers; tells of other replicated actors wait until one does`)
+}
 /** Says why shortly before whoever asks would give up without knowing. */
 function expire(ctx: GatewayContext): void {
   const { state } = ctx
@@ -453,6 +463,7 @@ function expire(ctx: GatewayContext): void {
   const due = clock(ctx) + AHEAD
   for (const [number, { until }] of late) if (until + AHEAD < due) late.delete(number)
   for (const [number, call] of pending) {
+    if (call.isNumbered === true && call.since + TELLS < due) logStall(ctx)
     if (call.until > due || call.command === undefined) continue
     fail(state, call)
     state.refused++

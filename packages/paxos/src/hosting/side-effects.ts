@@ -5,10 +5,11 @@
 // next leader where no command has said that it has arrived; by its number the receiver's thread knows what it has had,
 // and drops that. A timer calls only by way of the log.
 import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
-import { seal, type Sealed, tellOnce } from '@troupe/actors/hosting'
+import { seal, type Sealed } from '@troupe/actors/hosting'
 import type { Command } from './command.ts'
 import type { GroupMachine, Outgoing } from './machine.ts'
 import type { Client } from './replica-driver.ts'
+import { TellSender } from './tell-sender.ts'
 
 export class SideEffects {
   readonly #group: string
@@ -22,9 +23,8 @@ export class SideEffects {
   #told = 0
   #awaited = 0
   #isArriving = false
-  /** Who was told something since; and what groups among them will answer. */
-  #reached = new Map<string, AnyRef>()
-  #answers: Promise<void>[] = []
+  /** Of this term, from its first tell on. */
+  #sender: TellSender | undefined = undefined
   readonly #watched = new Map<string, AnyRef>()
   /** The machine's count of changes to what it watches, when this last looked. */
   #watching = -1
@@ -53,8 +53,8 @@ export class SideEffects {
     this.#told = 0
     this.#awaited = 0
     this.#isArriving = false
-    this.#reached.clear()
-    this.#answers = []
+    this.#sender?.stop()
+    this.#sender = undefined
     if (isLeading) return
     for (const ref of this.#watched.values()) this.#ctx.unwatch(ref)
     this.#watched.clear()
@@ -81,7 +81,7 @@ export class SideEffects {
     const { outgoing } = this.#machine
     const last = outgoing.at(-1)?.number ?? 0
     if (last > this.#told) {
-      const from = outgoing.findIndex(({ number }) => number > this.#told)
+      const from = outgoing.findLastIndex(({ number }) => number <= this.#told) + 1
       for (const { number, wanted } of outgoing.slice(from)) this.#send(number, wanted)
       this.#told = last
     }
@@ -90,18 +90,15 @@ export class SideEffects {
   #await(): void {
     this.#isArriving = true
     const upTo = (this.#awaited = this.#told)
-    // where there is room again behind them, they have arrived; or their actor has ended, and nothing can
-    const room = [...this.#reached.values()].map(ref => ref.ready().catch(() => {}))
-    const all = Promise.all([...room, ...this.#answers])
-    this.#reached.clear()
-    this.#answers = []
+    const arrived = this.#sender?.arrived() ?? Promise.resolve(true)
     this.#ctx.pipe(
-      all.then(() => upTo),
+      arrived.then(hasArrived => (hasArrived ? upTo : 0)),
       'arrived',
     )
   }
-  /** What was told up to there has arrived. */
+  /** What was told up to there has arrived; 0: an earlier term has stopped waiting. */
   arrived(upTo: number): void {
+    if (upTo === 0) return
     this.#isArriving = false
     if (this.#isLeading) this.#propose(['arrived', upTo])
   }
@@ -165,10 +162,8 @@ export class SideEffects {
   #send(number: number, wanted: Outgoing['wanted']): void {
     if (wanted.do === 'tell') {
       const { to, method, args } = wanted
-      const answer = tellOnce(to, this.#group, number, method, args)
-      if (answer === undefined) this.#reached.set(to.id, to)
-      else this.#answers.push(answer.catch(() => {})) // it is given up
-      return
+      this.#sender ??= new TellSender(this.#group, this.#ctx)
+      return this.#sender.send(to, [number, method, args])
     }
     const { reply, outcome } = wanted
     if ('error' in outcome) reply.reject(outcome.error)

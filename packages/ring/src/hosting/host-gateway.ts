@@ -18,7 +18,17 @@ import {
   select,
   ThreadLost,
 } from '@troupe/actors'
-import { behaviorNamed, closing, keyed, lasting, tellOnce } from '@troupe/actors/hosting'
+import {
+  behaviorNamed,
+  closing,
+  HOST_KEY,
+  keyed,
+  lasting,
+  type NumberedTell,
+  TELL_BATCH,
+  tellOnce,
+  withKey,
+} from '@troupe/actors/hosting'
 import { closed } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 import type { Report } from './shard.ts'
@@ -81,18 +91,29 @@ function pass(
   method: string,
   args: unknown[],
 ): Later<void> | void {
+  if (method === HOST_KEY && !isShard) {
+    const [hostKey, name, ...own] = args as [string, string, ...unknown[]]
+    const host: UntypedRef = withKey(ref, hostKey)
+    return ctx.forward(host, name, ...own)
+  }
   if (how === ANY) return isShard ? ctx.forward(ref, BY_SHARD, method, ...args) : ctx.forward(ref, method, ...args)
   const [from, number, ...own] = args as [string, number, ...unknown[]]
   const arrived = ctx.later<void>()
-  const told = isShard
-    ? tellOnce(ref, from, number, BY_SHARD, [method, ...own])
-    : tellOnce(ref, from, number, method, own)
+  const told = isShard ? tellByShard(ref, from, [number, method, own]) : tellOnce(ref, from, number, method, own)
   // that may take long, so no turn waits for it
   Promise.resolve(told).then(
     () => arrived.resolve(),
     (error: Error) => arrived.reject(error),
   )
   return arrived
+}
+
+/** The release of that shard knows no batches. */
+function tellByShard(shard: UntypedRef, from: string, tell: NumberedTell): Promise<unknown> {
+  const tells = tell[1] === TELL_BATCH ? (tell[2][0] as NumberedTell[]) : [tell]
+  return Promise.all(
+    tells.map(async ([number, method, args]) => await tellOnce(shard, from, number, BY_SHARD, [method, ...args])),
+  )
 }
 
 async function found(ctx: Ctx): Promise<Destination> {

@@ -36,6 +36,7 @@ import { shardGateway } from './gateway.ts'
 import { colocated, type Colocation, colocation } from './colocation.ts'
 import { type HostNaming, nameNext, openHost, watchNodes } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
+import { isRepeat, type SeenTells } from './seen-tells.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
 /** How a shard is, for its coordinator. */
@@ -54,6 +55,7 @@ interface State extends Colocation, HostNaming {
   readonly kept: Map<string, { readonly state: unknown }>
   /** Whom nobody may know of this shard without; undefined once somebody else does. */
   maker: Ref<ShardCoordinator> | undefined
+  seenTells?: SeenTells
 }
 type Plain = Omit<State, 'live'> & {
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
@@ -116,6 +118,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
       const arrived = ctx.later<void>()
       const fail = (error: Error): void => arrived.reject(error)
       await send(ctx, inner, settings, key, ({ child }) => {
+        // a host has the numbers in its state
+        if (!isHosted(inner) && isRepeat((ctx.state.seenTells ??= new Map()), key, from, number))
+          return arrived.resolve()
         const told = tellOnce(child, from, number, method, args) ?? Promise.resolve()
         told.then(() => arrived.resolve(), fail)
       })

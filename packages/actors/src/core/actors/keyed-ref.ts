@@ -3,7 +3,7 @@
 // Invariants: both are plain data, made without a message, and hold no address: only the group's name and the key, by
 // which two refs are equal. A message is a call of `route`, of a router or of this thread's gateway
 // (core/groups/groups.ts), sent in the sender's own turn like any other, so sender, call chain, deadline and order are
-// those of a plain send; who gets it forwards it.
+// those of a plain send; who gets it forwards it. All refs of a hosted key's actor take one path from a thread.
 import { ActorRef, type AskLimits, type Receiver } from './ref.ts'
 import type { Address } from './address.ts'
 import type { From } from './ask.ts'
@@ -54,6 +54,10 @@ export interface KeyedGroup {
   readonly protocol: Protocol
   /** Whom to send to what is for a key. */
   way(key: string): Address
+  /** Refs of this protocol lead to its keys. */
+  hasRefsOf(protocol: Protocol): void
+  /** The group through which messages for its one actor must go, as that is also the actor of a key there. */
+  outer(protocol: Protocol): KeyedGroup | undefined
 }
 
 export class RoutedRef extends ActorRef {
@@ -89,12 +93,20 @@ export class RoutedRef extends ActorRef {
   override bound(owner: LiveActor | undefined, limits = this.limits): RoutedRef {
     return new RoutedRef(this.group, this.protocol, this.key, owner, limits)
   }
-  get #way(): Address {
-    return this.group.way(this.key)
+  /**
+   * The way of a message whose arguments begin with the key. `ctx.self` of a hosted key leads straight to its host, and
+   * would overtake what was sent through `group.at(key)`: so it takes that way too, under that key. Gateways are a part
+   * of that way.
+   */
+  #wayOf(args: unknown[]): Address {
+    const { group, key, owner } = this
+    const outer = key === '' && owner?.extra?.group === undefined ? group.outer(this.protocol) : undefined
+    if (outer === undefined) return group.way(key)
+    return outer.way((args[0] = group.name.slice(outer.name.length + 1)))
   }
   /** Where there is room on the way: the actor's own mailbox is not looked at. */
   override ready(): Promise<void> {
-    return new ActorRef(this.#way, this.owner, this.limits).ready()
+    return new ActorRef(this.#wayOf([this.key]), this.owner, this.limits).ready()
   }
   override move(): Promise<void> {
     return Promise.reject(this.#wrong('move', 'the group decides where its actors run'))
@@ -164,11 +176,13 @@ export class RoutedRef extends ActorRef {
   override sendForward(owner: LiveActor, from: From, asked: boolean, name: string, args: readonly unknown[]): void {
     const { core } = this.group
     const head = (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asked ? ASKED : 0)
-    core.forward(this.#way, owner, head, from, [this.key, name, ...args])
+    const routed = [this.key, name, ...args]
+    core.forward(this.#wayOf(routed), owner, head, from, routed)
   }
   #tell(name: string, args: readonly unknown[]): void {
     const { core } = this.group
-    core.tell(this.#way, this.owner, core.platform.methods.intern(ROUTE), MANY_ARGUMENTS, [this.key, name, ...args])
+    const routed = [this.key, name, ...args]
+    core.tell(this.#wayOf(routed), this.owner, core.platform.methods.intern(ROUTE), MANY_ARGUMENTS, routed)
   }
   #askKey(name: string, args: readonly unknown[], limits?: AskLimits): Promise<unknown> {
     return this.#ask(ROUTE, name, [this.key, name, ...args], limits)
@@ -198,7 +212,7 @@ export class RoutedRef extends ActorRef {
     const { core } = this.group
     if (core.over)
       return Promise.reject(new SystemClosed(`${this.id}.${name}: the system is closed`, { actor: this.id }))
-    const by = new ActorRef(this.#way, this.owner, limits)
+    const by = new ActorRef(method === STOP_KEY ? this.group.way(this.key) : this.#wayOf(args), this.owner, limits)
     return core.ask(by, core.platform.methods.intern(method), name, MANY_ARGUMENTS, args)
   }
   #nameOf(method: number): string {
@@ -237,12 +251,10 @@ export const routedTravel: TravelKind<RoutedRef> = {
   unpack(plain, to) {
     const [protocol, gateways, name, key] = plain as [number, number, string, string]
     const { core, cell } = to as Receiver
-    return new RoutedRef(
-      core.groups.get(core.behaviors.protocol(gateways), name),
-      core.behaviors.protocol(protocol),
-      key,
-      cell,
-    )
+    const group = core.groups.get(core.behaviors.protocol(gateways), name)
+    const ref = new RoutedRef(group, core.behaviors.protocol(protocol), key, cell)
+    group.hasRefsOf(ref.protocol)
+    return ref
   },
 }
 Object.defineProperty(RoutedRef.prototype, travel, { value: routedTravel })
@@ -256,6 +268,7 @@ export class KeyedRefs {
     this.group = group
     this.protocol = protocol
     this.#owner = owner
+    group.hasRefsOf(protocol)
   }
 
   /** The ref of a key. Costs no message. Throws InvalidCall where it is no string that can be told apart everywhere. */

@@ -48,6 +48,8 @@ export interface Sending {
   readonly checkpoint: { readonly outbox: Unsent | undefined } | undefined
   /** The ref of a group that leads to it, where there is one. */
   readonly as: RoutedRef | undefined
+  /** Set where it is a gateway. */
+  readonly group: object | undefined
 }
 
 /** Takes a frame that must not be sent yet. */

@@ -30,13 +30,18 @@ export class Group implements KeyedGroup {
   readonly name: string
   /** What its gateways are. */
   readonly protocol: Protocol
+  readonly #mayBeKey: boolean
   #gateway: Address | undefined = undefined
   #routers: readonly (Router | undefined)[] = []
+  /** The protocol that its refs had last, and the name of the behavior within the outermost layer of that. */
+  #refs: Protocol | undefined = undefined
+  #innerName: string | undefined = undefined
 
   constructor(core: GroupThread, name: string, protocol: Protocol) {
     this.core = core
     this.name = name
     this.protocol = protocol
+    this.#mayBeKey = name.includes('/')
   }
 
   /** Whom to send to what is for a key. */
@@ -49,10 +54,34 @@ export class Group implements KeyedGroup {
     if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.gateway
     return router
   }
+  hasRefsOf(protocol: Protocol): void {
+    if (protocol === this.#refs) return
+    this.#refs = protocol
+    const innerName = /^[^(]+\((.+)\)$/.exec(protocol.name)?.[1]
+    if (innerName === undefined) return
+    this.#innerName = innerName
+    this.core.groups.layered.add(this)
+  }
+  /**
+   * The host of the key `ann` in the group `accounts` is the group `accounts/ann`. Only while this thread has a gateway
+   * of `accounts` can a message be on its way there.
+   */
+  outer({ name: behavior }: Protocol): Group | undefined {
+    const { name, core } = this
+    if (!this.#mayBeKey) return undefined
+    for (const group of core.groups.layered) {
+      const isKey = group.#innerName === behavior && name[group.name.length] === '/' && name.startsWith(group.name)
+      if (isKey && group.#hasGateway) return group
+    }
+    return undefined
+  }
+  get #hasGateway(): boolean {
+    const known = this.#gateway && this.core.directory.at(this.#gateway)
+    return known !== undefined && known.status !== 'stopping'
+  }
   /** This thread's, which is made now if there is none. */
   get gateway(): Address {
-    const known = this.#gateway && this.core.directory.at(this.#gateway)
-    if (known !== undefined && known.status !== 'stopping') return this.#gateway!
+    if (this.#hasGateway) return this.#gateway!
     this.#routers = []
     return (this.#gateway = spawnGateway(this))
   }
@@ -80,6 +109,8 @@ export class Groups {
   readonly #all = new Map<string, Group>()
   /** By router, also of those that have ended. */
   readonly #routers = new Map<ActorId, Group>()
+  /** The groups whose behavior has a layer around it, which may be a host. */
+  readonly layered = new Set<Group>()
 
   constructor(core: GroupThread) {
     this.#core = core
