@@ -110,12 +110,12 @@ const calls = {
     core.nodes.losses.allPresent(id, numbersOf(tellers), from),
   ),
 }
-type Name = keyof typeof calls
+export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
 /** What the arguments of each hold; undefined where other nodes may not make it. */
 export const callForms: readonly (Form | undefined)[] = Object.values(calls).map(({ form }) => form)
 
-export class ActorCalls extends Calls<Name, CalledThread> {
+export class ActorCalls extends Calls<CallName, CalledThread> {
   constructor(core: CalledThread) {
     super(core, calls)
   }
@@ -128,7 +128,7 @@ export class ActorCalls extends Calls<Name, CalledThread> {
   }
 
   /** Makes a call where the actor is: here at once, unless it is about to leave, or by the way of messages. */
-  #tell(to: Address, name: Name, ...args: readonly unknown[]): void {
+  #tell(to: Address, name: CallName, ...args: readonly unknown[]): void {
     const { cell, gone } = this.#look(to)
     if (cell === undefined && !gone) return this.sendActor(to, name, [ref(to), ...args])
     if (cell !== undefined && this.core.handoffs.departures.defers(cell, () => this.#tell(to, name, ...args))) return

@@ -9,6 +9,7 @@
 // Invariants: it speaks for a thread only when that has left something unread for `patience` ms, and only of nodes from
 // which this process has had no actor. The thread says the same once it goes on, which changes nothing.
 import type { Places } from '../../core/peers/places.ts'
+import type { CallName } from '../../core/thread/actor-calls.ts'
 import { threadNumbers } from '../../core/values/local-numbers.ts'
 
 export interface DeputyParts {
@@ -23,7 +24,7 @@ export interface DeputyParts {
   /** Whether an actor of a node has come here by a path, which the hub does not see. */
   came(id: string): boolean
   /** Makes a call to all threads of all nodes in the name of a thread here. */
-  say(as: number, operation: string, args: unknown): void
+  say(as: number, operation: CallName, args: unknown): void
 }
 
 export class Deputy {

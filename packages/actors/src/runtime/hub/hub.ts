@@ -6,7 +6,7 @@
 // and heartbeats must flow: who sends too much is told to wait. What comes from a node comes before the word that it,
 // or a thread of it, is gone; what it may not have received goes back to whoever sent it.
 import type { NodeInfo, Unconfirmed } from '../../core/peers/node-settings.ts'
-import { callForms } from '../../core/thread/actor-calls.ts'
+import { callForms, type CallName } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { FENCE, OFFER } from '../../core/frames/move-frame.ts'
 import { HUB, type Places } from '../../core/peers/places.ts'
@@ -101,7 +101,7 @@ export class Hub {
     this.#lanes = parts.lanes
     this.#voice = new HubVoice(parts.lanes, parts.codec)
     const { lanes, places, now, patience = PATIENCE } = parts
-    const say = (as: number, operation: string, args: unknown): void => this.#sayAs(as, operation, args)
+    const say = (as: number, operation: CallName, args: unknown): void => this.#sayAs(as, operation, args)
     this.#deputy = new Deputy({ lanes, places, now, say, came: id => this.#hasCome(id) }, Math.min(patience, SPEAKS))
     this.#first = new Standstill(patience, () => lanes.unread(0))
     this.#claims = new Claims(this.#first, {
@@ -456,7 +456,7 @@ export class Hub {
   get computes(): boolean {
     return this.#first.stands
   }
-  #sayAs(as: number, operation: string, args: unknown): void {
+  #sayAs(as: number, operation: CallName, args: unknown): void {
     const { places } = this.#parts
     const here = Array.from({ length: this.#lanes.lives }, (_, thread) => thread)
     const there = [...this.#peers.values()].flatMap(({ id, over }) => (over ? [] : [...places.of(id)]))
@@ -467,7 +467,7 @@ export class Hub {
   }
 
   /** What the hub itself says to the threads here. */
-  tellAll(operation: string, args: unknown): void {
+  tellAll(operation: CallName, args: unknown): void {
     this.#voice.tellAll(operation, args)
   }
 }

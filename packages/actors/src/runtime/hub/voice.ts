@@ -3,7 +3,7 @@
 // Invariants: behind each frame is one word more, which says who it is from, or that it could not be delivered
 // (runtime/lanes/far-lanes.ts). None is refused: how much may wait is seen to by who sends (hub.ts). That a thread or
 // node is lost comes behind all that was passed on of it.
-import { callNames } from '../../core/thread/actor-calls.ts'
+import { type CallName, callNames } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { HUB } from '../../core/peers/places.ts'
 import { FIRST_FAR, type Packed } from '../../core/platform.ts'
@@ -14,7 +14,7 @@ import type { HubLanes } from './hub.ts'
 
 const SCRATCH = 64 * 1024
 /** What is said of others that are gone: nothing of theirs may come later. */
-const LAST_WORDS = new Set(['nodeDown', 'farLost'])
+const LAST_WORDS = new Set<CallName>(['nodeDown', 'farLost'])
 
 export class HubVoice {
   readonly #lanes: HubLanes
@@ -38,19 +38,19 @@ export class HubVoice {
   }
 
   /** A call (core/thread/thread-calls.ts) that no other thread may make, to all threads. */
-  tellAll(operation: string, args: unknown): void {
+  tellAll(operation: CallName, args: unknown): void {
     const lanes = this.#lanes
     for (let thread = 0; thread < lanes.lives; thread++) if (!lanes.gone(thread)) this.tell(thread, operation, args)
   }
   /** The same to one. */
-  tell(thread: number, operation: string, args: unknown, as = HUB): void {
+  tell(thread: number, operation: CallName, args: unknown, as = HUB): void {
     const length = this.#write(operation, this.#codec.pack(args), as)
     if (LAST_WORDS.has(operation)) this.#lanes.barrier(thread)
     this.#lanes.post(thread, this.#bytes, length, true)
     this.#shrink()
   }
   /** The same in the name of a thread here, to one other; `send`: where that is of another node. */
-  tellAs(as: number, thread: number, operation: string, args: unknown, send: Receive, ask = -1): void {
+  tellAs(as: number, thread: number, operation: CallName, args: unknown, send: Receive, ask = -1): void {
     if (thread < FIRST_FAR) return this.tell(thread, operation, args, as)
     const length = this.#write(operation, this.#codec.packWire(args), thread | SYSTEM_BIT)
     this.#words[5] = ask
@@ -58,7 +58,7 @@ export class HubVoice {
     this.#shrink()
   }
   /** Gives the length of the frame, its last word included. */
-  #write(operation: string, { bytes, start, end }: Packed, last: number): number {
+  #write(operation: CallName, { bytes, start, end }: Packed, last: number): number {
     const at = frame.HEADER_WORDS * 4
     const length = (at + end - start + 3) & ~3
     this.#reserve(length + 4)
