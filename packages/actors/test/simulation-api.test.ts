@@ -93,14 +93,14 @@ describe('a simulation', () => {
       started: ctx => void ctx.every(60_000, 'tick'),
       handlers: { tick: ctx => void ctx.state.ticks++, ticks: ctx => ctx.state.ticks },
     })
-    const began = performance.now()
+    const before = process.threadCpuUsage()
     const ticks = await simulate(3, async sim => {
       const ref = await sim.spawn(clock)
       await sim.sleep(24 * 3_600_000 + 1_000)
       return await ref.ask.ticks()
     })
     expect(ticks).toBe(24 * 60)
-    expect(performance.now() - began).toBeLessThan(10_000)
+    expect(process.threadCpuUsage(before).user, 'µs').toBeLessThan(10_000_000)
   })
 
   test('has its own clock and chance, for people and actors alike', async () => {

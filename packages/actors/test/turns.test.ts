@@ -209,12 +209,10 @@ onBoth((the, threads) => {
       const { system } = the()
       const [on, by] = [await system.spawn(gated, undefined, far), await system.spawn(asker, undefined, near)]
       await by.ask.note('kept')
-      const began = performance.now()
-      const error = await thrown(by.with({ deadline: 50 }).ask.ask(on, 'hold', ['x'], 60_000))
+      const error = await thrown(by.with({ deadline: 50 }).ask.ask(on, 'hold', ['x'], Infinity))
       expect(error).toBeInstanceOf(Expired)
       // the inner ask has ended with the outer one, so its actor is free again, and it is no fault: nothing is lost
       expect(await by.ask.notes()).toEqual(['kept'])
-      expect(performance.now() - began).toBeLessThan(5_000)
       await on.ask.release()
     })
 

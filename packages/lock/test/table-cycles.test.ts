@@ -81,10 +81,16 @@ test('a search goes through each line once, however many wait there', () => {
   const owners = Array.from({ length: 300 }, (_, n) => `owner ${n}`)
   for (const owner of owners) ask(owner, `own of ${owner}`)
   for (const owner of owners) ask('', `own of ${owner}`, { owner: undefined }) // for whom a circle is looked for
-  const begun = performance.now()
   for (const owner of owners) ask(owner, 'common')
+  let steps = 0
+  for (const request of table.requests.values()) {
+    let { behind } = request
+    const get = (): typeof behind => (steps++, behind)
+    Object.defineProperty(request, 'behind', { get, set: (next: typeof behind) => void (behind = next) })
+  }
   expect(ask('owner 0', 'own of owner 299')).toBe('owner 0 for own of owner 299, owner 299 for common')
-  expect(performance.now() - begun, 'ms').toBeLessThan(5_000)
+  expect(steps).toBeGreaterThan(owners.length)
+  expect(steps).toBeLessThan(4 * table.requests.size)
 })
 
 // Played to its end: whoever waits for nothing gives all back, until nothing changes. Who is left then would wait for

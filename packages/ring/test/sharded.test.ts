@@ -183,8 +183,8 @@ describe.each([
     const read = await Promise.all(Array.from({ length: 500 }, () => near.ask.get()))
     expect(new Set(read)).toEqual(new Set([5]))
     await group.at('hot').ask.add(1)
-    const begun = performance.now()
-    while ((await near.ask.get()) !== 6) expect(performance.now() - begun).toBeLessThan(10_000)
+    await new Promise(done => setTimeout(done, 250)) // longer than `within`; a busy machine only makes it longer still
+    expect(await near.ask.get()).toBe(6)
     expect(await thrown(near.ask.add(1))).toBeInstanceOf(Error)
     expect(await group.at('hot').ask.get()).toBe(6)
     expect(() => copies(system, tally, { name, within: 200 })).toThrow(/no checkpoint/)
