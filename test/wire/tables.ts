@@ -1,13 +1,10 @@
 // The names that nodes exchange by their position in a table, or compare when they meet.
-import '../../packages/actors/src/index.ts'
-import '../../packages/actors/src/metrics/index.ts'
-import '../../packages/actors/src/nats/index.ts'
-import '../../packages/lock/src/index.ts'
-import '../../packages/paxos/src/index.ts'
-import '../../packages/ring/src/index.ts'
-import { allDefined } from '../../packages/actors/src/core/behaviors/definition.ts'
-import { callForms, callNames } from '../../packages/actors/src/core/thread/actor-calls.ts'
-import { travelKinds } from '../../packages/actors/src/core/thread/travel-kinds.ts'
+import '@troupe/actors/metrics'
+import '@troupe/actors/nats'
+import '@troupe/lock'
+import '@troupe/paxos'
+import '@troupe/ring'
+import { allDefined, callForms, callNames, travelKinds } from '../../packages/actors/test/fixtures/wire-tables.ts'
 
 export interface Tables {
   /** Calls between threads, in the order of their numbers. `-`: a call that never leaves its process. */
