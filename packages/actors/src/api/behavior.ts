@@ -80,6 +80,12 @@ export interface HandlerRules {
    * @default `false`
    */
   interleave?: boolean
+  /**
+   * The handler is called when a page begins (`'join'`) or ends (`'leave'`) to follow the actor through a door. Its
+   * argument is an id of the page, and `user.of(ctx)` says whose page it is. Anonymous pages cause no calls.
+   * @default it is not called for that
+   */
+  presence?: 'join' | 'leave'
 }
 /** The limits of an actor's mailbox. */
 export interface MailboxRules {
@@ -282,7 +288,7 @@ function checkHandlers(what: string, handlers: unknown): void {
 
 const hooks = ['started', 'stopping', 'snapshot', 'restore', 'upgrade', 'merge'] as const
 const parts = ['name', 'version', 'state', 'handlers', ...hooks, 'options', 'mailbox', 'supervision', 'checkpoint']
-const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave']
+const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave', 'presence']
 const mailboxRules = ['capacity', 'bytes', 'overflow']
 const supervisionRules = ['onFault', 'max', 'within', 'backoff']
 const overflows = ['refuse', 'dropOldest', 'dropNewest']
@@ -301,6 +307,8 @@ function checkRules(what: string, definition: Definition<any, any, any, any>): v
       throw new InvalidCall(`${what}: options has '${handler}', but there is no handler of that name`)
     checkParts(`${what}: options of '${handler}'`, rules ?? {}, handlerRules)
     checkPositive(what, `the deadline of '${handler}'`, rules?.deadline)
+    if (![undefined, 'join', 'leave'].includes(rules?.presence))
+      throw new InvalidCall(`${what}: presence of '${handler}' is ${inWords(rules?.presence)}; write 'join' or 'leave'`)
   }
   checkMailbox(what, definition.mailbox ?? {})
   checkSupervision(what, definition.supervision ?? {})

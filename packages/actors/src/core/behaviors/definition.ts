@@ -21,6 +21,7 @@ export interface HandlerOptions {
   idempotent?: boolean
   deadline?: number
   interleave?: boolean
+  presence?: 'join' | 'leave'
 }
 export interface MailboxOptions {
   capacity?: number

@@ -8,7 +8,7 @@ import { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, type Handler, source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
-import { InvalidCall, SystemClosed } from '../errors.ts'
+import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod } from '../errors.ts'
 import { FOLLOW, GONE, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
 import { Feed, type FeedData, LISTENER, type News, type Wish } from './feed.ts'
 import { Following, type Heard } from './following.ts'
@@ -21,6 +21,8 @@ import { type FeedThread, threadOf } from './thread.ts'
 
 /** ms after which those who follow ask again; and where a thread or node was lost. */
 const [RENEW, SOON] = [10_000, 250]
+/** How long a follower keeps trying to tell an actor that it has left. */
+const [UNFOLLOW_RETRY_MS, UNFOLLOW_TRIES] = [2_000, 150]
 
 const handlers: Record<string, Handler> = {
   [FOLLOW](ctx, ref, token, wish) {
@@ -99,7 +101,7 @@ export class Feeds {
       })
     }
     const feed = Feed.of(ctx, cell)
-    feed.say(turn, name, data, store)
+    feed.say(turn, name, data, store, cell.extra?.recorded && ctx.now())
     if (hasTurn) return
     // code that goes on behind its turn
     feed.keep(undefined, false)
@@ -117,8 +119,14 @@ export class Feeds {
     return following
   }
   end(following: Following): void {
-    for (const [token, one] of this.#followings) if (one === following) this.#followings.delete(token)
-    following.end()
+    if (this.#followings.delete(following.token)) this.#unfollow(following, UNFOLLOW_TRIES)
+  }
+  /** A lost message would leave the follower's pages present for ever, so it is repeated until the actor has it. */
+  #unfollow(following: Following, tries: number): void {
+    following.end().catch((error: unknown) => {
+      const isFinal = error instanceof ActorStopped || error instanceof UnknownMethod || this.#core.closing
+      if (!isFinal && tries > 1) this.#core.later(UNFOLLOW_RETRY_MS, () => this.#unfollow(following, tries - 1))
+    })
   }
   #listens(): ActorRef {
     const core = this.#core
@@ -156,6 +164,7 @@ export class Feeds {
   }
   /** Its life is over, and with it what it has begun to follow. */
   stopHearing(cell: Cell): void {
+    ;(cell.extra?.feed as Feed | undefined)?.lifeEnded()
     if (cell.extra?.hears !== undefined) stopHearing(cell)
   }
   /** An actor has come, with what it has said and whom it follows. */

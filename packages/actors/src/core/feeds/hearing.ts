@@ -7,11 +7,15 @@ import type { Cell } from '../turns/cell.ts'
 import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
 import type { News, Wish } from './feed.ts'
 import type { Hearing } from '../turns/followed.ts'
-import { parts } from './history.ts'
+import { KEPT, parts } from './history.ts'
 import { threadOf } from './thread.ts'
 
 /** Plain data. */
 export type HearingData = readonly [token: number, hearing: Hearing]
+
+/** In place of the id of the last event: the actor has ended, so all events of the next actor of its key are new. */
+const ENDED = '~ended'
+const beginning = ({ at }: Hearing): Wish => ({ begin: true, after: at === '' ? 0 : at === ENDED ? KEPT : at })
 
 const selfOf = (cell: Cell): ActorRef => cell.extra!.as?.bound(cell) ?? threadOf(cell).feeds.refOf(cell)
 function ask(cell: Cell, token: number, { to }: Hearing, wish: Wish): void {
@@ -30,15 +34,21 @@ export function follow(cell: Cell, hearing: Hearing): void {
 
 /** What was said since, if anything: a message may have been lost with a thread. */
 export function renew(cell: Cell): void {
-  for (const [token, hearing] of cell.extra?.hears ?? [])
-    ask(cell, token, hearing, hearing.at === '' ? { begin: true, after: 0 } : { after: hearing.at })
+  for (const [token, hearing] of cell.extra?.hears ?? []) {
+    const { at } = hearing
+    ask(cell, token, hearing, at === '' || at === ENDED ? beginning(hearing) : { after: at })
+  }
 }
 
-export function hear(cell: Cell, token: number, { at, events, lost }: News, sender: ActorRef | undefined): void {
+export function hear(cell: Cell, token: number, news: News, sender: ActorRef | undefined): void {
   const hearing = cell.extra?.hears?.get(token)
   if (hearing === undefined) return sender?.tellUnknown(UNFOLLOW, [selfOf(cell), token])
-  const again: Wish = { begin: true, after: hearing.at === '' ? 0 : hearing.at }
-  if (lost === true && events.length === 0) return ask(cell, token, hearing, again)
+  if (news.lost !== true || news.events.length > 0) deliver(cell, hearing, news)
+  if (news.lost !== true) return
+  if (news.ended === true) hearing.at = ENDED
+  ask(cell, token, hearing, beginning(hearing))
+}
+function deliver(cell: Cell, hearing: Hearing, { at, events }: News): void {
   const [born, last] = parts(at)
   const [before, heard] = parts(hearing.at)
   const first = last - events.length
@@ -51,7 +61,6 @@ export function hear(cell: Cell, token: number, { at, events, lost }: News, send
     const args = [...hearing.args, data].map(one => cell.core.copyFor(one, cell))
     cell.notify(method, args)
   }
-  if (lost === true) ask(cell, token, hearing, again)
 }
 
 /** Its life is over. */
