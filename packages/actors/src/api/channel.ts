@@ -18,8 +18,8 @@ export type Received<T> =
  */
 export interface Receiver<T> extends AsyncIterable<T> {
   /**
-   * Waits for a value. Rejects with ThreadLost when no sender is left that could send one, and with ActorStopped,
-   * TurnEnded or SystemClosed when the waiting code ends.
+   * Waits for a value. Rejects with ThreadLost when no sender is left that could send one, with the error of
+   * `fail`, and with ActorStopped, TurnEnded or SystemClosed when the waiting code ends.
    */
   receive(): Promise<Received<T>>
   /**
@@ -52,6 +52,16 @@ export interface Sender<T> {
    * already.
    */
   close(): void
+  /**
+   * Closes the channel with an error. Receivers get the values that were sent before, and then the error in place of
+   * the end. A caller behind a door sees only a Refusal as it is. Does nothing if the channel is closed already.
+   */
+  fail(error: unknown): void
+  /**
+   * Aborted when the channel is a streamed reply and its caller has left. `send` then rejects with the same
+   * ChannelClosed. Pass it to `fetch`.
+   */
+  readonly signal: AbortSignal
 }
 
 /** Both ends of a channel. Channels can be sent to any actor or goroutine, whole or one end only. */

@@ -6,6 +6,7 @@ import { availableParallelism } from 'node:os'
 import { setImmediate } from 'node:timers' // not one that a test has replaced
 import { EventEmitter } from 'eventemitter3'
 import { startBalancing } from '../core/balance/rounds.ts'
+import { isReaderLeft } from '../core/channels/stream.ts'
 import { blame } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
 import { type Again, bidFarewell } from '../core/cluster/farewell.ts'
@@ -348,6 +349,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
    * system is closed in order must not fail the program.
    */
   #takeRejection(reason: unknown): boolean {
+    if (isReaderLeft(reason)) return true
     const heard = this.#events.listenerCount('unhandledRejection') > 0
     const isLeft = this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
     if (!heard && !isLeft && this.#core.scheduler.suspect === undefined) return false

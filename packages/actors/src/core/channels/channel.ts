@@ -12,6 +12,7 @@ import type { ChannelKey } from '../frames/channel-frame.ts'
 import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
+import { isProducer, Stream } from './stream.ts'
 import { type Held, hold, offer } from './value.ts'
 import { checkGoing, due, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
@@ -54,6 +55,10 @@ export class Chan {
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
   broken: TroupeError | undefined = undefined
+  /** Undefined until it is a streamed reply, or fails. */
+  stream: Stream | undefined = undefined
+  /** Made by a program or in `started`, so it outlives the callers that read it. Only the home's value counts. */
+  isShared: boolean | undefined = undefined
   /** It has been closed here, behind what is still under way. */
   #closing = false
 
@@ -77,6 +82,10 @@ export class Chan {
     return home === undefined ? proxy!.closed : home.state !== 'open' || this.#closing
   }
 
+  ensureStream(): Stream {
+    return (this.stream ??= new Stream(this))
+  }
+
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   send(value: unknown, owner: Cell | undefined): Promise<unknown> {
@@ -85,6 +94,8 @@ export class Chan {
     try {
       this.#checkOpen('send')
       const { proxy, core } = this
+      const readerLeft = this.stream?.sendError
+      if (readerLeft !== undefined && isProducer(owner)) throw readerLeft
       if (proxy?.put(value) === true) return this.#done()
       const held = hold(core, value)
       if (proxy === undefined && this.#place(held, 'send')) return this.#done()
@@ -175,7 +186,11 @@ export class Chan {
   }
 
   #received(value: Held, owner: Cell | undefined): Received {
-    if (value === DRAINED) return END
+    if (value === DRAINED) {
+      const failure = this.stream?.failure
+      if (failure !== undefined) throw failure
+      return END
+    }
     return { value: this.core.channels.take(value, owner), done: undefined }
   }
 
@@ -201,6 +216,9 @@ export class Chan {
     const { home } = this
     if (wait.over) return
     if (this.broken !== undefined) return wait.breakOff(-1, this.broken)
+    const readerLeft = wait.sends ? this.stream?.sendError : undefined
+    // only the home knows whether a handler's value has room
+    if (readerLeft !== undefined && (home !== undefined || isProducer(wait.owner))) return wait.abandon(readerLeft)
     if (home === undefined) return this.proxy!.enter(wait)
     if (home.peers?.ownUnderWay === true && wait.sends) return home.peers.afterOwn(() => this.enter(wait))
     home.enter(wait, wait.sends)

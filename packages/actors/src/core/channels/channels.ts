@@ -16,6 +16,7 @@ import type { Cell } from '../turns/cell.ts'
 import { type ActorId, InvalidCall, SystemClosed, unpackError } from '../errors.ts'
 import { closedError } from './errors.ts'
 import { breakOff, checkArrived } from './loss.ts'
+import { NO_TICKET, type Notice, receiveNotice } from './stream.ts'
 import { askedFor } from './remote-waiter.ts'
 import { discard, type Held, lasting, release } from './value.ts'
 import { flush } from '../actors/gate.ts'
@@ -210,6 +211,7 @@ export class Channels {
       case frame.ENDED:
         return this.#tickets.get(ticket)?.ended()
       case frame.FAILED:
+        if (ticket === NO_TICKET) return receiveNotice(this, key, this.take(value, undefined) as Notice)
         return this.#tickets.get(ticket)?.fail(unpackError(this.take(value, undefined) as never) as Error)
       case frame.UNPIN:
         return this.entries.unpin(key)
@@ -269,6 +271,8 @@ export class Channels {
     entry.formers = formers.filter(thread => thread !== this.core.platform.thread)
     const home = (chan.home = unpack(chan, state, proxy, from))
     for (const value of doubles(state, this.core.platform.thread)) discard(this.core, value)
+    if (state.stream !== undefined) chan.ensureStream().update(state.stream)
+    chan.stream?.publish()
     checkArrived(this, entry, home)
     home.settle()
     home.peers?.begin()

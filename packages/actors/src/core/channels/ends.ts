@@ -56,6 +56,12 @@ export class Sender extends End {
   close(): void {
     this.chan.close()
   }
+  fail(error: unknown): void {
+    this.chan.ensureStream().fail(error)
+  }
+  get signal(): AbortSignal {
+    return this.chan.ensureStream().signal
+  }
 }
 
 export class Receiver extends End {
@@ -90,6 +96,10 @@ export class Channel extends Sender {
   #sender: Sender | undefined = undefined
   #receiver: Receiver | undefined = undefined
 
+  constructor(chan: Chan, owner: Cell | undefined) {
+    super(chan, owner)
+    chan.isShared ??= owner === undefined || owner.status === 'starting' // the first one is that of its maker
+  }
   get sender(): Sender {
     return (this.#sender ??= new Sender(this.chan, this.owner))
   }
@@ -108,6 +118,11 @@ export class Channel extends Sender {
   [Symbol.asyncIterator](): AsyncIterator<unknown> {
     return new Values(this.chan, this.owner)
   }
+}
+
+/** A goroutine with these sending ends has ended by an error: callers that read them must not wait for ever. */
+export function producerDied(senders: readonly Sender[], error: unknown): void {
+  for (const sender of senders) End.chanOf(sender).ensureStream().producerDied(error)
 }
 
 const SIDES = [Channel, Sender, Receiver]

@@ -172,6 +172,7 @@ export class Peers {
     switch (message.op) {
       case frame.GREET:
         home.joined()
+        home.chan.stream?.publish(peer.thread)
         if (home.state !== 'open') this.#tellClosed(peer)
         return channels.entries.greeted(home.chan.key!, message.ticket)
       case frame.PUT:
@@ -180,6 +181,7 @@ export class Peers {
         peer.sent = true
         this.placement.sent(peer.thread)
         this.#wait(message, value, true)
+        if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
         return this.#favour(peer)
       case frame.RECEIVE:
         peer.received = true

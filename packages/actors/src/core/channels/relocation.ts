@@ -9,6 +9,7 @@ import { ChannelFrame, type ChannelFrameData, type ChannelKey } from '../frames/
 import { Home } from './home.ts'
 import { Peer, Peers, Placement } from './peers.ts'
 import type { Entry } from './entries.ts'
+import type { StreamStatus } from './stream.ts'
 import type { Proxy } from './proxy.ts'
 import { waiterOf } from './remote-waiter.ts'
 import { type Held, sealed } from './value.ts'
@@ -47,6 +48,9 @@ export interface ChannelState {
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
   readonly dropped: readonly string[]
+  /** Nodes of release 8 send neither. */
+  readonly isShared?: boolean
+  readonly stream?: StreamStatus
 }
 
 /**
@@ -96,6 +100,8 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     receivers: [...receivers].map(waiter => packedWaiter(waiter, receivers, undefined, proxy)),
     peers: [[here, proxy.life, 0, home.sent > 0, home.received > 0, []], ...peers],
     dropped: [...home.peers!.dropped],
+    isShared: home.chan.isShared === true,
+    ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
 }
 
@@ -136,6 +142,7 @@ export function unpack(chan: Chan, given: ChannelState, proxy: Proxy | undefined
   const here = core.platform.thread
   const home = new Home(chan)
   home.state = given.state
+  chan.isShared = given.isShared === true
   for (const value of given.values) home.buffer.push(unpacked(value))
   const peers = given.peers.map(peer => unpackedPeer(given.key, peer))
   const unsettled = new Set(peers.map(({ thread }) => thread))

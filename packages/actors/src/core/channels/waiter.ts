@@ -182,6 +182,8 @@ export class Wait extends Waiter implements Listed {
   ended(): void {
     this.leave()
     if (this.sends) return this.fail(closedError(this.chan.id, 'send'))
+    const failure = this.chan.stream?.failure
+    if (failure !== undefined) return this.fail(failure)
     if (this.selection === undefined) this.resolve(END)
     else this.selection.win(this, END)
   }
@@ -229,6 +231,7 @@ export class Wait extends Waiter implements Listed {
     // who has returned does not wait for its sends, and would never know
     if (this.sends && error instanceof TurnEnded) this.chan.dropped('stopped')
     this.reject(error)
+    if (this.sends && error instanceof TurnEnded) this.chan.stream?.producerDied(error)
   }
 }
 

@@ -10,7 +10,8 @@
 // whose turn the first of them was started, or with the system.
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
-import { Channel } from '../channels/ends.ts'
+import { Channel, producerDied, Sender } from '../channels/ends.ts'
+import { isReaderLeft } from '../channels/stream.ts'
 import { GRACE } from '../supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, Refusal, SystemClosed, type TroupeError, TurnEnded } from '../errors.ts'
 import { GoContext } from './go-context.ts'
@@ -66,12 +67,16 @@ export class Running {
     const args = cell.init as unknown[]
     cell.init = undefined // the body's own now
     const mailbox = args.pop() as Channel
+    const senders = args.filter(arg => arg instanceof Sender)
     const run = cell.loaded!.behavior[body]!
     turns.hook(
       cell,
       'body',
       ctx => run(new GoContext(ctx as Context, this, mailbox), ...args),
-      (error, value) => this.#over(error, value),
+      (error, value) => {
+        if (error !== undefined) producerDied(senders, error)
+        this.#over(error, value)
+      },
       Infinity,
     )
   }
@@ -81,7 +86,7 @@ export class Running {
     const { cell } = this
     const { failures, closing } = cell.core
     if (error === undefined) this.#outcome = this.#result(value)
-    else if (this.stopped !== undefined || (closing && error instanceof SystemClosed)) {
+    else if (this.stopped !== undefined || isReaderLeft(error) || (closing && error instanceof SystemClosed)) {
       this.#outcome = { error: this.#stoppedBy(error) }
     } else if (error instanceof Refusal) this.#outcome = { error: failures.refusal(error, cell.address, 'body') }
     else return cell.fault(error, 'body', undefined)

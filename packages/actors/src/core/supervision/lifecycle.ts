@@ -7,6 +7,7 @@
 // Invariants: a life begins with fresh state from the init, which is kept as it was; it ends with its turns revoked,
 // its timers and watches gone and its children stopped, before the next one begins. The mailbox outlives a restart.
 // `stopped` is reached once, and whoever waits for start, stop or room, or watches, is told then at the latest.
+import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type Started, stateOf, type Stopping } from '../behaviors/definition.ts'
@@ -237,6 +238,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
  * actor is to blame if only one has run since the event loop last turned.
  */
 export function blame(core: SupervisionThread, reason: unknown): void {
+  if (isReaderLeft(reason)) return
   const cell = core.scheduler.suspect
   const actor = cell?.address.id
   core.emit('unhandledRejection', { actor, thread: core.platform.thread, error: core.failures.portable(reason) })
