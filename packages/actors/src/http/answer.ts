@@ -3,12 +3,18 @@
 // Invariants: a stream is read no faster than the caller takes it, and ends with the caller. Who goes on sending what
 // nobody reads has LINGER ms to read the answer; then the connection ends.
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { STALL_TIMEOUT_MS } from './outlet.ts'
 
-type Stream = AsyncIterable<string | Uint8Array>
+interface Stream extends AsyncIterable<string | Uint8Array> {
+  /** Set by the writer. The stream calls it to close the connection of a reader that does not read. */
+  onCut?: (() => void) | undefined
+}
 
 export interface Answer {
   readonly status: number
   readonly headers: Record<string, string>
+  /** The values of `set-cookie`, which cannot be joined into one header. */
+  readonly cookies?: readonly string[]
   /** What comes in pieces is a stream. */
   readonly body?: string | Uint8Array | Stream | undefined
   /** The code of the problem, where it tells of one. */
@@ -20,10 +26,25 @@ export const isStream = (body: Answer['body']): body is Stream =>
 
 const LINGER = 1_000
 
-export function write({ status, headers, body }: Answer, to: ServerResponse): void {
+/** Does not throw. If the answer cannot be written, the connection closes. */
+export function write(answer: Answer, to: ServerResponse): void {
+  try {
+    writeOrThrow(answer, to)
+  } catch {
+    // a header that Node.js refuses, or a response that other middleware has begun
+    if (isStream(answer.body)) end(answer.body)
+    to.destroy()
+  }
+}
+function writeOrThrow({ status, headers, cookies, body }: Answer, to: ServerResponse): void {
   const { req } = to
   if (to.destroyed) return void (isStream(body) && end(body))
   if (!req.complete) to.once('finish', () => drain(req))
+  for (const cookie of cookies ?? []) to.appendHeader('set-cookie', cookie)
+  if (isStream(body) && req.method === 'HEAD') {
+    end(body)
+    return void to.writeHead(status, headers).end()
+  }
   if (isStream(body)) {
     to.writeHead(status, headers)
     to.flushHeaders()
@@ -40,20 +61,22 @@ function drain(req: IncomingMessage): void {
 }
 async function flow(body: Stream, to: ServerResponse): Promise<void> {
   const pieces = body[Symbol.asyncIterator]()
-  const gone = Promise.withResolvers<void>()
-  const close = (): void => {
-    gone.resolve()
+  let resume: (() => void) | undefined
+  // one listener for all: compression middleware passes `on` to its own stream, where `once` would never be removed
+  to.on('drain', () => resume?.())
+  to.once('close', () => {
+    resume?.()
     void pieces.return?.()
-  }
-  to.once('close', close)
+  })
+  body.onCut = () => to.destroy()
   try {
     for (;;) {
       const { done, value } = await pieces.next()
       if (done === true || to.destroyed) break
-      if (!to.write(value)) await Promise.race([gone.promise, new Promise(room => to.once('drain', room))])
+      if (!to.write(value)) await new Promise<void>(resolve => (resume = resolve))
     }
     to.end()
-    setTimeout(() => to.writableFinished || to.destroy(), LINGER).unref() // it may never read what is left
+    setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref() // it may never read what is left
   } catch {
     to.destroy() // whoever reads it sees that it is not whole
   }
@@ -63,8 +86,13 @@ function end(body: Stream): void {
 }
 
 /** `gone`: aborted when the caller does not want the answer any more. */
-export function responseOf({ status, headers, body }: Answer, gone: AbortSignal): Response {
-  return new Response(isStream(body) ? readable(body, gone) : (body as string | undefined), { status, headers })
+export function responseOf({ status, headers, cookies, body }: Answer, gone: AbortSignal): Response {
+  const response = new Response(isStream(body) ? readable(body, gone) : (body as string | undefined), {
+    status,
+    headers,
+  })
+  for (const cookie of cookies ?? []) response.headers.append('set-cookie', cookie)
+  return response
 }
 function readable(body: Stream, gone: AbortSignal): ReadableStream<Uint8Array> {
   const pieces = body[Symbol.asyncIterator]()
@@ -77,6 +105,7 @@ function readable(body: Stream, gone: AbortSignal): ReadableStream<Uint8Array> {
           void pieces.return?.()
           to.error(gone.reason)
         }
+        body.onCut = () => to.error(new Error('the stream was cut off'))
         if (gone.aborted) leave()
         else gone.addEventListener('abort', leave)
       },

@@ -12,10 +12,10 @@ import type { Visit } from './entrance.ts'
 import { GatewayFeeds, Streamed } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
 import type { Counts } from './limits.ts'
-import { eventText, type Message, numberedText, Outlet } from './outlet.ts'
+import { eventText, HEARTBEAT, isLast, type Message, numberedText, Outlet } from './outlet.ts'
 import { Denied } from './problem.ts'
 import { Sockets } from './sockets.ts'
-import { STREAM, streamedReply } from './streamed-reply.ts'
+import { abandonStream, STREAM, streamedReply, Values } from './streamed-reply.ts'
 import { type Wish, wishesIn } from './wishes.ts'
 
 /** The path of the stream, or the WebSocket, that carries several feeds. */
@@ -52,10 +52,10 @@ export class FeedRoutes {
 
   /** One feed in an event stream. */
   async single(incoming: Incoming, visit: Visit): Promise<Answer> {
-    const outlet = new Outlet(':\n\n')
+    const outlet = new Outlet(HEARTBEAT)
     const send = (message: Message): void => {
       outlet.push(eventText(message))
-      if (message.event !== undefined && message.event !== 'missed') outlet.end()
+      if (isLast(message)) outlet.end()
     }
     try {
       await this.#follow(incoming, visit, outlet, send)
@@ -70,14 +70,20 @@ export class FeedRoutes {
 
   /** Several feeds in one event stream. */
   async multiplexed(incoming: Incoming): Promise<Answer> {
-    const caller = await this.#deps.admission.identify(incoming)
+    const caller = await this.#identify(incoming)
     const wishes = wishesIn(parseBody(await incoming.read(this.#deps.counts.limits.body)))
-    const outlet = new Outlet(':\n\n')
+    const outlet = new Outlet(HEARTBEAT)
     this.#feeds.keep(outlet, incoming.header('troupe-line'))
     const closed = new AbortController()
     outlet.onEnd(() => closed.abort())
+    // a stream without feeds is counted by no limit and renewed by nothing, so it must not stay open
+    let open = wishes.length
+    if (open === 0) outlet.end()
     for (const wish of wishes) {
-      const send = (message: Message): void => outlet.push(`data: ${numberedText(wish.of, message)}\n\n`)
+      const send = (message: Message): void => {
+        outlet.push(`data: ${numberedText(wish.of, message)}\n\n`)
+        if (isLast(message) && --open === 0) outlet.end()
+      }
       void this.subscribe(incoming, wish, outlet, closed.signal, send, caller)
     }
     return { status: 200, headers: { ...STREAM }, body: outlet }
@@ -104,17 +110,28 @@ export class FeedRoutes {
     const startedAt = performance.now()
     const inner = new InnerIncoming(outer, `${base}${path}`, { ...headers, accept: 'text/event-stream' }, closed)
     try {
-      const visit = admission.admit(inner, caller ?? (await admission.identify(inner)))
+      const visit = await admission.admit(inner, caller ?? (await this.#identify(inner)))
       const stop = await this.#follow(inner, visit, outlet, send)
       this.#deps.observe(inner, startedAt, undefined)
       return stop
     } catch (error) {
+      if (error instanceof Streamed) abandonStream(error.values)
       const problem = this.#deps.problem(
         error instanceof Streamed ? new Denied(405, 'method-not-allowed', error.message) : error,
       )
       this.#deps.observe(inner, startedAt, problem.code)
       send({ event: 'problem', data: toJson(problem) })
       return undefined
+    }
+  }
+
+  /** Clients give a feed up after a 401. If `identify` has thrown, its database may be back in a moment. */
+  async #identify(incoming: Incoming): Promise<IdentifiedCaller> {
+    try {
+      return await this.#deps.admission.identify(incoming)
+    } catch (error) {
+      if (!(error instanceof Denied) || error.status !== 401 || error.retryAfter === undefined) throw error
+      throw new Denied(503, 'service-unavailable', error.message, { retryAfter: error.retryAfter })
     }
   }
 
@@ -128,6 +145,10 @@ export class FeedRoutes {
     return await this.#feeds.follow(visit, incoming, args, outlet, send)
   }
 
+  /** If the answer is a streamed reply, `close` ends it in time. */
+  track({ body }: Answer): void {
+    if (body instanceof Values) this.#feeds.keepReply(body)
+  }
   /** The door of each open feed. */
   get followed(): readonly string[] {
     return this.#feeds.followed

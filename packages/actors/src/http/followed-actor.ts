@@ -1,96 +1,109 @@
 // An actor that some callers follow, as one gateway has it: it follows the actor once for all of them.
 //
-//   actor ── events, and word that something may have changed ──▶ this ──▶ each feed of events
-//     ▲                                                            └─ asks again ──▶ each live answer
+//   actor ── events, and notices of change ──▶ this ──▶ each feed of events
+//     ▲                                         └─▶ live-answers.ts: asks again ──▶ each live answer
+//     └── who is here: pages.ts
 //
-// Invariants: what is said to several is written once. A live answer is asked for after the actor has been told to say
-// when it changes, so none is missed; at most every PAUSE ms; and is shared by those for whom it is the same: all,
-// unless its handler has looked at who calls. Who has gone is still there for GRACE ms, as a page that loses its
-// connection comes back.
+// Invariants: it follows for as long as a feed holds it, also one that is still starting, or a page is here. An event
+// is turned into JSON once. An event that a feed does not get is reported to it as `missed`.
 import { toJson } from '../client/value.ts'
-import { ANYBODY, hasLooked, type Identity } from '../core/actors/caller.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
+import { InvalidCall, words } from '../core/errors.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { Following, Heard } from '../core/feeds/following.ts'
 import { type After, KEPT, type Said } from '../core/feeds/history.ts'
-import type { Message } from './outlet.ts'
+import { LiveAnswers, type Send } from './live-answers.ts'
+import { Pages } from './pages.ts'
 
-const [PAUSE, GRACE] = [50, 10_000]
+/** A feed gets a newer id after so many events of other names, so that its id is still known when it reconnects. */
+const MAX_SKIPPED_EVENTS = KEPT / 4
 
-/** Says it to one caller; whatever ends the feed is the last. */
-export type Say = (message: Message) => void
-/** Asks for a live answer, in the name of somebody; gives it as JSON. */
-export type Ask = (caller: Identity | undefined) => Promise<string>
-
-interface Live {
-  readonly ask: () => Promise<string>
-  readonly says: Set<Say>
-  answer: string
-}
-interface Page {
-  readonly number: number
-  readonly who: string
-  /** Its feeds here. */
-  feeds: number
-  leaving: NodeJS.Timeout | undefined
-  /** Ends them. */
-  readonly ends: Set<() => void>
+interface Listener {
+  readonly name: string
+  readonly send: Send
+  /** Events of other names since the last id that it got. */
+  skipped: number
 }
 
 export class FollowedActor {
+  readonly live: LiveAnswers
+  readonly pages: Pages
+  /** How often the actor has called `dismiss`. A caller that was let in before the last time must ask again. */
+  dismissals = 0
+  readonly #id: string
+  readonly #feeds: Feeds
   readonly #following: Following
-  readonly #end: () => void
   readonly #problem: (error: unknown) => string
-  readonly #listeners = new Set<{ readonly name: string; readonly say: Say }>()
-  readonly #live = new Map<string, Live>()
-  /** By the connection that they share. */
-  readonly #pages = new Map<object, Page>()
-  readonly #texts = new WeakMap<Said, string>()
-  readonly #begun = Promise.withResolvers<void>()
-  #numbers = 0
-  #askedAt = 0
-  #timer: NodeJS.Timeout | undefined
-  #isAsking = false
-  #hasChanged = false
+  readonly #onClose: () => void
+  /** All feeds, from before they start. */
+  readonly #holders = new Set<Send>()
+  readonly #listeners = new Set<Listener>()
+  readonly #texts = new WeakMap<Said, string | undefined>()
+  readonly #ready = Promise.withResolvers<void>()
+  #born = ''
+  #isClosed = false
 
-  /**
-   * `problem`: an error as it is told to callers, as JSON. `over`: nobody follows it any more, or it cannot be
-   * followed.
-   */
-  constructor(feeds: Feeds, ref: ActorRef, problem: (error: unknown) => string, over: () => void) {
+  /** `problem` logs an error, and turns it into the JSON that callers may see. */
+  constructor(feeds: Feeds, ref: ActorRef, problem: (error: unknown) => string, onClose: () => void) {
+    this.#id = ref.id
+    this.#feeds = feeds
     this.#problem = problem
-    const failed = (error: Error): void => {
-      this.#begun.reject(error)
-      this.#tellAll({ event: 'problem', data: problem(error) })
-      this.#end()
-    }
-    this.#following = feeds.follow(ref, KEPT, heard => this.#hear(heard), failed)
-    this.#end = () => {
-      clearTimeout(this.#timer)
-      for (const { leaving } of this.#pages.values()) clearTimeout(leaving)
-      feeds.end(this.#following)
-      over()
-    }
-    this.#begun.promise.catch(() => {}) // whoever waits is told
+    this.#onClose = onClose
+    this.#following = feeds.follow(
+      ref,
+      KEPT,
+      heard => this.#hear(heard),
+      error => this.#fail(error),
+    )
+    this.live = new LiveAnswers(() => this.#following.arm(), problem)
+    this.pages = new Pages(this.#following, () => this.#closeIfUnused())
+    this.#ready.promise.catch(() => {}) // whoever waits is told
     void this.#following.begin()
+  }
+
+  /** Resolves when the actor has answered. Rejects if it cannot be followed. */
+  get ready(): Promise<void> {
+    return this.#ready.promise
+  }
+  /** Keeps it following until the returned function is called. `send` gets the problem if the actor is lost. */
+  hold(send: Send): () => void {
+    this.#holders.add(send)
+    return () => {
+      this.#holders.delete(send)
+      this.#closeIfUnused()
+    }
+  }
+  #closeIfUnused(): void {
+    if (this.#holders.size === 0 && this.pages.isEmpty) this.close()
+  }
+  #fail(error: Error): void {
+    this.#ready.reject(error)
+    // before the first answer, each feed gets the error from `ready`
+    const data = this.#born === '' ? undefined : this.#problem(error)
+    if (data !== undefined) for (const send of [...this.#holders]) send({ event: 'problem', data })
+    this.close()
+  }
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#ready.resolve()
+    this.#feeds.end(this.#following)
+    this.pages.dismiss(() => true)
+    this.#onClose()
   }
 
   // ── events ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Says events of that name from `after` on. Rejects where the actor cannot be followed. */
-  async events(name: string, after: After, say: Say): Promise<() => void> {
-    await this.#begun.promise
+  /** Sends the events of that name from `after` on, until the returned function is called. It must be `ready`. */
+  events(name: string, after: After, send: Send): () => void {
     const history = this.#following.history!
     const { number, missed } = history.since(typeof after === 'number' ? this.#reach(name, after) : after)
     const id = history.idOf(number)
-    say(missed ? { event: 'missed', id, data: 'true' } : { id })
-    this.#tell({ name, say }, history.after(number), history.last)
-    const listener = { name, say }
+    const listener = { name, send, skipped: 0 }
+    send(missed ? { event: 'missed', id, data: 'true' } : { id })
+    this.#deliver(listener, history.after(number))
     this.#listeners.add(listener)
-    return () => {
-      this.#listeners.delete(listener)
-      this.#rest()
-    }
+    return () => this.#listeners.delete(listener)
   }
   /** How many events back are so many of that name. */
   #reach(name: string, count: number): number {
@@ -99,151 +112,50 @@ export class FollowedActor {
     for (let left = count; left > 0 && at > 0; at--) if (kept[at - 1]![0] === name) left--
     return kept.length - at
   }
-  /** The last of these has the number `last`. */
-  #tell({ name, say }: { readonly name: string; readonly say: Say }, events: readonly Said[], last: number): void {
+  /** `events` are the newest ones of the history. */
+  #deliver(listener: Listener, events: readonly Said[]): void {
     const history = this.#following.history!
     for (const [at, said] of events.entries()) {
-      if (said[0] === name) say({ id: history.idOf(last - events.length + at + 1), data: this.#textOf(said) })
+      listener.skipped++
+      if (said[0] !== listener.name) continue
+      const id = history.idOf(history.last - events.length + at + 1)
+      const data = this.#textOf(said)
+      listener.skipped = 0
+      listener.send(data === undefined ? { event: 'missed', id, data: 'true' } : { id, data })
     }
+    if (listener.skipped < MAX_SKIPPED_EVENTS) return
+    listener.skipped = 0
+    listener.send({ id: history.id })
   }
-  #textOf(said: Said): string {
-    let text = this.#texts.get(said)
-    if (text === undefined) this.#texts.set(said, (text = toJson(said[1])))
+  /** Undefined for an event that has no form in JSON. The log has the reason, once. */
+  #textOf(said: Said): string | undefined {
+    if (this.#texts.has(said)) return this.#texts.get(said)
+    let text: string | undefined
+    try {
+      text = toJson(said[1])
+    } catch (error) {
+      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${said[0]}': ${words(error)}`))
+    }
+    this.#texts.set(said, text)
     return text
   }
 
-  #hear({ events, missed, changed, out }: Heard): void {
+  #hear({ events, missed, changed, out, testedUpTo }: Heard): void {
     const history = this.#following.history!
-    this.#begun.resolve()
-    const before = history.idOf(history.last - events.length)
+    const isSuccessor = history.born !== this.#born
+    this.#born = history.born
+    this.#ready.resolve()
+    const id = history.idOf(history.last - events.length)
     for (const listener of this.#listeners) {
-      if (missed) listener.say({ event: 'missed', id: before, data: 'true' })
-      this.#tell(listener, events, history.last)
+      if (missed) listener.send({ event: 'missed', id, data: 'true' })
+      else if (isSuccessor) listener.send({ id })
+      this.#deliver(listener, events)
     }
-    for (const number of out) {
-      for (const [key, page] of this.#pages) {
-        if (page.number !== number) continue
-        this.#pages.delete(key)
-        for (const end of [...page.ends]) end()
-      }
+    if (out.length > 0 || testedUpTo !== undefined) {
+      this.dismissals++
+      const dismissed = new Set(out)
+      this.pages.dismiss(number => dismissed.has(number) || number > (testedUpTo ?? Infinity))
     }
-    if (changed || missed) this.#changed()
-  }
-  #tellAll(message: Message): void {
-    const says = [
-      ...this.#listeners,
-      ...[...this.#live.values()].flatMap(({ says }) => [...says].map(say => ({ say }))),
-    ]
-    for (const { say } of says) say(message)
-  }
-
-  // ── live answers ──────────────────────────────────────────────────────────────────────────────────────────────
-
-  /** Says the answer, and each later one that is another. Rejects with whatever the first question does. */
-  async live(question: string, ask: Ask, who: Identity | undefined, say: Say): Promise<() => void> {
-    await this.#begun.promise
-    const [key, live] = await this.#answered(question, ask, who)
-    say({ data: live.answer })
-    live.says.add(say)
-    return () => {
-      live.says.delete(say)
-      if (live.says.size === 0) this.#live.delete(key)
-      this.#rest()
-    }
-  }
-  async #answered(question: string, ask: Ask, who: Identity | undefined): Promise<[key: string, live: Live]> {
-    const own = `${question} ${who === undefined ? '' : toJson(who)}`
-    for (const key of [question, own]) {
-      const known = this.#live.get(key)
-      if (known !== undefined) return [key, known]
-    }
-    this.#following.arm()
-    const shared = (): Promise<string> => ask(ANYBODY)
-    const alone = (): Promise<string> => ask(who)
-    try {
-      return [question, this.#keep(question, shared, await shared())]
-    } catch (error) {
-      if (!hasLooked(error)) throw error
-      return [own, this.#keep(own, alone, await alone())]
-    }
-  }
-  #keep(key: string, ask: () => Promise<string>, answer: string): Live {
-    const known = this.#live.get(key) // somebody has asked the same meanwhile
-    if (known !== undefined) return known
-    const live: Live = { ask, says: new Set(), answer }
-    this.#live.set(key, live)
-    if (this.#hasChanged) this.#changed() // while it was asked
-    return live
-  }
-
-  #changed(): void {
-    this.#hasChanged = true
-    if (this.#timer !== undefined || this.#isAsking || this.#live.size === 0) return
-    const wait = Math.max(0, this.#askedAt + PAUSE - performance.now())
-    this.#timer = setTimeout(() => void this.#askAgain(), wait).unref()
-  }
-  async #askAgain(): Promise<void> {
-    this.#timer = undefined
-    this.#isAsking = true
-    this.#hasChanged = false
-    this.#askedAt = performance.now()
-    this.#following.arm()
-    await Promise.all([...this.#live].map(([key, live]) => this.#askOne(key, live)))
-    this.#isAsking = false
-    if (this.#hasChanged) this.#changed()
-  }
-  async #askOne(key: string, live: Live): Promise<void> {
-    try {
-      const answer = await live.ask()
-      if (answer === live.answer) return
-      live.answer = answer
-      for (const say of live.says) say({ data: answer })
-    } catch (error) {
-      this.#live.delete(key) // who comes again asks anew: it may depend on who that is by now
-      const data = hasLooked(error) ? undefined : this.#problem(error)
-      for (const say of [...live.says])
-        say(data === undefined ? { event: 'again', data: '0' } : { event: 'problem', data })
-    }
-  }
-
-  // ── who is here ───────────────────────────────────────────────────────────────────────────────────────────────
-
-  /** Somebody follows by that connection; `end`: ends this feed. */
-  come(connection: object, who: Identity | undefined, end: () => void): () => void {
-    if (who === undefined) return () => {}
-    let page = this.#pages.get(connection)
-    if (page === undefined) {
-      const text = toJson(who)
-      const back = [...this.#pages].find(([, one]) => one.leaving !== undefined && one.who === text)
-      if (back !== undefined) this.#pages.delete(back[0])
-      page = back?.[1] ?? { number: ++this.#numbers, who: text, feeds: 0, leaving: undefined, ends: new Set() }
-      clearTimeout(page.leaving)
-      page.leaving = undefined
-      this.#pages.set(connection, page)
-      if (back === undefined) this.#following.come(page.number, who)
-    }
-    const own = page
-    own.feeds++
-    own.ends.add(end)
-    return () => {
-      own.ends.delete(end)
-      if (--own.feeds === 0 && this.#pages.get(connection) === own)
-        own.leaving = setTimeout(() => this.#gone(connection, own), GRACE).unref()
-    }
-  }
-  #gone(connection: object, page: Page): void {
-    if (this.#pages.get(connection) !== page) return
-    this.#pages.delete(connection)
-    this.#following.go(page.number)
-    this.#rest()
-  }
-
-  /** Nobody follows any more. */
-  #rest(): void {
-    if (this.#listeners.size + this.#live.size + this.#pages.size === 0) this.#end()
-  }
-  /** Whether somebody does, or is about to. */
-  close(): void {
-    this.#end()
+    if (changed || missed) this.live.changed()
   }
 }

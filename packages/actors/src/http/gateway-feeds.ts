@@ -10,18 +10,23 @@ import type { Feeds } from '../core/feeds/feeds.ts'
 import type { After } from '../core/feeds/history.ts'
 import { asked } from './call.ts'
 import type { Visit } from './entrance.ts'
-import { FollowedActor, type Say } from './followed-actor.ts'
+import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from './incoming.ts'
 import type { Counts } from './limits.ts'
-import type { Message, Outlet } from './outlet.ts'
+import type { Send, Start } from './live-answers.ts'
+import { HEARTBEAT_INTERVAL_MS, isLast, type Message, type Outlet } from './outlet.ts'
 import { Denied } from './problem.ts'
-import { isReceiver } from './streamed-reply.ts'
+import { abandonStream, isReceiver, type Values } from './streamed-reply.ts'
 import type { Receiver } from '../api/channel.ts'
 
-/** ms between two signs of life; and for which somebody may follow before being asked again. */
-const [BEAT, RENEW] = [15_000, 300_000]
+/** ms for which somebody may follow before being asked again. */
+const RENEW = 300_000
 /** ms within which all come again that were told to by a gateway that closes. */
 const AGAIN = 1_000
+/** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
+const CLOSE_TIMEOUT_MS = 10_000
+/** How often `enter` is asked for one feed while the actor keeps dismissing callers. */
+const MAX_ENTER_TRIES = 3
 
 /** A read whose reply is a stream: it is no live answer, and goes out as it is. */
 export class Streamed extends Error {
@@ -36,7 +41,7 @@ interface Open {
   readonly door: string
   /** ms, when it ends. */
   readonly until: number
-  say(message: Message): void
+  readonly say: Send
 }
 
 export class GatewayFeeds {
@@ -45,6 +50,7 @@ export class GatewayFeeds {
   readonly #problem: (error: unknown) => string
   readonly #actors = new Map<string, FollowedActor>()
   readonly #outlets = new Set<Outlet>()
+  readonly #replies = new Set<Values>()
   readonly #lines = new Map<string, Outlet>()
   readonly #open = new Set<Open>()
   #timer: NodeJS.Timeout | undefined
@@ -67,7 +73,12 @@ export class GatewayFeeds {
       this.#lines.set(line, outlet)
       outlet.onEnd(() => this.#lines.get(line) === outlet && this.#lines.delete(line))
     }
-    this.#timer ??= setInterval(() => this.#beat(), BEAT).unref()
+    this.#timer ??= setInterval(() => this.#beat(), HEARTBEAT_INTERVAL_MS).unref()
+  }
+  /** Lets `close` end this streamed reply. */
+  keepReply(reply: Values): void {
+    this.#replies.add(reply)
+    reply.onEnd = () => this.#replies.delete(reply)
   }
   #beat(): void {
     const now = performance.now()
@@ -92,42 +103,68 @@ export class GatewayFeeds {
     incoming: Incoming,
     args: readonly unknown[],
     outlet: Outlet,
-    to: Say,
+    to: Send,
   ): Promise<() => void> {
-    const { door, ref, who, shown, event } = visit
+    const { ref, who, shown, event } = visit
     if (event === undefined && shown?.isRead !== true)
       throw new Denied(405, 'method-not-allowed', 'this can be called, but not followed: only the reads of a door can')
     const ends = [this.#counts.follows(visit.counted)]
+    let isStopped = false
     const stop = (): void => {
-      for (const end of ends.splice(0)) end()
+      isStopped = true
+      for (const end of ends.splice(0).reverse()) end()
     }
-    const say: Say = message => {
-      const isLast = message.event === 'again' || message.event === 'problem' || message.event === 'end'
-      if (isLast) stop()
+    const say: Send = message => {
+      if (isStopped) return
+      if (isLast(message)) stop()
       to(message)
     }
     try {
-      if (door.enter !== undefined) await enter(ref, door.enter, who)
       const actor = this.#of(ref)
-      if (event === undefined) {
-        const ask = async (caller: Identity | undefined): Promise<string> => {
-          const reply = await asked(ref, shown!, args, { caller })
-          if (isReceiver(reply)) throw new Streamed(reply)
-          return toJson(reply)
+      const open: Open = { door: visit.name, until: performance.now() + RENEW * (1 - Math.random() / 10), say }
+      this.#open.add(open)
+      ends.push(actor.hold(say), () => this.#open.delete(open))
+      ends.push(outlet.onEnd(stop))
+      await actor.ready
+      for (let tries = 1; !isStopped; tries++) {
+        const { dismissals } = actor
+        const start = await this.#prepare(actor, visit, incoming, args)
+        if (isStopped) break
+        // the actor did not know this page yet, so a dismissal since `enter` has not tested it
+        if (actor.dismissals !== dismissals && visit.door.enter !== undefined) {
+          if (tries < MAX_ENTER_TRIES) continue
+          throw new Denied(503, 'updating', 'who may follow this actor keeps changing', { retryAfter: 1 })
         }
-        ends.push(await actor.live(`${shown!.name} ${toJson(args)}`, ask, who, say))
-      } else ends.push(await actor.events(event, afterOf(visit, incoming), say))
-      ends.push(actor.come(outlet, who, () => say({ event: 'again', data: '0' })))
+        if (who !== undefined) ends.push(actor.pages.add(outlet, who, () => say({ event: 'again', data: '0' })))
+        ends.push(start(say))
+        if (!isStopped) return stop
+      }
     } catch (error) {
+      const hasEnded = isStopped
       stop()
-      throw error
+      if (!hasEnded || error instanceof Streamed) throw error
     }
-    const open: Open = { door: visit.name, until: performance.now() + RENEW * (1 - Math.random() / 10), say }
-    this.#open.add(open)
-    ends.push(() => this.#open.delete(open))
-    ends.push(outlet.onEnd(stop))
-    if (outlet.isOver) stop() // it has gone meanwhile
+    stop()
     return stop
+  }
+  /** Asks the door's `enter`, and gets the first answer of a read. */
+  async #prepare(actor: FollowedActor, visit: Visit, incoming: Incoming, args: readonly unknown[]): Promise<Start> {
+    const { door, ref, who, shown, event } = visit
+    if (door.enter !== undefined) await enter(ref, door.enter, who)
+    if (event !== undefined) {
+      const after = afterOf(visit, incoming)
+      return send => actor.events(event, after, send)
+    }
+    let isFirst = true
+    const ask = async (caller: Identity | undefined): Promise<string> => {
+      const reply = await asked(ref, shown!, args, { caller })
+      if (!isReceiver(reply)) return toJson(reply)
+      if (!isFirst) abandonStream(reply)
+      throw new Streamed(reply)
+    }
+    const start = await actor.live.prepare(`${shown!.name} ${toJson(args)}`, ask, who)
+    isFirst = false
+    return start
   }
 
   #of(ref: ActorRef): FollowedActor {
@@ -143,12 +180,17 @@ export class GatewayFeeds {
     return actor
   }
 
-  /** All are told to come again, which another gateway may answer. */
+  /** All are told to come again, which another gateway may answer. It takes new feeds afterwards. */
   close(): void {
-    for (const { say } of this.#open) say({ event: 'again', data: String(AGAIN) })
+    for (const { say } of [...this.#open]) say({ event: 'again', data: String(AGAIN) })
     for (const outlet of this.#outlets) outlet.end()
     for (const actor of this.#actors.values()) actor.close()
-    clearInterval(this.#timer)
+    const [outlets, replies] = [[...this.#outlets], [...this.#replies]]
+    const cutOff = (): void => {
+      for (const outlet of outlets) if (!outlet.isOver) outlet.cut()
+      for (const reply of replies) if (this.#replies.has(reply)) reply.cut()
+    }
+    if (outlets.length + replies.length > 0) setTimeout(cutOff, CLOSE_TIMEOUT_MS).unref()
   }
 }
 

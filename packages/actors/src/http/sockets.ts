@@ -9,14 +9,17 @@ import { fromJson, toJson } from '../client/value.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import type { GatewayFeeds } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
-import { type Message, numberedText, Outlet } from './outlet.ts'
+import { isLast, type Message, numberedText, Outlet } from './outlet.ts'
 import type { Answer } from './answer.ts'
+import { Denied } from './problem.ts'
 import { Values } from './streamed-reply.ts'
 import { type Wish, wishIn } from './wishes.ts'
 
 /** Codes of the WebSocket protocol. */
 const [AWAY, BROKEN] = [1001, 1008]
 const PING = 20_000
+/** Feeds and calls that may be open on one WebSocket, including those that still wait for `identify`. */
+const MAX_OPEN = 1_000
 
 export class Sockets {
   readonly #deps: FeedDeps
@@ -39,6 +42,7 @@ export class Sockets {
       isAlive = false
       link.ping()
     }, PING).unref()
+    outlet.onCut = () => link.terminate()
     this.#feeds.keep(outlet)
     link.on('pong', () => (isAlive = true))
     link.on('error', () => link.terminate())
@@ -68,16 +72,21 @@ export class Sockets {
       return before?.()
     }
     if (before !== undefined) throw new TypeError(`the number ${of} is taken`)
+    if (open.size >= MAX_OPEN) {
+      const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
+      const problem = this.#deps.problem(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
+      return outlet.push(numberedText(of, { event: 'problem', data: toJson(problem) }))
+    }
     const gone = new AbortController()
     open.set(of, () => gone.abort())
     const say = (said: Message): void => {
       if (gone.signal.aborted) return
-      if (said.event !== undefined && said.event !== 'missed') open.delete(of)
+      if (isLast(said)) open.delete(of)
       outlet.push(numberedText(of, said))
     }
     void (wish.args === undefined
       ? this.#follow(outer, wish, outlet, gone.signal, say)
-      : this.#call(outer, wish, gone.signal, say).finally(outlet.runs()))
+      : this.#call(outer, wish, outlet, gone.signal, say).finally(outlet.runs()))
   }
 
   async #follow(
@@ -96,24 +105,35 @@ export class Sockets {
   async #call(
     outer: Incoming,
     { path, headers, args }: Wish,
+    outlet: Outlet,
     gone: AbortSignal,
     say: (said: Message) => void,
   ): Promise<void> {
     const own = { ...headers, accept: 'application/json', 'content-type': 'application/json' }
     const inner = new InnerIncoming(outer, this.#deps.base + path, own, gone, toJson(args))
     try {
-      await tell(await this.#deps.answer(inner), gone, say)
+      await tell(await this.#deps.answer(inner), outlet, gone, say)
     } catch (error) {
       say({ event: 'problem', data: toJson(this.#deps.problem(error)) })
     }
   }
 }
 
-async function tell({ status, body }: Answer, gone: AbortSignal, say: (said: Message) => void): Promise<void> {
+async function tell(
+  { status, body }: Answer,
+  outlet: Outlet,
+  gone: AbortSignal,
+  say: (said: Message) => void,
+): Promise<void> {
   if (status >= 400) return say({ event: 'problem', data: body as string })
   if (!(body instanceof Values)) return say({ event: 'reply', ...(body !== undefined && { data: body as string }) })
+  if (gone.aborted) body.leave()
   gone.addEventListener('abort', () => body.leave())
-  for (let said = await body.next(); said !== undefined; said = await body.next()) say(said)
+  for (let said = await body.next(); said !== undefined; said = await body.next()) {
+    say(said)
+    await outlet.room()
+    if (outlet.isOver) body.leave()
+  }
 }
 
 /** As fast as the other end takes it. */

@@ -1,58 +1,106 @@
 // A reply that is the receiver of a channel, sent as server-sent events or as messages of a WebSocket.
 //
-// Invariant: the channel is asked for its next value only when the caller has taken the last one.
+// Invariants: the channel is asked for its next value only when the caller has taken the last one. However the reply
+// ends, its producer learns that nobody reads any more (core/channels/stream.ts). A quiet stream has heartbeats.
 import type { Receiver } from '../api/channel.ts'
 import { toJson } from '../client/value.ts'
+import { End } from '../core/channels/ends.ts'
+import { StreamReader } from '../core/channels/stream.ts'
 import type { Answer } from './answer.ts'
-import { eventText, type Message } from './outlet.ts'
+import { eventText, HEARTBEAT, HEARTBEAT_INTERVAL_MS, type Message } from './outlet.ts'
 
-export const STREAM = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' }
-
-export const isReceiver = (reply: unknown): reply is Receiver<unknown> =>
-  typeof reply === 'object' && reply !== null && Symbol.asyncIterator in reply && 'receive' in reply
-
-/** `problem` turns an error into the JSON that callers may see. */
-export function streamedReply(values: Receiver<unknown>, problem: (error: unknown) => string): Answer {
-  return { status: 200, headers: { ...STREAM }, body: new Values(values, problem) }
+/** `no-transform` and `x-accel-buffering` keep compression and nginx from holding events back. */
+export const STREAM = {
+  'content-type': 'text/event-stream',
+  'cache-control': 'no-store, no-transform',
+  'x-accel-buffering': 'no',
 }
 
-/** Each value as a message, then `end`. Leaving it does not wait for the next value. */
+export const isReceiver = (reply: unknown): reply is Receiver<unknown> => reply instanceof End && 'receive' in reply
+
+/** `problem` turns an error into the JSON that callers may see. */
+export function streamedReply(
+  values: Receiver<unknown>,
+  problem: (error: unknown) => string,
+): Answer & { readonly body: Values } {
+  return { status: 200, headers: { ...STREAM }, body: new Values(values, problem) }
+}
+/** For a streamed reply that nobody will read. */
+export function abandonStream(values: Receiver<unknown>): void {
+  readerOf(values).leave()
+}
+const readerOf = (values: Receiver<unknown>): StreamReader => new StreamReader(End.chanOf(values as unknown as End))
+
+/** Each value as a message, then `end` or `problem`. */
 export class Values implements AsyncIterable<string> {
-  readonly #values: Receiver<unknown>
+  readonly #reader: StreamReader
   readonly #problem: (error: unknown) => string
   #isOver = false
+  /** Called once, when the reply has ended in any way. */
+  onEnd: (() => void) | undefined
+  /** Closes the connection. Set by whoever writes to it. */
+  onCut: (() => void) | undefined
+
   constructor(values: Receiver<unknown>, problem: (error: unknown) => string) {
-    this.#values = values
+    this.#reader = readerOf(values)
     this.#problem = problem
   }
+  /** Undefined after the last message, or once the caller has left. */
   async next(): Promise<Message | undefined> {
     if (this.#isOver) return undefined
-    const message = await nextOf(this.#values, this.#problem)
-    this.#isOver ||= message.event !== undefined
-    return message
+    let last: Message = { event: 'end', data: 'true' }
+    try {
+      const { done, value } = await this.#reader.receive()
+      if (done !== true) return { data: toJson(value) }
+    } catch (error) {
+      last = { event: 'problem', data: this.#problem(error) }
+    }
+    if (this.#isOver) return undefined
+    this.leave()
+    return last
   }
   leave(): void {
     this.#isOver = true
+    this.#reader.leave()
+    this.onEnd?.()
+    this.onEnd = undefined
   }
+  /** Ends it without its last message, so that the caller sees that it is not complete. */
+  cut(): void {
+    this.onCut?.()
+    this.leave()
+  }
+
   /** As server-sent events. */
   [Symbol.asyncIterator](): AsyncIterator<string, undefined> {
+    let isReceiving = false
+    /** Has come while a heartbeat was being written. */
+    let early: IteratorResult<string, undefined> | undefined
+    let deliver: ((result: IteratorResult<string, undefined>) => void) | undefined
+    const received = (message: Message | undefined): void => {
+      const result = message === undefined ? DONE : { value: eventText(message) }
+      isReceiving = false
+      if (deliver === undefined) early = result
+      else deliver(result)
+    }
     return {
-      next: async () => {
-        const message = await this.next()
-        return message === undefined ? { done: true, value: undefined } : { value: eventText(message) }
-      },
+      next: () =>
+        new Promise(resolve => {
+          const timer = setTimeout(() => deliver!({ value: HEARTBEAT }), HEARTBEAT_INTERVAL_MS).unref()
+          deliver = result => {
+            clearTimeout(timer)
+            deliver = early = undefined
+            resolve(result)
+          }
+          if (early !== undefined) return deliver(early)
+          if (!isReceiving) void this.next().then(received)
+          isReceiving = true
+        }),
       return: async () => {
         this.leave()
-        return { done: true, value: undefined }
+        return DONE
       },
     }
   }
 }
-async function nextOf(values: Receiver<unknown>, problem: (error: unknown) => string): Promise<Message> {
-  try {
-    const { done, value } = await values.receive()
-    return done === true ? { event: 'end', data: 'true' } : { data: toJson(value) }
-  } catch (error) {
-    return { event: 'problem', data: problem(error) }
-  }
-}
+const DONE = { done: true, value: undefined } as const

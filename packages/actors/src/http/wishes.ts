@@ -29,6 +29,8 @@ export function wishIn(message: unknown): Wish | { readonly of: number; readonly
     if (!HEADERS.has(name))
       throw bad(`a message cannot have the header '${name}'; there are ${[...HEADERS].join(', ')}`)
     if (typeof value !== 'string') throw bad('headers must be an object of strings')
+    if (/[^\t\x20-\x7e\x80-\xff]/.test(value))
+      throw bad(`the header '${name}' has a character that HTTP does not allow`)
   }
   if (args !== undefined && !Array.isArray(args)) throw bad('args must be a list')
   return { of: of as number, path, headers: headers as Record<string, string>, ...(args !== undefined && { args }) }

@@ -1,0 +1,77 @@
+// The pages that follow one actor through one gateway. A page is one caller on one connection, with any number of feeds.
+//
+// Invariants:
+// - The actor knows each page that has a feed, by a number that grows with each new page.
+// - A page stays for GRACE_MS after its last feed, and the same caller takes its place if it comes back in that time.
+//   So a reconnect is neither a leave nor a join.
+import { toJson } from '../client/value.ts'
+import type { Identity } from '../core/actors/caller.ts'
+import type { Following } from '../core/feeds/following.ts'
+
+const GRACE_MS = 10_000
+
+interface Page {
+  readonly number: number
+  /** Who it is, as JSON. */
+  readonly who: string
+  connection: object
+  /** The functions that end its feeds. */
+  readonly feeds: Set<() => void>
+  /** Runs while it has no feeds. */
+  grace: NodeJS.Timeout | undefined
+}
+
+export class Pages {
+  readonly #following: Pick<Following, 'come' | 'go'>
+  readonly #onLeave: () => void
+  /** By who they are. */
+  readonly #pages = new Map<string, Set<Page>>()
+  #lastNumber = 0
+
+  constructor(following: Pick<Following, 'come' | 'go'>, onLeave: () => void) {
+    this.#following = following
+    this.#onLeave = onLeave
+  }
+  get isEmpty(): boolean {
+    return this.#pages.size === 0
+  }
+
+  /** Adds a feed, which `end` ends if its page is dismissed. Returns the function that removes it. */
+  add(connection: object, identity: Identity, end: () => void): () => void {
+    const who = toJson(identity)
+    const own = [...(this.#pages.get(who) ?? [])]
+    const page =
+      own.find(one => one.connection === connection) ??
+      own.find(one => one.feeds.size === 0) ??
+      this.#create(who, identity, connection)
+    clearTimeout(page.grace)
+    page.connection = connection
+    page.feeds.add(end)
+    return () => {
+      if (page.feeds.delete(end) && page.feeds.size === 0)
+        page.grace = setTimeout(() => this.#remove(page), GRACE_MS).unref()
+    }
+  }
+  #create(who: string, identity: Identity, connection: object): Page {
+    const page: Page = { number: ++this.#lastNumber, who, connection, feeds: new Set(), grace: undefined }
+    this.#pages.set(who, (this.#pages.get(who) ?? new Set<Page>()).add(page))
+    this.#following.come(page.number, identity)
+    return page
+  }
+
+  /** Removes the pages whose numbers pass the test, and ends their feeds. */
+  dismiss(test: (number: number) => boolean): void {
+    for (const page of [...this.#pages.values()].flatMap(own => [...own])) if (test(page.number)) this.#remove(page)
+  }
+  #remove(page: Page): void {
+    const own = this.#pages.get(page.who)
+    if (own?.delete(page) !== true) return
+    if (own.size === 0) this.#pages.delete(page.who)
+    clearTimeout(page.grace)
+    this.#following.go(page.number)
+    const feeds = [...page.feeds]
+    page.feeds.clear()
+    for (const end of feeds) end()
+    this.#onLeave()
+  }
+}

@@ -1,0 +1,102 @@
+// Streamed replies through a gateway: what the caller sees of their end, and what the producer sees of the caller's.
+import { createSystem } from '@troupe/actors'
+import { client } from '@troupe/actors/client'
+import { anyone, door, gateway, serve } from '@troupe/actors/http'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { WebSocket } from 'ws'
+import { agent, Spent } from '../fixtures/club.ts'
+import { hearing } from './open.ts'
+
+async function open(threads = 0) {
+  const system = await createSystem({ threads })
+  const log = hearing<string>()
+  const faults: unknown[] = []
+  system.on('log', ({ text }) => log.hear(text))
+  system.on('fault', fault => void faults.push(fault))
+  const ref = await system.spawn(agent)
+  const api = gateway(system, {
+    agent: door(ref, { calls: ['answer', 'careless', 'shared', 'calls'], allow: anyone, unchecked: true }),
+  })
+  const server = await serve(api, 0)
+  onTestFinished(async () => {
+    vi.useRealTimers()
+    await server.close()
+    await system.close()
+  })
+  const ended = (count: number) => log.until(all => all.filter(text => text === 'ended').length === count)
+  return { api, url: server.url, remote: client<typeof api>(server.url).agent, ended, faults }
+}
+async function readAll(values: AsyncIterable<number>): Promise<unknown[]> {
+  const all: unknown[] = []
+  try {
+    for await (const value of values) all.push(value)
+  } catch (error) {
+    all.push(error)
+  }
+  return all
+}
+
+test.for([0, 1])('a caller that leaves ends the producer, and is no fault, with %i threads', async threads => {
+  const { remote, ended, faults } = await open(threads)
+  for await (const word of await remote.ask.answer(Infinity, 'close')) if (word === 30) break
+  await ended(1)
+  await (await remote.ask.answer(0, 'wait'))[Symbol.asyncIterator]().return!()
+  await ended(2)
+  for await (const word of await remote.ask.careless()) if (word === 3) break
+  await ended(3)
+  const abort = new AbortController()
+  const words = await remote.with({ signal: abort.signal }).ask.answer(0, 'wait')
+  abort.abort()
+  expect(await readAll(words)).toMatchObject([{ code: 'aborted' }])
+  await ended(4)
+  expect(await remote.ask.calls()).toBe(1)
+  expect(faults).toEqual([])
+})
+
+test('a refusal arrives behind the values, and any other error stays inside', async () => {
+  const { remote } = await open()
+  const refused = await readAll(await remote.ask.answer(2, 'fail'))
+  expect(refused).toMatchObject([0, 1, { data: { words: 2 } }])
+  expect(Spent.is(refused[2])).toBe(true)
+  const failed = await readAll(await remote.ask.answer(2, 'throw'))
+  expect(failed).toMatchObject([0, 1, { code: 'fault', status: 500 }])
+  expect(String(failed[2])).not.toContain('secret')
+})
+
+test('a channel that was made in `started` outlives its readers', async () => {
+  const { remote } = await open()
+  let last = -1
+  for (let n = 0; n < 3; n++) {
+    const words = (await remote.ask.shared())[Symbol.asyncIterator]()
+    const word = (await words.next()).value as number
+    expect(word).toBeGreaterThan(last)
+    last = word
+    await words.return!()
+  }
+})
+
+test('a quiet stream has heartbeats, and tells compression to leave it alone', async () => {
+  const { api } = await open()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const init = { method: 'POST', body: '[0,"wait"]', headers: { 'content-type': 'application/json' } }
+  const response = await api.fetch(new Request('http://localhost/agent/answer', init))
+  expect(response.headers.get('cache-control')).toContain('no-transform')
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
+  await vi.advanceTimersByTimeAsync(30_000)
+  expect([(await reader.read()).value, (await reader.read()).value]).toEqual([':\n\n', ':\n\n'])
+  await reader.cancel()
+})
+
+test('over a WebSocket, a long stream arrives whole, and closing ends the producer', async () => {
+  const { url, ended } = await open()
+  const socket = new WebSocket(`${url.replace('http', 'ws')}/all.feeds`, 'troupe')
+  const messages = hearing<{ of?: number; event?: string }>()
+  socket.on('message', data => messages.hear(JSON.parse((data as Buffer).toString()) as object))
+  await messages.until(all => all.length === 1)
+  socket.send(JSON.stringify({ of: 1, path: '/agent/answer', args: [1, 'wait'] }))
+  socket.send(JSON.stringify({ of: 2, path: '/agent/answer', args: [1_000, 'close', 1_000] }))
+  await messages.until(all => all.at(-1)!.event === 'end')
+  expect(messages.heard.filter(({ of }) => of === 2)).toHaveLength(1_001)
+  socket.close()
+  await ended(2)
+})
