@@ -62,16 +62,19 @@ export async function call(
       const before: Ran = ran
       const again = before === 'no' ? {} : { 'troupe-again': `${age()}` }
       try {
-        if (requests.isDown) await requests.reach(ended)
+        if (requests.isDown) await requests.probe(ended)
         ran = 'unknown'
         const all = { ...headers, ...again, prefer: `wait=${left() / 1_000}` }
-        return await replyOf(
-          await requests.send(path, { method: 'POST', body, headers: all, signal: ended, ...STREAMED }),
-        )
-      } catch (error) {
-        const pause = pauseAfter(error as CallError, tries, Math.random())
-        if (pause === undefined || pause > left() || body instanceof ReadableStream) throw error
-        if ((error as CallError).ran === 'no') ran = before
+        const response = await requests.send(path, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
+        return await replyOf(response, ended, over)
+      } catch (thrown) {
+        const error = thrown as CallError
+        const pause = pauseAfter(error, tries, Math.random())
+        if (error.ran === 'no') ran = before
+        if (pause === undefined || pause > left() || body instanceof ReadableStream) {
+          // the error is about the last try: an earlier one may have run, or none was sent
+          throw error.status === undefined || error.ran === 'yes' ? error : Object.assign(error, { ran })
+        }
         await new Promise(resolve => setTimeout(resolve, pause))
       }
     }
@@ -97,10 +100,15 @@ export function pauseAfter(error: CallError, tries: number, chance: number): num
 /** ms. */
 const SOONEST = 50
 
-async function replyOf(response: Response): Promise<unknown> {
+/** `signal` is that of the request, and `request` aborts it. */
+async function replyOf(response: Response, signal: AbortSignal, request: AbortController): Promise<unknown> {
   const type = response.headers.get('content-type')
   try {
-    if (type === 'text/event-stream') return valuesOf(response)
+    if (type === 'text/event-stream') {
+      const values = valuesOf(response, signal, request)
+      await values.next() // a generator that has not started would skip its `finally`
+      return values
+    }
     if (type === 'application/octet-stream') return new Uint8Array(await response.arrayBuffer())
     return response.status === 200 ? fromJson(await response.text()) : undefined
   } catch {
@@ -108,14 +116,20 @@ async function replyOf(response: Response): Promise<unknown> {
   }
 }
 
-/** A reply that is a stream. Leaving it, or aborting the signal, ends it. */
-async function* valuesOf(response: Response): AsyncGenerator<unknown, void, undefined> {
-  for await (const { event, data } of eventsOf(response)) {
-    if (event === 'end') return
-    const value = fromJson(data!)
-    if (event === 'problem') throw failureOf(value as Problem)
-    yield value
+/** A streamed reply, behind one empty value. Leaving it, or aborting the signal, ends the request. */
+async function* valuesOf(response: Response, signal: AbortSignal, request: AbortController): AsyncGenerator {
+  try {
+    yield
+    for await (const { event, data } of eventsOf(response)) {
+      if (signal.aborted) break
+      if (event === 'end') return
+      const value = fromJson(data!)
+      if (event === 'problem') throw failureOf(value as Problem)
+      yield value
+    }
+    throw signal.aborted ? failure('aborted', 'the reply was aborted', 'yes') : cutOff()
+  } finally {
+    request.abort()
   }
-  throw cutOff()
 }
 const cutOff = (): CallError => failure('unreachable', 'the reply was cut off')

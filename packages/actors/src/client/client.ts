@@ -46,6 +46,9 @@ interface Parts {
   readonly told: Map<string, Promise<number>>
 }
 
+/** Equal for all remotes of one actor from one client, each of which is a new object. The React hooks compare it. */
+export type Target = readonly [client: object, path: string]
+
 /** An actor or a group, whose doors' types say what can be called of this. */
 function remote(parts: Parts, path: string, how: CallOptions): object {
   const { requests, feeds, told } = parts
@@ -72,8 +75,9 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
     return call(requests, `${path}/${name}`, body, how, called)
   }
   const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop =>
-    feeds.follow(`${path}/${of}`, { hear, missed, problem }, how.signal)
+    feeds.follow(`${path}/${of}`, { hear, missed, problem, state: how.state }, how.signal)
   return {
+    '~target': [feeds, path] satisfies Target,
     at: (key: string) => remote(parts, `${path}/${segmentOf(key)}`, how),
     with: (more: CallOptions) => remote(parts, path, { ...how, ...more }),
     ask: named(

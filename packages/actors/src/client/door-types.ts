@@ -18,6 +18,9 @@ export interface AnyDoor {
   readonly '~door': unknown
 }
 
+/** `'open'`: it is up to date. `'waiting'`: it is interrupted, and will be tried again. `'refused'`: it will not. */
+export type FeedState = 'open' | 'waiting' | 'refused'
+
 /** The options of `remote.with(…)`, for its calls and feeds. */
 export interface CallOptions {
   /** How long to wait for a reply, in ms. @default 5,000 */
@@ -26,6 +29,11 @@ export interface CallOptions {
   signal?: AbortSignal
   /** Gets the error of a `tell` or a feed that has failed. @default `problem` of the client */
   problem?: (error: Error) => void
+  /**
+   * Called when the state of a feed changes, and with the error each time that it fails.
+   * @default nobody is told
+   */
+  state?: (state: FeedState, error?: Error) => void
 }
 /** How to follow an event. */
 export interface FollowOptions {

@@ -4,6 +4,7 @@
 // - A feed ends for good only where its gateway refuses it. Anything else that happens to it passes, and it is asked
 //   for again: soon at first, then ever later, and at random, as all pages lose a server at the same moment.
 // - What goes wrong after a while of quiet begins again with the first pause.
+import type { CallOptions } from './door-types.ts'
 import type { CallError } from './failure.ts'
 
 export interface Feed {
@@ -13,6 +14,9 @@ export interface Feed {
   readonly hear: (data: unknown) => void
   readonly missed: () => void
   readonly problem: (error: Error) => void
+  readonly state?: CallOptions['state']
+  /** Whether a message has come since it was last interrupted. */
+  isLive?: boolean
   /** The id of the last event that was heard: it goes on behind that one. */
   last?: string | undefined
   /** Its last message. An answer may come twice, and is given once. */

@@ -4,7 +4,7 @@
 // is an error, also where its status is 200: a page of a proxy, say. Every answer tells what the gateway offers by now.
 // Of an actor with several copies it also tells what has been seen, and the next request to that actor says so: then no
 // answer shows less. Answers may overtake each other, so one takes the place only of what its own request had said.
-import type { Problem } from './door-types.ts'
+import type { FeedState, Problem } from './door-types.ts'
 import { type CallError, failure, failureOf } from './failure.ts'
 import { fromJson } from './value.ts'
 
@@ -23,7 +23,7 @@ export interface ClientOptions {
    * `'refused'` when one will not be tried again.
    * @default nobody is told
    */
-  state?: (state: 'open' | 'waiting' | 'refused') => void
+  state?: (state: FeedState) => void
   /** Called when the doors of the server have changed: ask the user to reload the page. @default nobody is told */
   changed?: () => void
   /** Gets the error of a `tell` or a feed that has failed, and what a listener has thrown. @default `console.error` */
@@ -32,7 +32,7 @@ export interface ClientOptions {
 
 /** A gateway, as a program has it that needs no network to reach it. */
 export interface Local {
-  fetch(request: Request): Promise<Response>
+  fetch(request: Request, more?: unknown): Promise<Response>
   /** Where it is mounted. */
   readonly '~base': string
 }
@@ -42,6 +42,15 @@ export interface Sent extends RequestInit {
   headers: Record<string, string>
 }
 
+/** The path at which all feeds of a client share one connection. */
+export const ALL_FEEDS = '/all.feeds'
+/** The codes of refusals that come without a problem document, by status. */
+const CODES: Record<number, string> = {
+  401: 'unauthorized',
+  403: 'forbidden',
+  413: 'content-too-large',
+  429: 'too-many-requests',
+}
 const SESSION = 'troupe-session'
 /** Of so many actors it is remembered what was seen; and in so many characters, as servers take no endless headers. */
 const [ACTORS, LONGEST] = [1_000, 4_096]
@@ -51,27 +60,34 @@ export class Requests {
   readonly url: string
   readonly #options: ClientOptions
   readonly #fetch: (url: string, init: RequestInit) => Promise<Response>
+  /** Whether requests go by the global `fetch`, whose cookies a WebSocket has as well. */
+  readonly #usesGlobalFetch: boolean
   #offer: string | undefined
+  /** A hash of who calls, from the last response that had one. */
+  #caller: string | undefined
   /** What was seen, as answers have told it; by the path of an actor. */
   readonly #seen = new Map<string, string>()
   /** Whether nobody has answered of late, or only to say that it cannot be done now. */
   isDown = false
-  /** Whether the gateway takes WebSockets, and this client can do with one. */
-  sockets = false
+  /** Whether this client can use a WebSocket, and the gateway has not shown that it takes none. */
+  sockets: boolean
+  /** Called when the response to a call shows another caller than the one before: after a login or a logout. */
+  onCallerChange = (): void => {}
 
   constructor(to: string | URL | Local, options: ClientOptions) {
     const local = typeof to === 'object' && 'fetch' in to ? to : undefined
     this.url = local ? `http://localhost${local['~base']}` : (to as string | URL).toString().replace(/\/$/, '')
     this.#options = options
+    this.sockets = this.#usesGlobalFetch = !local && !options.fetch
     this.#fetch = local
-      ? (url, init) => local.fetch(new Request(url, init))
+      ? (url, init) => local.fetch(new Request(url, init), { isLocal: true })
       : (options.fetch ?? ((url, init) => fetch(url, init)))
   }
 
   /** Of the WebSocket for all feeds. */
   get socketUrl(): string {
     const page = (globalThis as { location?: { href: string } }).location?.href
-    return new URL(`${this.url}/all.feeds`, page).href.replace(/^http/, 'ws')
+    return new URL(this.url + ALL_FEEDS, page).href.replace(/^http/, 'ws')
   }
 
   /** The program's own headers, by names in lower case. */
@@ -96,11 +112,19 @@ export class Requests {
     init.signal?.throwIfAborted() // fetch sees to that, a gateway of this process may not
     const { headers, status } = response
     const offer = headers.get('troupe-offer')
-    this.isDown = offer === null || status === 503
-    if (offer === null) throw this.#strange(status)
+    if (offer === null) {
+      const error = this.#proxyError(response)
+      this.isDown = error.status === 0
+      response.body?.cancel().catch(() => {})
+      throw error
+    }
+    this.isDown = status === 503
     this.offered(offer)
+    const before = this.#caller
+    this.#caller = headers.get('troupe-caller') ?? before
+    if (before && before !== this.#caller && path !== ALL_FEEDS) this.onCallerChange()
     const isPlain = Object.keys(own).every(name => name === 'authorization')
-    this.sockets = isPlain && this.#options.fetch === undefined && headers.get('troupe-feeds') === 'websocket'
+    this.sockets = isPlain && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
     const seen = headers.get(SESSION)
     if (seen !== null) {
       const all = [seen, this.#seen.get(actor)?.replace(known, '')]
@@ -117,19 +141,33 @@ export class Requests {
       : failure(status === 401 ? 'unauthorized' : 'forbidden', text, 'no', status)
   }
 
-  /** Resolves when the gateway answers at all; rejects where nobody does. */
-  async reach(signal: AbortSignal): Promise<void> {
-    await this.send('/', { headers: {}, signal }).catch((error: CallError) => {
-      if (error.status === 0) throw error
-    })
+  /**
+   * Sends a request that changes nothing. Resolves when anybody answers, with whether the gateway has confirmed that
+   * the caller is the same as in its last answer. Rejects when nobody answers.
+   */
+  async probe(signal: AbortSignal): Promise<boolean> {
+    const before = this.#caller
+    try {
+      await this.send(ALL_FEEDS, { headers: {}, signal })
+      return this.#caller === before
+    } catch (error) {
+      if ((error as CallError).status) return false
+      throw error
+    }
   }
 
-  /** Somebody has answered, but no gateway: a proxy that does not reach it now, or there has never been one. */
-  #strange(status: number): CallError {
-    const text = `${this.url} was answered with ${status}, but not by a gateway`
+  /** The error for a response that no gateway has sent. */
+  #proxyError({ status, headers }: Response): CallError {
+    const detail = `${this.url} was answered with ${status}, but not by a gateway`
+    // a proxy answers these, too, while it has no route to the server
+    const isRefusal = status >= 400 && status < 500 && ![404, 405, 408].includes(status)
+    if (isRefusal) {
+      const retryAfter = Number(headers.get('retry-after')) || 0
+      return failureOf({ status, code: CODES[status] ?? 'bad-request', detail, ran: 'no', retryAfter })
+    }
     return this.#offer === undefined && status < 500
-      ? failure('not-troupe', text, 'no', 404)
-      : failure('unreachable', text)
+      ? failure('not-troupe', detail, 'no', 404)
+      : failure('unreachable', detail)
   }
 
   /** The gateway says what it offers, as one text. */
