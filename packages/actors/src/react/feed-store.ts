@@ -1,0 +1,59 @@
+// A feed as an external store of React: an immutable snapshot, and the components that subscribe to it.
+//
+// Invariants: a feed runs exactly while it has subscribers, and rendering never starts one. Each run begins with an empty
+// snapshot, so past events are not doubled. A feed that is refused keeps nothing of what it had.
+import type { CallOptions, FeedState, Stop } from '../client/door-types.ts'
+
+export interface Snapshot<Value> {
+  /** Undefined until the feed has delivered something. */
+  readonly value: Value | undefined
+  readonly state: FeedState | 'connecting'
+  readonly error: Error | undefined
+}
+export const EMPTY: Snapshot<never> = { value: undefined, state: 'connecting', error: undefined }
+
+/** Starts the feed with these options. `update` replaces the value. */
+export type Follow<Value> = (options: CallOptions, update: (next: (value: Value | undefined) => Value) => void) => Stop
+
+export class FeedStore<Value> {
+  snapshot: Snapshot<Value> = EMPTY
+  readonly #follow: Follow<Value>
+  readonly #subscribers = new Set<() => void>()
+  #stop: Stop | undefined
+
+  constructor(follow: Follow<Value>) {
+    this.#follow = follow
+  }
+  get isUnused(): boolean {
+    return this.#subscribers.size === 0
+  }
+
+  subscribe(notify: () => void): Stop {
+    const isFirst = this.isUnused
+    this.#subscribers.add(notify)
+    if (isFirst) this.#start()
+    else this.retry() // a component that mounts after a login must not inherit the refusal
+    return () => {
+      this.#subscribers.delete(notify)
+      if (this.isUnused) this.#stop?.()
+    }
+  }
+  /** Starts a refused feed again. */
+  retry(): void {
+    if (this.snapshot.state === 'refused') this.#start()
+  }
+
+  #start(): void {
+    this.#set(EMPTY)
+    const options: CallOptions = {
+      state: (state, error) =>
+        this.#set({ value: state === 'refused' ? undefined : this.snapshot.value, state, error }),
+      problem: () => {}, // `state` gets the same errors
+    }
+    this.#stop = this.#follow(options, next => this.#set({ ...this.snapshot, value: next(this.snapshot.value) }))
+  }
+  #set(snapshot: Snapshot<Value>): void {
+    this.snapshot = snapshot
+    for (const notify of this.#subscribers) notify()
+  }
+}

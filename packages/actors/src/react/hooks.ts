@@ -1,0 +1,133 @@
+// `useLive` and `useEvents`: feeds of a client as React state.
+//
+// Invariants: a hook follows by what its arguments mean (client, actor, name, values), so they may be new objects in each
+// render. No render shows the data of other arguments. On a server nothing is followed, and each hook is loading.
+import { useCallback, useEffect, useId, useMemo, useRef, useSyncExternalStore } from 'react'
+import type { Target } from '../client/client.ts'
+import type { FeedState, Remote } from '../client/door-types.ts'
+import { toJson } from '../client/value.ts'
+import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
+
+/** What both hooks return about their feed. */
+export interface FeedResult {
+  /** Whether the feed has neither begun nor been refused. */
+  readonly loading: boolean
+  /** Why the feed is `'waiting'` or `'refused'`, if that is known: usually a CallError. */
+  readonly error: Error | undefined
+  /** `'connecting'` at first, then that of the feed. `'idle'` without an actor. */
+  readonly state: FeedState | 'connecting' | 'idle'
+  /** Starts a refused feed again, for example after a login. Other interruptions mend themselves. */
+  readonly retry: () => void
+}
+/** What `useLive` returns. */
+export interface LiveResult<Answer> extends FeedResult {
+  /** The newest answer. It stays while the feed is `'waiting'`. Undefined while it loads, and once it is refused. */
+  readonly data: Answer | undefined
+}
+/** What `useEvents` returns. */
+export interface EventsResult<Event> extends FeedResult {
+  /** The events so far, oldest first. */
+  readonly events: readonly Event[]
+  /** Whether events may be missing among these. */
+  readonly missed: boolean
+}
+/** The options of `useEvents`. */
+export interface EventsOptions<Event> {
+  /** How many past events to begin with, as far as they are kept. @default 0 */
+  past?: number
+  /** How many events the list holds. Older ones are dropped. With 0, an event causes no render. @default 1,000 */
+  keep?: number
+  /** Called with each event. It may be a new function in each render. @default none */
+  onEvent?: (event: Event) => void
+}
+
+type ArgumentsOf<F> = F extends (...args: infer A) => unknown ? A : never
+type AnswerOf<F> = F extends (...args: never[]) => infer T ? T : never
+
+/**
+ * The answer of a read, now and each time that it changes: `const { data } = useLive(api.room.at(id), 'topic')`.
+ * Components that ask the same share one feed. Without an actor it follows nothing.
+ */
+export function useLive<Calls, Reads extends keyof Calls, Events, M extends Reads>(
+  remote: Remote<Calls, Reads, Events> | null | undefined,
+  read: M,
+  ...args: ArgumentsOf<Calls[M]>
+): LiveResult<AnswerOf<Calls[M]>> {
+  type Answer = AnswerOf<Calls[M]>
+  // in a box, as undefined is an answer, too
+  const { value, ...feed } = useFeed<{ readonly data: Answer }>(remote, toJson([read, args]), (options, update) =>
+    remote!.with(options).live(read, data => update(() => ({ data })), ...args),
+  )
+  return { ...feed, data: value?.data, loading: isPending(feed.state) && value === undefined }
+}
+
+/**
+ * The events of an actor as a list: `const { events } = useEvents(api.room.at(id), 'said', { past: 50 })`. Without an
+ * actor it follows nothing.
+ */
+export function useEvents<Calls, Reads extends keyof Calls, Events, N extends keyof Events>(
+  remote: Remote<Calls, Reads, Events> | null | undefined,
+  event: N,
+  options: EventsOptions<Events[N]> = {},
+): EventsResult<Events[N]> {
+  type List = Pick<EventsResult<Events[N]>, 'events' | 'missed'>
+  const { past = 0 } = options
+  const latest = useRef(options)
+  useEffect(() => {
+    latest.current = options
+  })
+  const key = toJson([useId(), event, past])
+  const { value, ...feed } = useFeed<List>(remote, key, (own, update) => {
+    const change = (next: (list: List) => Partial<List>): void =>
+      update((list = NO_EVENTS) => ({ ...list, ...next(list) }))
+    const hear = (data: Events[N]): void => {
+      const { keep = 1_000, onEvent } = latest.current
+      if (keep > 0) change(({ events }) => ({ events: [...events, data].slice(-keep) }))
+      queueMicrotask(() => onEvent?.(data)) // what it throws is an error of the page, as in any event handler
+    }
+    const state: typeof own.state = (next, error) => {
+      own.state!(next, error)
+      if (next === 'open') change(() => ({}))
+    }
+    return remote!.with({ ...own, state }).on(event, hear, { past, missed: () => change(() => ({ missed: true })) })
+  })
+  return { ...feed, ...(value ?? NO_EVENTS), loading: isPending(feed.state) && value === undefined }
+}
+const NO_EVENTS = { events: [], missed: false }
+const isPending = (state: FeedResult['state']): boolean => state !== 'idle' && state !== 'refused'
+
+/** The stores that have subscribers: by client, then by what they follow. */
+const stores = new WeakMap<object, Map<string, FeedStore<unknown>>>()
+
+/** `question` must change whenever `follow` would follow something else of this actor. */
+function useFeed<Value>(
+  remote: object | null | undefined,
+  question: string,
+  follow: Follow<Value>,
+): Omit<FeedResult, 'loading'> & Pick<Snapshot<Value>, 'value'> {
+  const [client, path] = remote ? (remote as { readonly '~target': Target })['~target'] : []
+  const key = `${path} ${question}`
+  const current = useCallback(() => client && stores.get(client)?.get(key), [client, key])
+  const subscribe = useMemo(
+    () => (notify: () => void) => (client ? subscribeTo(client, key, follow as Follow<unknown>, notify) : () => {}),
+    [client, key],
+  )
+  const snapshot = useSyncExternalStore(
+    subscribe,
+    () => (current()?.snapshot ?? EMPTY) as Snapshot<Value>,
+    () => EMPTY,
+  )
+  const retry = useCallback(() => current()?.retry(), [current])
+  return { ...snapshot, state: client ? snapshot.state : 'idle', retry }
+}
+
+function subscribeTo(client: object, key: string, follow: Follow<unknown>, notify: () => void): () => void {
+  const own = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
+  const store = own.get(key) ?? new FeedStore(follow)
+  stores.set(client, own.set(key, store))
+  const unsubscribe = store.subscribe(notify)
+  return () => {
+    unsubscribe()
+    if (store.isUnused) own.delete(key)
+  }
+}
