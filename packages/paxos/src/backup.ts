@@ -1,38 +1,54 @@
-// `backup(system, folder)`: all replicated actors of a running cluster, in a folder from which all of it can begin
-// again.
+// `backup(system, folder)`: everything that the nodes of a running cluster have on disk, in a folder from which all of it
+// can begin again.
 //
-//   each group's leader ─ its state, once all that was acknowledged before is in it ─▶ one store for each node that has a replica of it
+//   a group that runs ─ its leader's state, with all that was acknowledged before ─▶ a store for each node with a replica
+//   a group at rest ─── the logs of its replicas, as they are ─────────────────────▶ the same
+//   other stores ────── images of their files (copyDataDirs) ──────────────────────▶ beside that store
 //
-// Invariant: all replicas of a group get the same state, and none has promised or accepted anything beyond it: so
-// whichever of them meet later agree.
+// Invariants: the replicas of a group get the same state with nothing promised beyond it, or what they all had at one
+// moment: so whichever of them meet later agree. A group that is saved at rest has sent nothing while others were saved.
 import { after, BehaviorUnavailable, InvalidCall, type Ref, select, type System } from '@troupe/actors'
-import { clock, replicasKnowKeys, surroundings } from '@troupe/actors/hosting'
+import { announce, clock, copyDataDirs, type DataCopy, replicasKnowKeys, surroundings } from '@troupe/actors/hosting'
 import { BackupFolder } from './disk/backup-folder.ts'
+import { NO_DATA_NODES, writeDataNodes } from './hosting/data-nodes.ts'
 import { GroupRefused, isPassing } from './hosting/group-errors.ts'
+import { replicasOf, revivedReplicas } from './hosting/group-status.ts'
 import { nodeReplicasOf, nodesOf } from './hosting/node-replicas.ts'
 import type { Copied, CopyFor } from './hosting/replica-actor.ts'
 import { nodeOf } from './hosting/replica-spec.ts'
+import { askStore, nodesWithQueries, type StoredReplica } from './hosting/store-queries.ts'
 import { specName, specRecord } from './hosting/stored-values.ts'
-import { revivedReplicas } from './hosting/group-status.ts'
+import { type WakeNote, writeWakeNote } from './hosting/wake-notes.ts'
+import type { StoreEffect } from './log/storage.ts'
 
 /** What a backup contains. */
 export interface Backup {
-  /** The names of the groups. */
+  /** The names of the replicated groups. */
   readonly groups: readonly string[]
   /** The names of the nodes. Each has a folder of its name in the backup, to use as its `dataDir` after a restore. */
   readonly nodes: readonly string[]
+  /** The other stores, such as those of available actors, as `NODE/PATH`. Absent if there are none. */
+  readonly stores?: readonly string[]
+  /**
+   * What the backup lacks, and why: `path` is `NODE/PATH` for something in a `dataDir`, or `NODE` for a node that could
+   * not be read. Absent if the backup has everything.
+   */
+  readonly omitted?: readonly { readonly path: string; readonly why: string }[]
 }
+type By = Pick<System, 'lookup'>
 /** A replica, as the backup asks it. */
 interface Source {
   status(copy: CopyFor): Copied | undefined
 }
 /** ms for which the leader of a group is looked for; and between two looks. */
 const [PATIENCE, AGAIN] = [30_000, 100]
+const GROUPS_AT_ONCE = 16
 
 /**
- * Writes all durable replicated actors of the cluster into a new folder, while they continue to run. The backup has all
- * that was acknowledged before the call, and each group as it was at one moment. Rejects with InvalidCall if the folder
- * exists, and with GroupRefused if a group or node does not answer, or a node has an earlier release of Troupe.
+ * Writes what the cluster has on disk into a new folder, while it continues to run: replicated actors, available actors,
+ * and every other store in a `dataDir`. The backup has all that was acknowledged before the call, and each group as it
+ * was at one moment. The result and the log name whatever it lacks. Rejects with InvalidCall if the folder exists, and
+ * with GroupRefused if a group or node does not answer, or a node has the first release of Troupe.
  */
 export async function backup(system: Pick<System, 'lookup'>, folder: string): Promise<Backup> {
   if (typeof folder !== 'string' || folder === '')
@@ -43,10 +59,22 @@ export async function backup(system: Pick<System, 'lookup'>, folder: string): Pr
   const target = new BackupFolder(folder)
   if (target.isThere) throw new InvalidCall(`backup: ${target.path} exists already: name a new folder`)
   try {
+    target.begin()
     const groups = await groupsOf(system)
-    for (const group of groups) await save(await copyOf(system, group), target)
+    await saveGroups(system, groups, target)
+    const copy = await copyDataDirs(system, target.part, ['replicas'])
+    const omitted = await omittedFrom(system, copy, target)
+    for (const node of target.nodes)
+      writeDataNodes(await target.storeOf(node), { ...NO_DATA_NODES, nodes: target.nodes })
     await target.finish()
-    return { groups, nodes: target.nodes }
+    if (omitted.length > 0) warn(system, target.path, omitted)
+    const nodes = [...new Set([...target.nodes, ...copy.nodes])].toSorted()
+    return {
+      groups,
+      nodes,
+      ...(copy.stores.length > 0 && { stores: copy.stores }),
+      ...(omitted.length > 0 && { omitted }),
+    }
   } catch (error) {
     await target.discard()
     throw error
@@ -54,7 +82,7 @@ export async function backup(system: Pick<System, 'lookup'>, folder: string): Pr
 }
 
 /** All that some node has on disk. One whose program does without this package has nothing. */
-async function groupsOf(system: Pick<System, 'lookup'>): Promise<string[]> {
+async function groupsOf(system: By): Promise<string[]> {
   const all = nodesOf(system).map(async name => {
     try {
       return (await (await nodeReplicasOf(system, name)).ask.seats(undefined)).map(({ group }) => group)
@@ -65,8 +93,69 @@ async function groupsOf(system: Pick<System, 'lookup'>): Promise<string[]> {
   })
   return [...new Set((await Promise.all(all)).flat())].toSorted()
 }
+
+async function saveGroups(system: By, groups: readonly string[], target: BackupFolder): Promise<void> {
+  let atRest = await filterAsync(groups, group => saveAtRest(system, group, target))
+  const saved = new Set(atRest)
+  let running = groups.filter(group => !saved.has(group))
+  do {
+    // one at a time, as a state may have many megabytes
+    for (const group of running) await saveCopy(await copyOf(system, group), target)
+    // one that has started meanwhile may have told others something, and would use those numbers again after a restore
+    running = await filterAsync(atRest, async group => (await replicasOf(system, group)).length > 0)
+    const started = new Set(running)
+    atRest = atRest.filter(group => !started.has(group))
+  } while (running.length > 0)
+}
+async function filterAsync(groups: readonly string[], test: (group: string) => Promise<boolean>): Promise<string[]> {
+  const kept: string[] = []
+  for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE) {
+    const some = groups.slice(from, from + GROUPS_AT_ONCE)
+    // nothing may write to the folder any more when a failure removes it
+    for (const [at, result] of (await Promise.allSettled(some.map(test))).entries()) {
+      if (result.status === 'rejected') throw result.reason
+      if (result.value) kept.push(some[at]!)
+    }
+  }
+  return kept
+}
+
+/** Saves a group without starting it, so it needs neither memory nor its behavior. Gives whether that was possible. */
+async function saveAtRest(system: By, group: string, target: BackupFolder): Promise<boolean> {
+  const answers = await Promise.all(
+    nodesWithQueries(system).map(async name => {
+      const onNode = await nodeReplicasOf(system, name || undefined).catch(() => undefined)
+      return onNode === undefined ? [] : await askStore(onNode, { for: 'logs', group })
+    }),
+  )
+  const all = answers.flatMap(one => one ?? [])
+  if (answers.includes(undefined) || !hasAllVoters(all)) return false
+  for (const { spec, log, wake } of all) {
+    const { promised, snapshot, first, votes, decided } = log
+    const store = await target.storeOf(nodeOf(spec.member))
+    const effects: StoreEffect<unknown>[] = snapshot === undefined ? [] : [{ do: 'snapshot', snapshot, first }]
+    effects.push({ do: 'persist', record: { ...(promised && { promised }), from: first, votes, decided } })
+    store.write(specName(spec.member), [specRecord(spec)])
+    store.write(spec.member, effects)
+    if (wake !== undefined) writeWakeNote(store, spec.member, wake)
+    await store.sync()
+  }
+  return true
+}
+/** Whether they agree on who votes, and each voter is among them. */
+function hasAllVoters(all: readonly StoredReplica[]): boolean {
+  const members = new Set(all.map(({ spec }) => spec.member))
+  const isComplete = ({ spec, log: { snapshot, first, votes } }: StoredReplica): boolean => {
+    const voters = snapshot?.members.quorums.members ?? spec.founders
+    const later = votes.slice(Math.max(0, (snapshot?.slot ?? 0) + 1 - first))
+    const isChanging = later.some(({ value }) => value.kind === 'members')
+    return !isChanging && voters.length === members.size && voters.every(voter => members.has(voter))
+  }
+  return all.length > 0 && all.every(isComplete)
+}
+
 /** From whoever leads. */
-async function copyOf(system: Pick<System, 'lookup'>, group: string): Promise<Copied> {
+async function copyOf(system: By, group: string): Promise<Copied> {
   const { node } = surroundings(system)
   for (const until = clock(system) + PATIENCE; clock(system) < until; await select({ later: after(AGAIN) })) {
     for (const { ref } of await revivedReplicas(system, group)) {
@@ -78,17 +167,34 @@ async function copyOf(system: Pick<System, 'lookup'>, group: string): Promise<Co
       }
     }
   }
-  throw new GroupRefused(`backup: ${group} has no leader: make sure that a majority of its replicas is running`)
+  throw new GroupRefused(
+    `backup: ${group} has no leader: make sure that a majority of its replicas is running, on nodes that have imported its behavior`,
+  )
 }
-async function save({ seat: spec, snapshot }: Copied, target: BackupFolder): Promise<void> {
+async function saveCopy(
+  { seat: spec, snapshot, wake }: Copied & { wake?: WakeNote },
+  target: BackupFolder,
+): Promise<void> {
+  // the backup has a replica for each vacancy, too
+  const { vacancies: _, ...filled } = spec
   for (const member of snapshot.members.quorums.members) {
     const store = await target.storeOf(nodeOf(member))
-    store.writeAll(
-      new Map([
-        [specName(member), [specRecord({ ...spec, member })]],
-        [member, [{ do: 'snapshot', snapshot, first: snapshot.slot + 1 }]],
-      ]),
-    )
+    store.forget(member) // it may have been saved at rest
+    store.write(specName(member), [specRecord({ ...filled, member })])
+    store.write(member, [{ do: 'snapshot', snapshot, first: snapshot.slot + 1 }])
+    writeWakeNote(store, member, wake ?? { slot: 0, at: 0 })
     await store.sync()
   }
+}
+
+/** With the nodes that have replicas and are not up: groups that are only there are missing, too. */
+async function omittedFrom(system: By, { omitted }: DataCopy, target: BackupFolder): Promise<DataCopy['omitted']> {
+  const here = await askStore(await nodeReplicasOf(system, surroundings(system).node), { for: 'data nodes' })
+  const named = new Set([...nodesOf(system), ...omitted.map(({ path }) => path)])
+  const absent = [...new Set([...target.nodes, ...(here?.list.nodes ?? [])])].filter(node => !named.has(node))
+  return [...omitted, ...absent.map(path => ({ path, why: 'this node is not up' }))]
+}
+function warn(system: By, folder: string, omitted: DataCopy['omitted']): void {
+  const text = `backup: ${folder} lacks the files of ${omitted.map(({ path, why }) => `${path} (${why})`).join(', ')}`
+  announce(system, 'log', { actor: 'backup' as never, level: 'warn', text, data: undefined })
 }

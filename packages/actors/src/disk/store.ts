@@ -129,6 +129,16 @@ export class Store {
     const isCopy = this.#disk.isCopy === true || this.#segments.catalog.find(copyOf(replica)) !== undefined
     return { ...remainsOf(entry, this.#segments), isCopy }
   }
+  /**
+   * What is known of a log without reading the disk: its promise, its last entry, and how many bytes it has at most.
+   * Undefined: it has nothing here, or is lost.
+   */
+  outline(replica: string): { readonly promised: unknown; readonly last: number; readonly bytes: number } | undefined {
+    const entry = this.#segments.catalog.find(replica)
+    if (entry === undefined || entry.isLost) return undefined
+    const bytes = entry.extents.reduce((sum, { length }) => sum + length, entry.snapshotAt?.length ?? 0)
+    return { promised: entry.promised, last: Math.max(entry.end, entry.snapshot), bytes }
+  }
   /** Its entries begin there: what was read was in the way of those in front. */
   beginsAt(replica: string, first: number): void {
     const entry = this.#segments.catalog.find(replica)

@@ -40,6 +40,7 @@ export type { Answered, BehaviorNames, Call, Moment, Outcome, Sealed, Surroundin
 export {
   bereft,
   closing,
+  goneNodes,
   handlerOf,
   isGone,
   isPlaceGone,
@@ -55,6 +56,7 @@ export {
   unpipe,
 } from './routing.ts'
 export type { CallKey, Site } from './routing.ts'
+export { copyDataDirs, type DataCopy } from './data-copy.ts'
 export { keepsSessions } from './sessions.ts'
 export { spawnSheltered } from './shelter.ts'
 export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'

@@ -10,6 +10,7 @@ import type { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
 import { Refusal } from '../core/errors.ts'
+import { nameOf } from '../core/peers/places.ts'
 import { BUILT_IN, ENTRY_RUNS, KEYED_REPLICAS } from '../core/peers/release.ts'
 import type { Site } from '../core/peers/sites.ts'
 import type { Keyed } from './hosted.ts'
@@ -27,6 +28,16 @@ export function sites(ctx: Sends, then?: string): Site[] {
   const { core, cell } = receiver(ctx)
   if (then !== undefined) core.sites.watch(cell!, cell!.methodNamed(then))
   return core.sites.all
+}
+/**
+ * The names of the nodes that this process has seen leave or go down, and that have not come back; the latest to have
+ * joined first. `state`: only those that have ended in this way.
+ */
+export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
+  const { nodes, places } = receiver(ctx).core
+  const there = new Set([places.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
+  const last = new Map(nodes.all.map(one => [nameOf(one.id), one.state]))
+  return [...last].flatMap(([name, is]) => (there.has(name) || (state ?? is) !== is ? [] : [name])).toReversed()
 }
 /**
  * Whether replicas on these nodes can know the key that they are the actor of: some may be of an earlier release.

@@ -10,12 +10,13 @@ import type { Store } from './store.ts'
 
 export class BackupFolder {
   readonly path: string
-  readonly #part: string
-  readonly #stores = new Map<string, Store>()
+  /** Its name until it is complete. */
+  readonly part: string
+  readonly #stores = new Map<string, Promise<Store>>()
 
   constructor(path: string) {
     this.path = resolve(path)
-    this.#part = `${this.path}.part`
+    this.part = `${this.path}.part`
   }
   get isThere(): boolean {
     return existsSync(this.path)
@@ -23,27 +24,32 @@ export class BackupFolder {
   get nodes(): string[] {
     return [...this.#stores.keys()].toSorted()
   }
-  async storeOf(node: string): Promise<Store> {
-    if (this.#stores.size === 0) rmSync(this.#part, { recursive: true, force: true })
-    const store = this.#stores.get(node) ?? (await openStore(join(this.#part, node, 'replicas'), { reserve: 0 }))
+  /** Removes what an interrupted backup has left. */
+  begin(): void {
+    rmSync(this.part, { recursive: true, force: true })
+  }
+  storeOf(node: string): Promise<Store> {
+    const store = this.#stores.get(node) ?? openStore(join(this.part, node, 'replicas'), { reserve: 0 })
     this.#stores.set(node, store)
     return store
   }
   async finish(): Promise<void> {
-    for (const store of this.#stores.values()) {
+    for (const store of await Promise.all(this.#stores.values())) {
+      await store.sync() // so that it knows all of its logs
       store.doubt()
       await store.sync()
     }
     await this.#close()
-    makeDirectory(this.#part)
-    renameSync(this.#part, this.path)
+    makeDirectory(this.part)
+    renameSync(this.part, this.path)
     syncDirectory(dirname(this.path))
   }
   async discard(): Promise<void> {
     await this.#close()
-    rmSync(this.#part, { recursive: true, force: true })
+    rmSync(this.part, { recursive: true, force: true })
   }
   async #close(): Promise<void> {
-    for (const store of this.#stores.values()) await store.close()
+    for (const opened of await Promise.allSettled(this.#stores.values()))
+      if (opened.status === 'fulfilled') await opened.value.close()
   }
 }

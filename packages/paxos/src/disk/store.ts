@@ -38,6 +38,15 @@ export class Store extends LogStore {
     this.beginsAt(replica, stored.first)
     return { ...stored, ...(remains.isCopy ? { isCopy: true } : {}) }
   }
+  /** A small value under a name of its own. It is kept as the promise of a log, which is read without the disk. */
+  setNote(name: string, note: object): void {
+    if (this.outline(name) === undefined) this.forget(name) // one that is lost would stay so
+    super.write(name, [{ do: 'persist', record: { promised: note, decided: 0 } }])
+  }
+  /** Undefined: there is none, or it is lost. One that is still waiting for the disk may not be seen yet. */
+  note(name: string): unknown {
+    return this.outline(name)?.promised
+  }
   override snapshot(replica: string): Snapshot | undefined {
     return super.snapshot(replica) as Snapshot | undefined
   }

@@ -57,11 +57,20 @@ export interface GroupStatus {
 }
 /** ms that a node may take to answer. */
 const PATIENCE = 750
+/** The same for the only node. Nobody else could answer, and asking again would add to the work that makes it late. */
+const ONLY_NODE_DEADLINE_MS = 10_000
+const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : PATIENCE)
 
 /** `waits`: for nodes that have yet to begin to keep replicas; without it they are silent for now. */
-export async function groupStatus(by: By, kind: ReplicaKind, group: string, waits = false): Promise<GroupStatus> {
+export async function groupStatus(
+  by: By,
+  kind: ReplicaKind,
+  group: string,
+  waits = false,
+  deadline = deadlineFor(by),
+): Promise<GroupStatus> {
   const nodes = nodesOf(by)
-  const found = await Promise.all(nodes.map(name => specsOf(by, name, group, waits)))
+  const found = await Promise.all(nodes.map(name => specsOf(by, name, group, waits, deadline)))
   const silent = nodes.filter((_, at) => found[at] === undefined).map(name => name ?? '')
   const specs = new Map(found.flatMap(one => one ?? []).map(spec => [spec.member, spec]))
   const refs = new Map<string, Ref<ReplicaBehavior>>()
@@ -104,7 +113,7 @@ export async function replicasOf(
   const enough = Promise.withResolvers<void>()
   const all = nodes.map(async (name, at) => {
     const onNode = await findNodeReplicas(by, name)
-    found[at] = (await onNode?.with({ deadline: PATIENCE }).ask.running(group)) ?? []
+    found[at] = (await onNode?.with({ deadline: deadlineFor(by) }).ask.running(group)) ?? []
     const some = found.flat()
     if (wanted !== 'all' && some.length * 2 > (some[0]?.seat.founders.length ?? 0)) enough.resolve()
   })
@@ -123,7 +132,7 @@ export async function revivedReplicas(
   if (running.length > 0) return running
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
-    const stored = (await onNode?.with({ deadline: PATIENCE }).ask.seats(group)) ?? []
+    const stored = (await onNode?.with({ deadline: deadlineFor(by) }).ask.seats(group)) ?? []
     await Promise.allSettled(stored.map(spec => startStored(by, spec)))
     return stored.length
   })
@@ -136,11 +145,12 @@ async function specsOf(
   name: string | undefined,
   group: string,
   waits: boolean,
+  deadline: number,
 ): Promise<readonly ReplicaSpec[] | undefined> {
   try {
     const begun = await findNodeReplicas(by, name)
     if (begun === undefined && !waits) return undefined
-    const onNode = (begun ?? (await nodeReplicasOf(by, name))).with({ deadline: PATIENCE })
+    const onNode = (begun ?? (await nodeReplicasOf(by, name))).with({ deadline })
     const [running, specs] = await Promise.all([onNode.ask.running(group), onNode.ask.seats(group)])
     return [...running.map(({ seat: spec }) => spec), ...specs]
   } catch (error) {

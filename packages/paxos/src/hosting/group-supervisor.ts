@@ -2,8 +2,8 @@
 // run. There is one actor of this kind for each group in the cluster, found by the group's name.
 //
 // Invariants: only the supervisor founds a group or changes its replicas, and there is one, as a name has one owner. It
-// founds one only where each node that is up has said that it has nothing of it, and as many are up as it is to have
-// replicas. It ends no replica of another founding: that has data which nobody else has. What it keeps is what others
+// founds one only where each node that is up has said that it has nothing of it, and enough are up (founders.ts).
+// It ends no replica of another founding: that has data which nobody else has. What it keeps is what others
 // wait for: each replica watches it, and makes another one should it be lost.
 import {
   type AnyBehavior,
@@ -15,16 +15,16 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import { clock, composed, patience, sites, spawnSheltered, surroundings } from '@troupe/actors/hosting'
+import { clock, composed, patience, sites, spawnSheltered } from '@troupe/actors/hosting'
+import { found, noteDataNode, resumeFounding } from './founding.ts'
 import { GroupRefused, isPassing } from './group-errors.ts'
 import { findOrSpawn, nodeReplicasOf, nodesOf } from './node-replicas.ts'
-import { inZones, isDone, type MemberChange, nextStep, type Step, unbegun } from './reconfiguration.ts'
+import { isDone, type MemberChange, nextStep, type Step } from './reconfiguration.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import {
   endReplica,
   type GroupReport,
   groupStatus,
-  placeOf,
   type GroupStatus,
   type ReplicaKind,
   startReplica,
@@ -73,6 +73,10 @@ export type GroupSupervisor = Behavior<[], State, Handlers>
  * while something is to be done.
  */
 const [CALM, LOOK, SOON] = [30_000, 1_000, 100]
+/** In place of CALM for the group of a key, as there may be thousands. */
+const KEY_CALM_MS = 300_000
+/** How long a founding waits for nodes that were silent. It needs the answers of all, and they may only be busy. */
+const FOUNDING_DEADLINE_MS = 10_000
 
 /** `inner`: the kind of the group's replicas. */
 const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', (inner, spec) => {
@@ -130,7 +134,9 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
 async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec): Promise<void> {
   const { group } = wanted
   if (ctx.state.isCalm === true) return // as most who open a group only want to find it
-  const seen = await groupStatus(ctx, kind, group, true)
+  let seen = await groupStatus(ctx, kind, group, true)
+  if (seen.members.length === 0 && seen.silent.length > 0)
+    seen = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
   if (seen.members.length > 0) {
     const { isKeyed } = wanted.options // those of earlier releases do not know it yet
     const members = seen.members.map(spec => ({ ...spec, options: { ...spec.options, ...(isKeyed && { isKeyed }) } }))
@@ -143,7 +149,7 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec
       `${group}: ${unheard.join(', ')} may have this group, and cannot be reached now: try again`,
       true,
     )
-  await found(ctx, kind, wanted)
+  await found(ctx, kind, wanted, seen.asked)
 }
 /** The group's, which is made if there is none. */
 export async function supervisorOf(
@@ -193,10 +199,10 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const running = seen.running.filter(member => !strangers.includes(member))
   const step = nextStep({ voters, running, lost }, pendingChanges(ctx, group, voters))
   if (!isSure || step !== undefined) lookIn(ctx, SOON)
-  else if (isComplete(seen)) {
+  else if (isComplete(seen) && state.wanted.length === 0) {
     for (const { ref } of seen.report.replicas) ctx.watch(ref, 'look')
     state.isCalm = true
-    lookIn(ctx, CALM)
+    lookIn(ctx, leader.spec.options.isKeyed === true ? KEY_CALM_MS : CALM)
   }
   if (isSure && step !== undefined) await takeStep(ctx, kind, seen, step)
 }
@@ -219,9 +225,10 @@ const keepsReplicas = (ctx: SupervisorContext, node: string): Promise<boolean> =
     () => true,
     () => false,
   )
-/** Each that votes has answered, and each node. */
-function isComplete({ silent, report: { voters, replicas } }: GroupStatus): boolean {
-  return silent.length === 0 && voters.every(voter => replicas.some(({ member }) => member === voter))
+/** Each node has answered, and each voter whose node is up. When another node comes up, there is a look anyway. */
+function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus): boolean {
+  const expected = voters.filter(voter => asked.includes(nodeOf(voter) || undefined))
+  return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
 }
 /**
  * Starts what has something of the group and does not run; gives whether there was any. Rejects where nothing of it
@@ -237,53 +244,6 @@ async function startIdle(
   const failed = began.flatMap(one => (one.status === 'rejected' ? [one.reason as Error] : []))
   if (running.length === 0 && failed.length === idle.length && idle.length > 0) throw failed[0]!
   return idle.length > 0
-}
-
-/** Begins those that whoever founded the group had no time to begin. */
-async function resumeFounding(ctx: SupervisorContext, kind: ReplicaKind, seen: GroupStatus): Promise<void> {
-  const { members, silent, report } = seen
-  const [spec] = members
-  if (spec === undefined || silent.length > 0) return
-  const names = members.map(({ member }) => member)
-  const decided = report.replicas.map(one => one.decided)
-  const missing = unbegun(spec.founders, names, decided)
-  if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member) || undefined))) return
-  await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
-}
-
-/** One replica a node; where the process is none, one a thread. */
-async function found(ctx: SupervisorContext, kind: ReplicaKind, spec: GroupSpec): Promise<void> {
-  const { group, replicas, nodes: wanted, isDurable, options } = spec
-  const { node: self, threads } = surroundings(ctx)
-  const up = self === undefined ? [] : (nodesOf(ctx) as string[])
-  const nodes = wanted === undefined ? up : wanted.filter(name => up.includes(name))
-  if (self !== undefined && nodes.length < replicas) {
-    const there = nodes.length === 1 ? 'one such node is' : `${nodes.length} such nodes are`
-    throw new GroupRefused(
-      `${group}: it needs ${replicas} nodes for its ${replicas} replicas, and ${there} up: start the others first, or set replicas to less`,
-    )
-  }
-  const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
-  const chosen = inZones(nodes, name => zones.get(name) ?? '', replicas)
-  const founders = Array.from({ length: replicas }, (_, at) => newMember(chosen[at] ?? '', ctx.random()))
-  const places = founders.map((member, at) => placeOf(ctx, member, at % threads))
-  await Promise.allSettled(places)
-  const start = (member: string, at: number): Promise<void> => {
-    const spec: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
-    return startReplica(ctx, kind, spec, places[at])
-  }
-  // who leads first finds the others there, and need not wait for a round of heartbeats
-  const others = await Promise.allSettled(founders.slice(1).map((member, at) => start(member, at + 1)))
-  checkBegun(others, replicas)
-  const [first] = await Promise.allSettled([start(founders[0]!, 0)])
-  checkBegun([first, ...others], replicas)
-}
-/** A node that is lost meanwhile is replaced later, if enough others have begun. Throws why they have not. */
-function checkBegun(begun: readonly PromiseSettledResult<void>[], of: number): void {
-  const failed = begun.flatMap(one => (one.status === 'rejected' ? [one.reason as Error] : []))
-  const grave = failed.find(error => !isPassing(error))
-  if (grave !== undefined) throw grave
-  if (failed.length * 2 >= of) throw failed[0]!
 }
 
 // ── changes ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -327,6 +287,7 @@ async function takeStep(ctx: SupervisorContext, kind: ReplicaKind, seen: GroupSt
   switch (step.do) {
     case 'begin': {
       const { member = newMember(step.node, ctx.random()) } = step
+      if (spec.isDurable) await noteDataNode(ctx, step.node)
       return await startReplica(ctx, kind, { ...spec, member, contacts: voters, isNew: true })
     }
     case 'change':

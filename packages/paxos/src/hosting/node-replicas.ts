@@ -18,11 +18,14 @@ import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { StoreError } from '../disk/store-error.ts'
 import type { Stored } from '../log/storage.ts'
+import type { DataNodes } from './data-nodes.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { Entry } from './replica-driver.ts'
 import type { PackedEffect } from './packed-votes.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { answerQuery, askStore, nodesWithQueries, type StoreQuery } from './store-queries.ts'
 import { firstRecords, resealedLog, specName, specRecord, storedSpecs } from './stored-values.ts'
+import { wakeName, type WakeNote, writeWakeNote } from './wake-notes.ts'
 
 /**
  * What a node has of its replicas, by group and member: thousands of groups may be there, and each is asked for again
@@ -50,6 +53,7 @@ interface State {
   readonly folder: string
   /** Whoever runs the node knows that it is a copy. */
   isCopyTold: boolean
+  dataNodes?: DataNodes
 }
 type ReplicasContext = Context<State, 'gone' | 'broken'>
 
@@ -75,11 +79,12 @@ export const nodeReplicas = behavior(import.meta, {
   handlers: {
     /** The replicas of a group that run here. */
     running: (ctx, group: string): readonly RunningReplica[] => allOf(ctx.state.running, group),
-    /** Those that have something on disk here, running or not: of a group, or of all. */
-    seats: (ctx, group: string | undefined): readonly ReplicaSpec[] =>
-      group === undefined
-        ? [...ctx.state.seats.keys()].flatMap(one => allOf(ctx.state.seats, one))
-        : allOf(ctx.state.seats, group),
+    /** Those that have something on disk here, running or not: of a group, or of all. Or the answer to a query. */
+    seats(ctx, group: string | undefined, query?: StoreQuery): readonly ReplicaSpec[] {
+      const { seats } = ctx.state
+      if (query !== undefined) return answerQuery(ctx.state, query) as never
+      return group === undefined ? [...seats.keys()].flatMap(one => allOf(seats, one)) : allOf(seats, group)
+    },
     /** Where they had best stand. */
     thread: ctx => surroundings(ctx).thread,
     /** One begins, or has moved here: with what it has on disk. Refused where that cannot be had. */
@@ -124,16 +129,18 @@ export const nodeReplicas = behavior(import.meta, {
       }
     },
     lives,
-    gone(ctx, member: string): void {
-      remove(ctx.state.running, member)
+    gone(ctx, member: string, ...rest: unknown[]): void {
+      // a watch that has come along from release 8 has no group
+      remove(ctx.state.running, member, typeof rest[0] === 'string' ? rest[0] : undefined)
     },
     /** The reply comes when it is on disk. */
-    write(ctx, member: string, effects: readonly PackedEffect[]): Later<void> {
+    write(ctx, member: string, effects: readonly PackedEffect[], wake?: WakeNote): Later<void> {
       const store = ctx.state.store!
       const written = ctx.later<void>()
       const { self } = ctx // the turn is over when the disk answers
       try {
         store.write(member, effects)
+        if (wake !== undefined) writeWakeNote(store, member, wake)
       } catch (error) {
         throw refused(self, member, error)
       }
@@ -144,7 +151,10 @@ export const nodeReplicas = behavior(import.meta, {
       return written
     },
     /** Nothing that this one was, or wrote, is needed any more. */
-    forget,
+    forget(ctx, member: string): void {
+      forget(ctx, member)
+      if (ctx.state.store !== undefined && ctx.state.seats.size === 0) void announceEmpty(ctx)
+    },
     async broken(ctx): Promise<void> {
       ctx.log.error('the store of replicas has failed, and is opened again')
       ctx.stop()
@@ -183,9 +193,11 @@ function put<T>(all: ByGroup<T>, { group, member }: ReplicaSpec, one: T): void {
 function isSame(stored: ReplicaSpec | undefined, spec: ReplicaSpec): boolean {
   return stored?.of === spec.of && stored?.options.isKeyed === spec.options.isKeyed
 }
-function remove<T>(all: ByGroup<T>, member: string): void {
-  for (const [group, members] of all) {
-    if (!members.delete(member)) continue
+/** Without its group, it is looked for in all. */
+function remove<T>(all: ByGroup<T>, member: string, known?: string): void {
+  for (const group of known === undefined ? all.keys() : [known]) {
+    const members = all.get(group)
+    if (members?.delete(member) !== true) continue
     if (members.size === 0) all.delete(group)
     return
   }
@@ -199,7 +211,7 @@ function lives(ctx: ReplicasContext, one: RunningReplica): void {
   if (ctx.state.running.get(group)?.get(member)?.ref.id === one.ref.id) return
   // whoever starts it again by this spec must not take it for a new one: it has voted
   put(ctx.state.running, one.seat, { ...one, seat: { ...one.seat, isNew: false } })
-  ctx.watch(one.ref, 'gone', member)
+  ctx.watch(one.ref, 'gone', member, group)
 }
 /** Whoever runs the node is to look after its disk, also where nothing is lost yet. */
 function tellDamage(ctx: ReplicasContext, store: Store): void {
@@ -226,7 +238,17 @@ function missing(ctx: ReplicasContext, { group, member, founders }: ReplicaSpec,
 function forget({ state: { store, seats } }: ReplicasContext, member: string): void {
   store?.forget(specName(member)) // first, as nobody can begin by a spec whose log is gone
   store?.forget(member)
+  store?.forget(wakeName(member))
   remove(seats, member)
+}
+/** Nobody needs to wait for this node any more before a group is founded. One that misses this is only more careful. */
+async function announceEmpty(ctx: ReplicasContext): Promise<void> {
+  const remove = surroundings(ctx).node!
+  const tell = async (name: string): Promise<unknown> => {
+    const onNode = await findNodeReplicas(ctx, name)
+    return onNode && (await askStore(onNode, { for: 'data nodes', remove }))
+  }
+  await Promise.allSettled(nodesWithQueries(ctx).map(tell))
 }
 function storeFor({ state: { store } }: ReplicasContext, { group }: ReplicaSpec): Store {
   if (store !== undefined) return store

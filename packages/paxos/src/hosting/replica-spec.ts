@@ -13,7 +13,8 @@ export interface GroupOptions {
   readonly electionTimeout?: number | undefined
   readonly compactAfter?: number | undefined
   /**
-   * Its actor is that of a key. There may be thousands, most of them at rest: they start again when they are called.
+   * Its actor is that of a key. There may be thousands, most of them at rest: they start again when they are called, or
+   * have something to do.
    */
   readonly isKeyed?: true | undefined
 }
@@ -21,6 +22,8 @@ export interface ReplicaSpec {
   readonly group: string
   readonly member: string
   readonly founders: readonly string[]
+  /** The founders whose nodes were not up: they never start, and new members take their places. */
+  readonly vacancies?: readonly string[]
   /** Of one that comes later: who voted then, as the founders may all be gone. */
   readonly contacts?: readonly string[]
   /** Whether it has something on the disk of its node, and brings it along. */

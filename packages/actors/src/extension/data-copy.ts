@@ -1,0 +1,154 @@
+// Copies the `dataDir` of each node that is up, for a backup: every store in it, whichever package writes it and whether
+// it is open or not, and the list of known nodes.
+//
+//   copyDataDirs ─▶ a reader on each node ─▶ images of its stores (disk/store-image.ts), in chunks ─▶ folder/NODE/…
+//
+// Invariants: whatever is in a `dataDir` is copied, left to the caller, or named as omitted. A reader gives out nothing
+// but what it has listed. Everything is synced before the copy resolves.
+import { open, readFile } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
+import { behavior, type Context } from '../api/behavior.ts'
+import type { Ref } from '../api/ref.ts'
+import { BehaviorUnavailable, InvalidCall } from '../core/errors.ts'
+import { RELEASE_9 } from '../core/peers/release.ts'
+import { makeDirectory, syncDirectory } from '../disk/node-disk.ts'
+import { findStores, StoreImage } from '../disk/store-image.ts'
+import type { Sends } from './host.ts'
+import { spawnRoot, surroundings } from './recorded.ts'
+import { goneNodes, type Site, sites } from './routing.ts'
+
+/** What `copyDataDirs` has done. */
+export interface DataCopy {
+  /** The nodes that have a folder in the copy. */
+  readonly nodes: readonly string[]
+  /** The stores that were copied, as `NODE/PATH`. */
+  readonly stores: readonly string[]
+  /** What was not copied: `NODE/PATH`, or `NODE` for all of a node, each with the reason. */
+  readonly omitted: readonly { readonly path: string; readonly why: string }[]
+}
+interface Listing {
+  readonly stores: readonly string[]
+  /** Files that are replaced as a whole, with their bytes. */
+  readonly files: readonly (readonly [name: string, bytes: Uint8Array])[]
+  readonly others: readonly string[]
+}
+interface State {
+  stores: readonly string[]
+  image: StoreImage | undefined
+  isUsed: boolean
+}
+
+const CHUNK_BYTES = 2 ** 20
+const DEADLINE_MS = 60_000
+
+const dataReader = behavior(import.meta, {
+  name: 'reader of a data folder',
+  state: (): State => ({ stores: [], image: undefined, isUsed: true }),
+  started: ctx => void ctx.every(DEADLINE_MS, 'check'),
+  stopping: ctx => ctx.state.image?.close(),
+  handlers: {
+    async list(ctx): Promise<Listing | undefined> {
+      const { dataDir, node } = surroundings(ctx)
+      if (dataDir === undefined) return undefined
+      const { stores, others } = await findStores(dataDir)
+      ctx.state.stores = stores
+      const knownNodes = `known-nodes-${node}.json`
+      const files = others.includes(knownNodes)
+        ? [[knownNodes, new Uint8Array(await readFile(join(dataDir, knownNodes)))] as const]
+        : []
+      return { stores, files, others: others.filter(path => !path.startsWith(knownNodes)) }
+    },
+    /** Gives the names of the store's files. */
+    async open(ctx, store: string): Promise<string[]> {
+      const { state } = ctx
+      if (!state.stores.includes(store)) throw new InvalidCall(`there is no store '${store}' in this node's dataDir`)
+      await state.image?.close()
+      state.image = await StoreImage.of(join(surroundings(ctx).dataDir!, store))
+      return state.image.names
+    },
+    read(ctx, name: string, at: number): Promise<Uint8Array> {
+      ctx.state.isUsed = true
+      return ctx.state.image!.read(name, at, CHUNK_BYTES)
+    },
+    /** The node that copies may be lost. */
+    check(ctx: Context<State>): void {
+      if (!ctx.state.isUsed) ctx.stop()
+      ctx.state.isUsed = false
+    },
+  },
+  options: { list: { deadline: DEADLINE_MS }, open: { deadline: DEADLINE_MS }, read: { deadline: DEADLINE_MS } },
+  supervision: { onFault: 'resume' },
+})
+
+/**
+ * Copies the `dataDir` of each node to `folder/NODE`, while the nodes run. Each store is copied as it was at one moment,
+ * with everything that was synced before the call. `except`: the stores that the caller saves itself. Rejects if a node
+ * is lost meanwhile, or a file cannot be read or written.
+ */
+export async function copyDataDirs(by: Sends, folder: string, except: readonly string[] = []): Promise<DataCopy> {
+  const copies: DataCopy[] = []
+  for (const site of sites(by)) if (site.name !== '') copies.push(await copyNode(by, site, folder, except))
+  const down = goneNodes(by, 'down').map(path => ({ path, why: 'this node is down' }))
+  return {
+    nodes: copies.flatMap(({ nodes }) => nodes),
+    stores: copies.flatMap(({ stores }) => stores),
+    omitted: [...copies.flatMap(({ omitted }) => omitted), ...down],
+  }
+}
+
+async function copyNode(by: Sends, site: Site, folder: string, except: readonly string[]): Promise<DataCopy> {
+  const { name, release, state } = site
+  const skipped = (why: string): DataCopy => ({ nodes: [], stores: [], omitted: [{ path: name, why }] })
+  if (state !== 'up' && state !== 'suspect') return skipped(`this node is ${state}`)
+  if (release < RELEASE_9) return skipped('this node has an earlier release of Troupe')
+  let reader: Ref<typeof dataReader>
+  try {
+    reader = await spawnRoot(by, dataReader, undefined, { on: { node: name }, pinned: true })
+  } catch (error) {
+    if (error instanceof BehaviorUnavailable) return skipped('the program of this node imports no package with a store')
+    throw error
+  }
+  try {
+    return await copyFrom(reader.with({ deadline: DEADLINE_MS }), name, join(folder, name), except)
+  } finally {
+    await reader.stop().catch(() => {}) // its node may be lost, and the copy has said so
+  }
+}
+async function copyFrom(
+  reader: Ref<typeof dataReader>,
+  node: string,
+  target: string,
+  except: readonly string[],
+): Promise<DataCopy> {
+  const listing = await reader.ask.list()
+  if (listing === undefined) return { nodes: [], stores: [], omitted: [] }
+  makeDirectory(target)
+  const stores = listing.stores.filter(store => !except.includes(store))
+  for (const store of stores) {
+    for (const file of await reader.ask.open(store))
+      await writeFile(within(target, join(store, file)), at => reader.ask.read(file, at))
+    await writeFile(within(target, join(store, 'lock')), () => new Uint8Array())
+  }
+  for (const [file, bytes] of listing.files) await writeFile(within(target, file), at => bytes.subarray(at))
+  const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: 'this is not a store of Troupe' }))
+  return { nodes: [node], stores: stores.map(store => `${node}/${store}`), omitted }
+}
+/** The path comes from another node. */
+function within(folder: string, path: string): string {
+  const whole = resolve(folder, path)
+  if (!whole.startsWith(resolve(folder) + sep)) throw new InvalidCall(`'${path}' is not a path within a dataDir`)
+  return whole
+}
+/** `chunkAt` gives nothing at the end. */
+async function writeFile(path: string, chunkAt: (at: number) => Uint8Array | Promise<Uint8Array>): Promise<void> {
+  makeDirectory(dirname(path))
+  const file = await open(path, 'w', 0o600)
+  try {
+    for (let at = 0, chunk = await chunkAt(0); chunk.length > 0; chunk = await chunkAt((at += chunk.length)))
+      await file.writeFile(chunk)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  syncDirectory(dirname(path))
+}

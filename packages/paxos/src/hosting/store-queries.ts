@@ -1,0 +1,100 @@
+// What others ask of a node's store of replicas, beside the specs of a group.
+//
+// Invariant: a query is the second argument of `seats`, as another handler would make another protocol. Release 8
+// would ignore it and answer with specs, so only nodes of `nodesWithQueries` are asked.
+import type { Context, Ref } from '@troupe/actors'
+import { type Sealed, sites } from '@troupe/actors/hosting'
+import type { Store } from '../disk/store.ts'
+import type { Stored } from '../log/storage.ts'
+import { type DataNodes, isSameList, readDataNodes, unionOf, without, writeDataNodes } from './data-nodes.ts'
+import type { ReplicaSpec } from './replica-spec.ts'
+import { resealedLog } from './stored-values.ts'
+import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
+
+/** A replica on disk, and when it has to start, in ms since 1970. */
+export interface ScheduledStart {
+  readonly spec: ReplicaSpec
+  readonly at: number
+}
+/** A replica that does not run, as its disk has it. */
+export interface StoredReplica {
+  readonly spec: ReplicaSpec
+  readonly log: Stored<Sealed>
+  readonly wake: WakeNote | undefined
+}
+export interface NodeData {
+  readonly list: DataNodes
+  readonly hasReplicas: boolean
+}
+export type StoreQuery =
+  | { readonly for: 'schedule' }
+  | { readonly for: 'logs'; readonly group: string }
+  | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
+interface Answers {
+  schedule: ScheduledStart[]
+  /** Undefined: one of them runs, is damaged, or is too large to send. */
+  logs: StoredReplica[] | undefined
+  /** Undefined: this node has no store. */
+  'data nodes': NodeData | undefined
+}
+/** What the node's replicas know. */
+interface Holdings {
+  readonly store: Store | undefined
+  readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
+  readonly running: ReadonlyMap<string, unknown>
+  /** Once it has been read. */
+  dataNodes?: DataNodes
+}
+
+const FIRST_RELEASE_WITH_QUERIES = 9
+/** A backup asks for several groups at a time. */
+const MAX_LOG_BYTES = 2 * 2 ** 20
+
+/** The names of the nodes that understand queries. */
+export function nodesWithQueries(by: Pick<Context, 'lookup'>): string[] {
+  return sites(by).flatMap(({ name, release }) => (release >= FIRST_RELEASE_WITH_QUERIES ? [name] : []))
+}
+export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promise<Answers[Q['for']]> {
+  type Queried = Ref<{ seats(group: undefined, query: StoreQuery): unknown }>
+  return (onNode as Queried).ask.seats(undefined, query) as Promise<Answers[Q['for']]>
+}
+
+/** By the node's replicas. */
+export async function answerQuery(holdings: Holdings, query: StoreQuery): Promise<Answers[keyof Answers]> {
+  const { store, seats } = holdings
+  const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
+  switch (query.for) {
+    case 'schedule':
+      return specs()
+        .map(spec => ({ spec, at: wakeTime(store!, spec) }))
+        .filter(({ at }) => at < Infinity)
+    case 'logs':
+      return store === undefined ? [] : await logsAtRest(store, holdings, query.group)
+    case 'data nodes': {
+      if (store === undefined) return undefined
+      const { add, remove } = query
+      const before = (holdings.dataNodes ??= readDataNodes(store, specs))
+      const list = remove === undefined ? unionOf([before, add ?? before]) : without(before, remove)
+      if (!isSameList(list, before)) {
+        writeDataNodes(store, list)
+        holdings.dataNodes = list
+        await store.sync()
+      }
+      return { list, hasReplicas: seats.size > 0 }
+    }
+    default:
+      return query satisfies never
+  }
+}
+async function logsAtRest(store: Store, { seats, running }: Holdings, group: string): Promise<Answers['logs']> {
+  await store.ready()
+  if (running.has(group)) return undefined
+  const all: StoredReplica[] = []
+  for (const spec of seats.get(group)?.values() ?? []) {
+    const outline = store.outline(spec.member)
+    const log = outline === undefined || outline.bytes > MAX_LOG_BYTES ? undefined : store.load<Sealed>(spec.member)
+    if (log === undefined || log.damage !== undefined || log.isCopy === true) return undefined
+    all.push({ spec, log: resealedLog(log), wake: storedWakeNote(store, spec.member) })
+  }
+  return all
+}

@@ -1,0 +1,175 @@
+// `sharded(replicated(b))` with disks, on nodes in this process that end and come back.
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
+import { backup, replicas, replicated } from '@troupe/paxos'
+import { available, sharded } from '@troupe/ring'
+import { counter, mergeable } from '@troupe/ring/mergeable'
+import { expect, onTestFinished, test, vi } from 'vitest'
+
+const account = behavior(import.meta, {
+  name: 'account',
+  state: () => ({ balance: 0 }),
+  handlers: {
+    add(ctx, by: number) {
+      ctx.log.info(`${ctx.key} got ${by}`)
+      return (ctx.state.balance += by)
+    },
+    addLater: (ctx, ms: number, by: number) => void ctx.after(ms, 'add', by),
+    pay: (_, to: Ref<{ add(by: number): number }>, by: number) => to.tell.add(by),
+    balance: ctx => ctx.state.balance,
+  },
+  options: { balance: { readonly: true } },
+})
+const views = behavior(import.meta, {
+  name: 'views',
+  state: () => mergeable({ count: counter() }),
+  handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+})
+const SLOW = { timeout: 60_000 }
+
+class Cluster {
+  readonly folder = mkdtempSync(join(tmpdir(), 'troupe-keys-'))
+  readonly logged: string[] = []
+  /** The groups of which a replica has run, since this was emptied. */
+  readonly ran = new Set<string>()
+  readonly #systems = new Map<string, System>()
+
+  constructor() {
+    onTestFinished(async () => {
+      await this.close(...this.#systems.keys())
+      rmSync(this.folder, { recursive: true, force: true })
+    })
+  }
+  async start(name: string): Promise<System> {
+    const node = { name, cluster: basename(this.folder), join: [name, ...this.#systems.keys()], within: 60_000 }
+    if (this.#systems.size > 0) node.join.shift()
+    const system = await createSystem({ threads: 0, dataDir: join(this.folder, name), node })
+    system.on('log', ({ text }) => this.logged.push(text)).on('groupChanged', ({ group }) => this.ran.add(group))
+    this.#systems.set(
+      name,
+      system
+        .on('nodeChanged', () => {})
+        .on('deadLetter', () => {})
+        .on('fault', () => {}),
+    )
+    await this.#settled()
+    return system
+  }
+  async close(...names: string[]): Promise<void> {
+    for (const name of names) {
+      const system = this.#systems.get(name)!
+      this.#systems.delete(name)
+      await system.close()
+      await this.#settled()
+    }
+  }
+  /** Restores a node from the backup in `from`. */
+  restore(name: string, from: string): void {
+    rmSync(join(this.folder, name), { recursive: true })
+    cpSync(join(from, name), join(this.folder, name), { recursive: true })
+  }
+  async #settled(): Promise<void> {
+    const seenBy = (system: System): number =>
+      system.nodes().filter(({ state }) => state !== 'down' && state !== 'left').length
+    const all = [...this.#systems.values()]
+    await vi.waitUntil(() => all.every(one => seenBy(one) === all.length), SLOW)
+  }
+}
+async function accountsOf(system: System, count: number, name = 'accounts') {
+  const all = await system.spawn(sharded(replicated(account, { replicas: count }), { name, shards: 2 }))
+  return (key: string) => all.at(key).with({ deadline: 60_000 })
+}
+
+test('after a restart a key wakes for its timer, and other keys sleep', async () => {
+  const cluster = new Cluster()
+  const before = await accountsOf(await cluster.start('a'), 1)
+  await before('idle').ask.add(1)
+  await before('next year').ask.addLater(365 * 86_400_000, 1)
+  await before('soon').ask.addLater(1_500, 5)
+  await cluster.close('a')
+  cluster.ran.clear()
+  cluster.logged.length = 0
+  await cluster.start('a')
+  await expect.poll(() => cluster.logged, SLOW).toContain('soon got 5')
+  expect([...cluster.ran]).toContain('accounts/soon')
+})
+
+test('after a restart a key sends the tell that it owes, once the receiver can be reached', async () => {
+  const cluster = new Cluster()
+  const a = await cluster.start('a')
+  const [payers, payees] = [await accountsOf(a, 1), await accountsOf(a, 2, 'payees')]
+  await payers('ann').ask.pay(payees('bob'), 7) // bob needs two nodes
+  await cluster.close('a')
+  const again = await cluster.start('a')
+  await cluster.start('b')
+  const later = await accountsOf(again, 2, 'payees')
+  await expect.poll(() => cluster.logged, SLOW).toContain('bob got 7')
+  expect(await later('bob').ask.balance()).toBe(7)
+})
+
+test('two of three nodes create a key, also after their restart, and the third gets its replica', async () => {
+  const cluster = new Cluster()
+  const a = await cluster.start('a')
+  for (const name of ['b', 'c']) await cluster.start(name)
+  await cluster.close('c')
+  expect(await (await accountsOf(a, 3))('ann').ask.add(1)).toBe(1)
+  await cluster.close('b', 'a')
+  await cluster.start('a')
+  const b = await cluster.start('b')
+  const at = await accountsOf(b, 3)
+  expect(await at('bob').ask.add(2)).toBe(2)
+  cluster.ran.clear()
+  const c = await cluster.start('c')
+  const onThird = new Set<string>()
+  c.on('groupChanged', ({ group }) => onThird.add(group))
+  await expect.poll(() => onThird.has('accounts/ann'), SLOW).toBe(true) // without a call
+  const voting = async (key: string): Promise<number> =>
+    (await replicas(at(key)).inspect()).replicas.filter(({ member, voters }) => voters.includes(member)).length
+  await expect.poll(() => Promise.all(['ann', 'bob'].map(voting)), SLOW).toEqual([3, 3])
+  await cluster.close('a')
+  expect([await at('ann').ask.add(1), await at('bob').ask.add(1)]).toEqual([2, 3])
+})
+
+test('a key whose only replica may be on a node that is down is not created again', async () => {
+  const cluster = new Cluster()
+  await (await accountsOf(await cluster.start('b'), 1))('ann').ask.add(5)
+  await (await accountsOf(await cluster.start('a'), 1))('bob').ask.add(1)
+  await cluster.close('b', 'a')
+  const at = await accountsOf(await cluster.start('a'), 1)
+  await expect(at('ann').ask.balance()).rejects.toThrow(/its data may be on nodes that are not up \(b\)/)
+  await cluster.start('b')
+  expect(await at('ann').ask.balance()).toBe(5)
+})
+
+test('a backup has the stores of all nodes, wakes no key, and names what it lacks', async () => {
+  const cluster = new Cluster()
+  const open = async (): Promise<System> => {
+    const a = await cluster.start('a')
+    await cluster.start('b')
+    return a
+  }
+  const first = await open()
+  await (await accountsOf(first, 2))('ann').ask.add(3)
+  await (await first.spawn(available(views, { name: 'closed' }))).ask.add(4)
+  await expect.poll(async () => (await replicas((await accountsOf(first, 2))('ann')).inspect()).replicas.length).toBe(2)
+  await cluster.close('b', 'a')
+  const second = await open()
+  await (await second.spawn(available(views, { name: 'open' }))).ask.add(5)
+  mkdirSync(join(cluster.folder, 'b', 'uploads'))
+  writeFileSync(join(cluster.folder, 'b', 'uploads', 'cat.png'), '')
+  const to = join(cluster.folder, 'backup')
+  const { groups, stores, omitted } = await backup(second, to)
+  expect(groups).toEqual(['accounts/ann'])
+  expect(stores).toEqual(expect.arrayContaining(['a/available/closed', 'a/available/open']))
+  expect(omitted).toEqual([{ path: 'b/uploads', why: 'this is not a store of Troupe' }])
+  expect(cluster.logged.join()).toContain('lacks the files of b/uploads')
+  await cluster.close('b', 'a')
+
+  for (const name of ['a', 'b']) cluster.restore(name, to)
+  const third = await open()
+  expect(await (await accountsOf(third, 2))('ann').ask.balance()).toBe(3)
+  for (const [name, count] of Object.entries({ closed: 4, open: 5 }))
+    expect(await (await third.spawn(available(views, { name }))).ask.add(0)).toBe(count)
+})
