@@ -74,8 +74,15 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
     await told.get(path)
     return call(requests, `${path}/${name}`, body, how, called)
   }
+  const state: CallOptions['state'] = (...args) => {
+    try {
+      how.state?.(...args)
+    } catch (error) {
+      problem(error as Error)
+    }
+  }
   const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop =>
-    feeds.follow(`${path}/${of}`, { hear, missed, problem, state: how.state }, how.signal)
+    feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
   return {
     '~target': [feeds, path] satisfies Target,
     at: (key: string) => remote(parts, `${path}/${segmentOf(key)}`, how),

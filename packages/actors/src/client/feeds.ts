@@ -111,7 +111,9 @@ export class Feeds {
     } catch (error) {
       this.#close()
       this.#isProbing = false
-      return this.#interrupt(this.#all(isDue), error as CallError)
+      const feeds = this.#all(isDue)
+      for (const feed of feeds) if (!isOpen(feed)) feed.asked = now // this try counts, or the pauses would not grow
+      return this.#interrupt(feeds, error as CallError)
     }
     this.#isProbing = false
     if (!this.#wantsSocket) this.#close()

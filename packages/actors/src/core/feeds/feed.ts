@@ -309,11 +309,6 @@ const fresh = (ref: ActorRef, token: number): Follower => {
 }
 const nothingToTell = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
 
-/** Whether a program or a page follows this actor. It must run on the calling thread. */
-export function isFollowed(ref: object): boolean {
-  const cell = (ref as ActorRef).address.cell as Cell | undefined
-  return (cell?.extra?.feed as Feed | undefined)?.hasListeners === true
-}
 /** The name of the actor that listens for the programs of a thread. */
 export const LISTENER = '~listener'
 /** Others follow by themselves: what is said to them once they have ended reaches nobody, and is no loss. */
