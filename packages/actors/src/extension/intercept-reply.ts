@@ -1,0 +1,129 @@
+// Lets a host act on the reply to a turn's message before the caller gets it, however that reply is given: returned,
+// through `ctx.later()`, or by an actor that the message was forwarded to.
+//
+//   handler returns ───────────────────────────────┐
+//   later, forward ── a local ask in between ──────┴─▶ the host's interceptor ─▶ the caller
+//
+// Invariants: the interceptor gets one reply at most. Failures go to the caller directly. The local ask is made only
+// when the reply is deferred. It ends at the caller's deadline, and outlasts the actor.
+import type { Address } from '../core/actors/address.ts'
+import { Ask, type Asker, type Chain } from '../core/actors/ask.ts'
+import type { Context } from '../core/context/context.ts'
+import type { TroupeError } from '../core/errors.ts'
+import type { Core } from '../core/thread/core.ts'
+import { receiver, type Sends } from './host.ts'
+
+/** The way to whoever has asked. */
+export interface Reply {
+  /** Gives the reply. A value that cannot travel fails the ask. */
+  resolve(value: unknown): void
+  /** Fails the ask. */
+  reject(error: TroupeError): void
+}
+/** What a host does with a reply: the second argument of `interceptReply`. */
+export interface ReplyInterceptor {
+  /** Gets the reply in place of the caller. A deferred one comes in the middle of the code that gives it. */
+  replied(value: unknown, caller: Reply): void
+  /** The reply is deferred by `ctx.later()` or `ctx.forward`. Returns what to call once it is given, fails or expires. */
+  deferred(): () => void
+}
+
+/** By a handler, before it uses its context: the reply goes to the interceptor. Does nothing if nobody has asked. */
+export function interceptReply(ctx: Sends, interceptor: ReplyInterceptor): void {
+  const { core, cell } = receiver(ctx)
+  const { turn } = ctx as unknown as Context
+  const asker = turn?.asker
+  if (asker !== undefined) turn!.from = new Intercepted(core, asker, cell!.address, turn!.method.name, interceptor)
+}
+
+class Intercepted implements Asker, Reply {
+  readonly sender: Address | undefined
+  readonly chain: Chain | undefined
+  readonly until: number
+  readonly #core: Core
+  readonly #caller: Asker
+  readonly #actor: Address
+  readonly #method: string
+  readonly #interceptor: ReplyInterceptor
+  #relay: Relay | undefined = undefined
+  #isAnswered = false
+
+  constructor(core: Core, caller: Asker, actor: Address, method: string, interceptor: ReplyInterceptor) {
+    this.sender = caller.sender
+    this.chain = caller.chain
+    this.until = caller.until
+    this.#core = core
+    this.#caller = caller
+    this.#actor = actor
+    this.#method = method
+    this.#interceptor = interceptor
+  }
+  get settled(): boolean {
+    return this.#isAnswered || this.#caller.settled
+  }
+  begin(): void {}
+  goesTo(to: Address): void {
+    this.#defer().goesTo(to)
+  }
+  handle(): { thread: number; number: number } {
+    return this.#defer().handle()
+  }
+  reply(value: unknown, from: Address): void {
+    if (this.#relay === undefined) this.#answer(value)
+    else this.#relay.reply(value, from)
+  }
+  fail(error: TroupeError): void {
+    if (this.#relay !== undefined) this.#relay.fail(error)
+    else if (!this.#isAnswered) this.reject(error)
+  }
+
+  resolve(value: unknown): void {
+    this.#caller.reply(value, this.#actor, this.#method)
+  }
+  reject(error: TroupeError): void {
+    this.#isAnswered = true
+    this.#caller.fail(error)
+  }
+
+  #answer(value: unknown): void {
+    if (this.#isAnswered) return
+    this.#isAnswered = true
+    this.#interceptor.replied(value, this)
+  }
+  #defer(): Relay {
+    if (this.#relay !== undefined) return this.#relay
+    const core = this.#core
+    const relay = (this.#relay = new Relay(core, this.#actor, this.#method, this.sender, this.chain))
+    const done = this.#interceptor.deferred()
+    relay.promise().then(done, done)
+    relay.onValue = value => this.#answer(value)
+    relay.onError = error => this.reject(error)
+    relay.begin()
+    relay.begun = core.platform.now()
+    relay.until = this.until
+    if (this.until < Infinity) core.timers.set(relay, this.until)
+    return relay
+  }
+}
+
+/** An ask that reports its outcome at once. Its promise would report it only after other turns have run. */
+class Relay extends Ask {
+  onValue!: (value: unknown) => void
+  onError!: (error: TroupeError) => void
+
+  override settle(value: unknown): void {
+    if (this.settled) return
+    super.settle(value)
+    this.onValue(value)
+  }
+  override fail(error: TroupeError): void {
+    if (this.settled) return
+    super.fail(error)
+    this.onError(error)
+  }
+  /** The caller has the same deadline, and reports it in its own words. */
+  override fire(): void {
+    this.onError = () => {}
+    super.fire()
+  }
+}

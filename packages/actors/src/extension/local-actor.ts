@@ -1,0 +1,54 @@
+// What a host needs that keeps the actors of keys on its own thread: whether one is ending, messages that wait for its
+// successor, and a scope that still works while they end.
+//
+// Invariant: a held message keeps its sender, caller and deadline, like one that is forwarded at once.
+import type { AnyRef } from '../api/ref.ts'
+import type { Context as PublicContext } from '../api/behavior.ts'
+import type { ActorRef } from '../core/actors/ref.ts'
+import type { Context } from '../core/context/context.ts'
+import { ActorScope, host } from '../core/context/scope.ts'
+import { ASKED } from '../core/frames/message.ts'
+import type { Cell } from '../core/turns/cell.ts'
+import { receiver, type Sends } from './host.ts'
+
+/** Whether an actor of this thread has ended, or has been told to: a new message would not be handled. */
+export function isEnding(by: Sends, ref: AnyRef): boolean {
+  const cell = receiver(by).core.directory.at((ref as unknown as ActorRef).address)
+  if (cell === undefined) return true
+  const { status, extra } = cell
+  return status === 'stopping' || status === 'stopped' || extra?.stopping === true || extra?.draining === true
+}
+
+/**
+ * Like `ctx.forward`, for a receiver that does not exist yet: the turn ends without a reply, and the function that this
+ * returns forwards its message. The method says who calls, as in the arguments of `route`.
+ */
+export function holdMessage(ctx: Sends): (to: AnyRef, method: string, args: readonly unknown[]) => void {
+  const cell = receiver(ctx).cell!
+  const turn = (ctx as unknown as Context).turn!
+  const { from } = turn
+  const isAsked = (turn.head & ASKED) !== 0
+  turn.forwarded()
+  return (to, method, args) => (to as unknown as ActorRef).sendForward(cell, from, isAsked, method, args)
+}
+
+/** The part of a context that needs no turn. */
+export type LastingScope = Pick<PublicContext, 'lookup' | 'log' | 'now'>
+
+/**
+ * A scope in the name of the actor that never throws TurnEnded. A context ends before the actor's children stop, and
+ * their `stopping` hooks may still need their parent's clock, log and codec.
+ */
+export function lastingScope(ctx: Sends): LastingScope {
+  return new CellScope(receiver(ctx).cell!) as unknown as LastingScope
+}
+class CellScope extends ActorScope {
+  readonly #cell: Cell
+  constructor(cell: Cell) {
+    super()
+    this.#cell = cell
+  }
+  [host](): Cell {
+    return this.#cell
+  }
+}

@@ -1,0 +1,50 @@
+// Copies and compares values as messages carry them, for hosts that keep their users' values.
+//
+// Invariant: two values are equal if their receivers could not tell them apart. What stays behind in a message, such as
+// symbol keys, does not count.
+import type { AnyRef } from '../api/ref.ts'
+import type { ActorRef } from '../core/actors/ref.ts'
+import { endTravel } from '../core/channels/ends.ts'
+import { nativeOf } from '../core/values/natives.ts'
+import { kindOf } from '../core/values/sendable.ts'
+import { receiver, type Sends } from './host.ts'
+
+/**
+ * A value as the receiver of a message gets it. Refs in it send in the name of `owner`, an actor of this thread, or
+ * else as nobody. Throws NotSendable.
+ */
+export function copyValue<T>(by: Sends, value: T, owner?: AnyRef): T {
+  const { core } = receiver(by)
+  return core.copyFor(value, owner && core.directory.at((owner as unknown as ActorRef).address)) as T
+}
+
+/** Whether two values would arrive as equal ones. The order of keys and entries counts. */
+export function isEqualValue(by: Sends, a: unknown, b: unknown): boolean {
+  const { core } = receiver(by)
+  const paired = new Map<object, unknown>()
+  const isEqual = (left: unknown, right: unknown): boolean => {
+    if (Object.is(left, right)) return true
+    if (typeof left !== 'object' || typeof right !== 'object' || left === null || right === null) return false
+    if (paired.get(left) === right) return true // a cycle, or a part that was compared already
+    paired.set(left, right)
+    if (left.constructor === Uint8Array && right.constructor === Uint8Array)
+      return Buffer.compare(left as Uint8Array, right as Uint8Array) === 0
+    const [ours, theirs] = [partsOf(left, core), partsOf(right, core)]
+    if (ours.kind !== theirs.kind || ours.parts.length !== theirs.parts.length) return false
+    if (ours.kind === endTravel) return ours.parts.every((part, at) => part === theirs.parts[at])
+    return ours.parts.every((part, at) => isEqual(part, theirs.parts[at]))
+  }
+  return isEqual(a, b)
+}
+
+function partsOf(value: object, core: unknown): { readonly kind: unknown; readonly parts: readonly unknown[] } {
+  if (Array.isArray(value)) return { kind: 'array', parts: [...(value as unknown[])] }
+  const prototype = Object.getPrototypeOf(value) as object | null
+  const kind = kindOf(value)
+  // packing a channel's end would count as sending it
+  if (kind === endTravel) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
+  if (kind !== undefined) return { kind, parts: [kind.pack(value, core)] }
+  const native = nativeOf(value, prototype)
+  if (native !== undefined) return { kind: native, parts: native.parts(value) }
+  return { kind: 'object', parts: Object.entries(value) }
+}
