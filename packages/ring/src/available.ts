@@ -33,7 +33,7 @@ import type { Owner } from './available/copy-group.ts'
 import { copyHost, OWNERS, REPLACE } from './available/copy-host.ts'
 import { copyWay } from './available/gateway.ts'
 import { executor } from './available/legacy.ts'
-import { together } from './available/session-token.ts'
+import { SessionTokens } from './available/session-token.ts'
 import { type CopySettings, hostOn } from './available/settings.ts'
 import type { AnyField } from './mergeable/field.ts'
 import type { CannotMerge, Mergeable } from './mergeable/mergeable.ts'
@@ -269,17 +269,17 @@ export interface Session<B> {
  */
 export function session<B>(ref: Ref<B>, seen = ''): Session<B> {
   const asks = ref.ask as unknown as Asks
-  let now = seen
+  const tokens = new SessionTokens(seen)
   const ask = methods(async (method, args) => {
-    const before = now
-    const answer = (await asks[SESSION]!(now, method, ...args)) as { readonly value: unknown; readonly seen: string }
-    now = now === before ? answer.seen : together(now, answer.seen)
+    const { token, answers } = tokens
+    const answer = (await asks[SESSION]!(token, method, ...args)) as { readonly value: unknown; readonly seen: string }
+    tokens.add(answer.seen, answers)
     return answer.value
   })
   return {
     ask: ask as Ref<B>['ask'],
     get seen() {
-      return now
+      return tokens.token
     },
   }
 }

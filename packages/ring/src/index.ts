@@ -10,7 +10,8 @@ export {
   stated,
   type Stated,
 } from './available.ts'
-export { Behind, TooFewCopies } from './available/copied-actor.ts'
+export { Behind } from './available/copied-actor.ts'
+export { TooFewCopies } from './available/key-turn.ts'
 export type { Owner } from './available/copy-group.ts'
 export { copies, sharded } from './sharded.ts'
 export type { ShardOptions } from './sharded.ts'

@@ -94,8 +94,8 @@ class Intercepted implements Asker, Reply {
     if (this.#relay !== undefined) return this.#relay
     const core = this.#core
     const relay = (this.#relay = new Relay(core, this.#actor, this.#method, this.sender, this.chain))
-    const done = this.#interceptor.deferred()
-    relay.promise().then(done, done)
+    const release = this.#interceptor.deferred()
+    relay.promise().then(release, release)
     relay.onValue = value => this.#answer(value)
     relay.onError = error => this.reject(error)
     relay.begin()

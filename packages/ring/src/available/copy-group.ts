@@ -1,30 +1,26 @@
-// What a node has of a group of copies: its copies of shards, the actors of their keys, and the ways to the hosts on
-// other nodes.
+// What a node has of a group of copies: its copies of shards, and the hosts on other nodes that they speak with.
 //
-//   message for a key ─▶ the first owner of its shard that can be reached ─▶ the key's actor there
-//
-// Invariants: who owns a shard follows from the members, which all nodes tell each other. Messages for a shard go on to
-// where they went before, until another owner has all that was there: so nobody sees less than before when a node comes
-// back. A node that is gone stays a member for GIVEN_UP ms, as it may come back with its disk.
+// Invariants: who owns a shard follows from the members, which all nodes tell each other. A node that is gone stays a
+// member for GIVEN_UP ms, as it may come back with its disk. A message that cannot be sent counts as lost: it never
+// fails a save, which all keys of a shard share.
 import {
   after,
   type AnyBehavior,
-  type AnyRef,
   type Context,
   InvalidCall,
-  type Later,
+  NotSendable,
   type Ref,
   select,
   settled,
+  TurnEnded,
 } from '@troupe/actors'
 import {
   behaviorNamed,
   clock,
-  handlerOf,
   isGone,
-  keyed,
   lasting,
-  patience,
+  type LastingScope,
+  lastingScope,
   seal,
   type Sealed,
   type Site,
@@ -33,26 +29,29 @@ import {
 } from '@troupe/actors/hosting'
 import { Copy } from '../copies/copy.ts'
 import { Members, type MemberTable } from '../copies/members.ts'
-import { type AnswerPart, type Legacy, type Message, noCopy } from '../copies/messages.ts'
+import { type AnswerPart, type Legacy, type Message, noCopy, type Remains } from '../copies/messages.ts'
 import type { Reach } from '../copies/spread.ts'
 import { Heard, Summaries, type Summary } from '../copies/summary.ts'
-import type { UntypedRef } from '../hosting/keyed-actor.ts'
-import { common, copyOf, covers, type Seen, without } from '../mergeable/seen.ts'
-import { copiedActor, type CopyHost, SESSION, STATED } from './copied-actor.ts'
+import { countMissing } from '../copies/writer.ts'
+import { common, type Seen } from '../mergeable/seen.ts'
+import type { ValueRules } from '../mergeable/values.ts'
+import { AnswerStream } from './answer-stream.ts'
+import type { CopyHost } from './copied-actor.ts'
 import { CopyStore } from './copy-store.ts'
-import { copyWay } from './gateway.ts'
+import { KeyActors } from './key-actors.ts'
 import { giveTo, type Heir, inherits, type ShardLegacy } from './legacy.ts'
 import { LayeredState } from './layered-state.ts'
+import { type RoutedCalls, Router, type RouterHost } from './router.ts'
 import { type CopySettings, HOST, hostOn } from './settings.ts'
+import { nameOfKey, valueRules } from './value-rules.ts'
 
 /** What hosts say to each other. */
-export interface HostCalls extends Heir {
+export interface HostCalls extends Heir, RoutedCalls {
   /** One has found another: who it is, and who it knows. It answers once, behind all that its copies have to say. */
   meet(id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll: boolean): void
   hear(from: string, shard: number, message: Message): void
   /** What all copies of a node have. Earlier releases do not know this, and hear of one shard at a time. */
   hearAll(from: string, summary: Summary): void
-  run(hops: number, key: string, method: string, ...args: unknown[]): unknown
 }
 export type GroupContext = Context<unknown, 'ended' | 'changed' | 'merged' | 'broken'>
 
@@ -64,20 +63,6 @@ interface Peer {
   hasMet: boolean
   /** It knows summaries. */
   readonly hearsAll: boolean
-}
-interface Child {
-  readonly ref: UntypedRef
-  used: number
-}
-/** A call that may be made again, and is on its way to another node. */
-interface Call {
-  readonly key: string
-  readonly method: string
-  readonly args: readonly unknown[]
-  readonly reply: Later<unknown>
-  readonly until: number
-  to: string
-  tries: number
 }
 /** How one node is with the group. */
 export interface Owner {
@@ -105,44 +90,50 @@ const LAST = 3_000
 const CHUNK = 50
 /** Bytes */
 const STAND_IN = 2 ** 30
-/** How often a message is passed on, at most: two nodes may differ in who is first. */
-const HOPS = 2
+/** The first release whose hosts take an answer in parts of a limited size. */
+const STREAMED_ANSWERS = 9
 
 export class CopyGroup implements CopyHost {
   readonly settings: CopySettings
   readonly node: string
-  #ctx: GroupContext
-  readonly #inner: AnyBehavior
+  readonly actors: KeyActors
+  readonly router: Router
+  readonly #ctx: GroupContext
+  /** For all that may happen while the host ends, when its context is over. */
+  readonly #scope: LastingScope
+  readonly #values: ValueRules
   readonly states: LayeredState
   readonly #store: CopyStore
   readonly #members: Members
   readonly #copies = new Map<number, Copy<object>>()
   /** Bytes that have come for shards that it does not own, since each has a copy here. */
   readonly #standIn = new Map<number, number>()
-  readonly #children = new Map<string, Child>()
+  /** Those whose states are changing, perhaps outside of any turn. */
+  readonly #changing = new Set<Copy<object>>()
   readonly #peers = new Map<string, Peer>()
   readonly #summaries: Summaries
   readonly #heard = new Map<string, Heard>()
   #sites: readonly Site[] = []
   /** Since when each member is gone. */
   readonly #gone = new Map<string, number>()
-  /** Where messages for a shard go; and what the next owner has to have before they go there. */
-  readonly #ways = new Map<number, string>()
-  readonly #next = new Map<number, { readonly to: string; readonly seen: Seen }>()
-  readonly #calls = new Set<Call>()
+  /** By node: the answers on their way to its host. */
+  readonly #streams = new Map<string, { readonly to: string; readonly stream: AnswerStream }>()
+  /** By node: when a part of a long answer last came from there. */
+  readonly #transfers = new Map<string, number>()
   #merged = new Set<string>()
   readonly #began: number
   readonly #life: string
   #births = 0
   #isFew = false
   #isOver = false
+  #isClosed = false
 
   static async open(ctx: GroupContext, settings: CopySettings): Promise<CopyGroup> {
     const inner = await behaviorNamed(ctx, settings.behavior)
     const states = new LayeredState(settings.group, inner, settings.init)
-    const broken = (error: Error): void =>
-      (ctx.self as unknown as Ref<{ broken(why: string): void }>).tell.broken(error.message)
-    const store = await CopyStore.open(ctx, settings.group, settings.isDurable, broken)
+    const self = ctx.self as unknown as Ref<{ broken(why: string): void }>
+    const broken = (error: Error): void => self.tell.broken(error.message)
+    const store = await CopyStore.open(lastingScope(ctx), settings.group, settings.isDurable, broken)
     return new CopyGroup(ctx, settings, inner, states, store)
   }
   private constructor(
@@ -154,7 +145,7 @@ export class CopyGroup implements CopyHost {
   ) {
     this.#ctx = ctx
     this.settings = settings
-    this.#inner = inner
+    this.#scope = lastingScope(ctx)
     this.states = states
     this.#store = store
     this.#members = new Members(settings.copies, store.loadMembers())
@@ -164,6 +155,16 @@ export class CopyGroup implements CopyHost {
     this.#sites = sites(ctx, 'changed')
     const { name, zone } = this.#sites[0]!
     this.node = nameOf(name)
+    this.actors = new KeyActors(ctx, this.#scope, inner, settings)
+    this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
+    const host: RouterHost = {
+      node: this.node,
+      settings,
+      reach: shard => this.#reach(shard),
+      copyOf: shard => this.#copies.get(shard),
+      hostAt: node => this.#peerAt(node)?.ref,
+    }
+    this.router = new Router(this.#scope, host, inner, this.actors)
     this.#members.set(this.node, true, zone)
     this.#remember()
     for (const shard of store.shards) this.#copyAt(shard)
@@ -172,14 +173,21 @@ export class CopyGroup implements CopyHost {
 
   // ── how it ends ────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * `ctx`: that of the hook. `isForGood`: its node ends, or this group does here; else another host goes on with what is
-   * on the disk.
-   */
-  async close(ctx: GroupContext, isForGood: boolean): Promise<void> {
-    this.#ctx = ctx
+  /** `isForGood`: its node ends, or this group does here; else another host goes on with what is on the disk. */
+  async close(isForGood: boolean): Promise<void> {
+    this.#isClosed = true
+    this.actors.close()
+    for (const { stream } of this.#streams.values()) stream.close()
+    for (const copy of this.#copies.values()) this.#closeCopy(copy)
     if (isForGood && !this.#isOver) await this.#handOver()
     await this.#store.close()
+  }
+  #closeCopy(copy: Copy<object>): void {
+    copy.flush()
+    copy.close(key => {
+      const why = 'this node has given up the copy that the state belongs to; change ctx.state in a handler'
+      return new TurnEnded(`${nameOfKey(this.settings.group, key)}: ${why}`)
+    })
   }
   async #handOver(): Promise<void> {
     const heirs = new Set(this.#sites.filter(inherits).map(({ name }) => nameOf(name)))
@@ -192,9 +200,10 @@ export class CopyGroup implements CopyHost {
   /** The others have declared this node down: no turn begins any more, and what they lack is given. */
   async leave(): Promise<Sealed | undefined> {
     this.#isOver = true
-    await Promise.all([...this.#children.values()].map(({ ref }) => ref.stop()))
+    await this.actors.stopAll()
+    for (const copy of this.#copies.values()) this.#closeCopy(copy)
     const legacies = this.#legacies(() => true)
-    return legacies.length === 0 ? undefined : seal(this.#ctx, legacies)
+    return legacies.length === 0 ? undefined : seal(this.#scope, legacies)
   }
   get isOver(): boolean {
     return this.#isOver
@@ -236,13 +245,16 @@ export class CopyGroup implements CopyHost {
   withinReach(key: string): number {
     return this.#reach(this.shardOf(key)).nodes.length
   }
+  keepAwake(key: string): () => void {
+    return this.actors.keepAwake(key)
+  }
   #owns(shard: number): boolean {
     return this.#members.ownersOf(shard).includes(this.node)
   }
   #copyAt(shard: number): Copy<object> {
     const known = this.#copies.get(shard)
     if (known !== undefined) return known
-    const ctx = this.#ctx
+    const scope = this.#scope
     const { merged, write } = this.settings
     const copy = new Copy<object>({
       make: () => this.states.make(),
@@ -252,22 +264,70 @@ export class CopyGroup implements CopyHost {
       reach: this.#reach(shard),
       write,
       hands: {
-        send: (to, message) => this.#peerAt(to)?.ref.tell.hear(this.node, shard, message),
+        changing: () => this.#flushSoon(copy),
+        send: (to, message) => this.#send(to, shard, message),
+        stream: (to, round, answer, remains) => this.#stream(to, shard, round, answer, remains),
         keep: (entries, whole) => {
-          if (!this.#owns(shard)) this.#standIn.set(shard, this.#standInFor(shard) + seal(ctx, entries).bytes.length)
+          if (!this.#owns(shard)) this.#standIn.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
           this.#store.keep(shard, entries, whole, () => copy.keptAll())
         },
         ...(merged !== undefined && { merged: (keys: readonly string[]) => this.#tellMerged(keys) }),
       },
-      now: () => clock(ctx),
-      time: () => ctx.now(),
+      now: () => clock(scope),
+      time: () => scope.now(),
       chunk: CHUNK,
       patience: ON_ITS_WAY,
+      transferAt: from => this.#transfers.get(from) ?? -Infinity,
+      values: this.#values,
       saved: this.#store.load(shard),
       isFull: () => this.#isFull,
     })
     this.#copies.set(shard, copy)
     return copy
+  }
+  /** A turn commits its own changes. This is for those of callbacks, and of handlers that run on after their turn. */
+  #flushSoon(copy: Copy<object>): void {
+    if (this.#changing.size === 0) queueMicrotask(() => this.#flush())
+    this.#changing.add(copy)
+  }
+  #flush(): void {
+    for (const copy of this.#changing) {
+      copy.flush()
+      this.#changing.delete(copy)
+    }
+  }
+  #send(to: string, shard: number, message: Message): void {
+    try {
+      this.#peerAt(to)?.ref.tell.hear(this.node, shard, message)
+    } catch (error) {
+      // a change that is too large for one message reaches the other node in an answer
+      if (message.is !== 'change') this.#reportUnsent(to, shard, error)
+    }
+  }
+  #stream(to: string, shard: number, round: string, answer: string, remains: Remains): boolean {
+    const peer = this.#peerAt(to)
+    const release = this.#sites.find(({ id }) => id === peer?.id)?.release ?? 0
+    if (peer === undefined || release < STREAMED_ANSWERS || this.#isClosed) return false
+    if (this.#streams.get(to)?.to !== peer.ref.id) {
+      this.#streams.get(to)?.stream.close()
+      const { ask } = lasting(peer.ref).with({ deadline: Infinity })
+      const stream = new AnswerStream({
+        send: (shard, message) => ask.hear(this.node, shard, message),
+        sizeOf: value => seal(this.#scope, value).bytes.length,
+        failed: (shard, error) => this.#reportUnsent(to, shard, error),
+      })
+      this.#streams.set(to, { to: peer.ref.id, stream })
+    }
+    this.#streams.get(to)!.stream.add(shard, round, answer, remains)
+    return true
+  }
+  /** Other failures are those of a node that has gone, or are reported there. */
+  #reportUnsent(to: string, shard: number, error: unknown): void {
+    if (error instanceof NotSendable)
+      this.#scope.log.error(
+        `${this.settings.group}: node '${to}' cannot be sent what it lacks of shard ${shard}`,
+        error,
+      )
   }
 
   #standInFor(shard: number): number {
@@ -287,7 +347,7 @@ export class CopyGroup implements CopyHost {
     const peer = this.#peers.get(name)
     const site = this.#sites.find(one => nameOf(one.name) === name)
     const isThere =
-      peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#ctx, peer.ref)
+      peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
     return isThere ? peer : undefined
   }
   #reach(shard: number): Reach {
@@ -299,14 +359,10 @@ export class CopyGroup implements CopyHost {
   }
   /** Nodes have come, gone, or cannot be heard. */
   changed(): void {
-    this.#sites = sites(this.#ctx)
+    this.#sites = sites(this.#scope)
     for (const [shard, copy] of this.#copies) copy.reaches(this.#members.ownersOf(shard), this.#reach(shard))
-    for (let shard = 0; shard < this.settings.shards; shard++) {
-      if (this.#owns(shard)) this.#copyAt(shard)
-      this.#choose(shard)
-    }
-    for (const call of this.#calls)
-      if (call.to !== this.node && this.#peerAt(call.to) === undefined) this.#callAgain(call)
+    for (let shard = 0; shard < this.settings.shards; shard++) if (this.#owns(shard)) this.#copyAt(shard)
+    this.router.changed()
     this.#warn()
   }
   #warn(): void {
@@ -316,8 +372,8 @@ export class CopyGroup implements CopyHost {
     if (isFew === this.#isFew) return
     this.#isFew = isFew
     if (isFew)
-      this.#ctx.log.warn(`${group}: fewer than ${wanted} nodes can be reached: changes are kept by those that can`)
-    else this.#ctx.log.info(`${group}: enough nodes can be reached again`)
+      this.#scope.log.warn(`${group}: fewer than ${wanted} nodes can be reached: changes are kept by those that can`)
+    else this.#scope.log.info(`${group}: enough nodes can be reached again`)
   }
   /** Looks for the hosts that it does not know yet. */
   async seek(): Promise<void> {
@@ -351,7 +407,7 @@ export class CopyGroup implements CopyHost {
   }
   /** Whether it knows what the others have, as far as there are any. */
   get isReady(): boolean {
-    if (clock(this.#ctx) - this.#began > MEETING) return true
+    if (clock(this.#scope) - this.#began > MEETING) return true
     return this.#sites.every(
       ({ self, state, name }) => self || state === 'suspect' || this.#peers.get(nameOf(name))?.hasMet === true,
     )
@@ -363,12 +419,13 @@ export class CopyGroup implements CopyHost {
     if (isNew) this.#remember()
   }
   hear(from: string, shard: number, message: Message): void {
+    if (message.is === 'news' && message.of > 1) this.#transfers.set(from, clock(this.#scope))
     // who owns nothing of it has no copy, unless somebody needs it
     const copy = this.#owns(shard) || message.is === 'change' ? this.#copyAt(shard) : this.#copies.get(shard)
     if (copy !== undefined) copy.receive(from, message)
     else if (message.is === 'has' && message.asks === true)
       this.#peerAt(from)?.ref.tell.hear(this.node, shard, noCopy(message))
-    if (message.is === 'has' && this.#next.has(shard)) this.#choose(shard)
+    if (message.is === 'has') this.router.heard(shard)
   }
   hearAll(from: string, summary: Summary): void {
     const heard = this.#heard.get(from) ?? new Heard()
@@ -394,7 +451,7 @@ export class CopyGroup implements CopyHost {
     const byShard = peers.flatMap(({ name, hearsAll }) => (hearsAll ? [] : [name]))
     for (const copy of this.#copies.values()) copy.announce(byShard)
     this.#summaries.take(new Map([...this.#copies].map(([shard, copy]) => [shard, copy.word])))
-    const now = clock(this.#ctx)
+    const now = clock(this.#scope)
     for (const { name, ref, hearsAll } of peers)
       if (hearsAll) ref.tell.hearAll(this.node, this.#summaries.next(name, now, this.#heard.get(name)))
   }
@@ -407,15 +464,16 @@ export class CopyGroup implements CopyHost {
     for (const [shard, copy] of this.#copies) {
       if (round % 10 === 0) copy.tidy()
       if (!copy.isOver) continue
+      this.#closeCopy(copy)
       this.#copies.delete(shard)
       this.#standIn.delete(shard)
       this.#store.forget(shard)
     }
-    this.#endIdle()
+    this.actors.endIdle()
     await this.seek()
   }
   #dropGone(): void {
-    const now = clock(this.#ctx)
+    const now = clock(this.#scope)
     const here = new Set(this.#sites.map(({ name }) => nameOf(name)))
     for (const name of this.#members.names) {
       if (here.has(name)) this.#gone.delete(name)
@@ -426,6 +484,9 @@ export class CopyGroup implements CopyHost {
   #drop(name: string): void {
     this.#gone.delete(name)
     this.#heard.delete(name)
+    this.#transfers.delete(name)
+    this.#streams.get(name)?.stream.close()
+    this.#streams.delete(name)
     if (!this.#members.set(name, false)) return
     this.#remember()
     for (const { ref } of this.#peers.values()) this.#greet(ref, true)
@@ -452,147 +513,29 @@ export class CopyGroup implements CopyHost {
         const copy = this.#copies.get(shard)
         const heard = copy?.heardOf(node)
         heardAt = Math.max(heardAt, heard?.heardAt ?? -Infinity)
-        if (copy !== undefined && node !== this.node) behind += lacking(heard?.seen ?? new Map(), copy.seen)
+        if (copy !== undefined && node !== this.node) behind += countMissing(heard?.seen ?? new Map(), copy.seen)
       }
       return {
         node,
         shards: own.length,
         behind,
-        silent: heardAt === Infinity ? 0 : Math.round(clock(this.#ctx) - heardAt),
+        silent: heardAt === Infinity ? 0 : Math.round(clock(this.#scope) - heardAt),
       }
     })
   }
 
-  // ── the way of a message ───────────────────────────────────────────────────────────────────────────────────────
+  // ── the handler `merged` ───────────────────────────────────────────────────────────────────────────────────────
 
-  #seenAt(node: string, shard: number): Seen {
-    const copy = this.#copies.get(shard)
-    return (node === this.node ? copy?.kept : copy?.heardOf(node)?.seen) ?? new Map()
-  }
-  /** Where messages for a shard go from now on. */
-  #choose(shard: number): string {
-    const { nodes, owners } = this.#reach(shard)
-    const able = nodes.slice(0, Math.max(1, owners))
-    const [first] = able as [string]
-    const now = this.#ways.get(shard)
-    // who owns nothing of it does not know who is behind: whom it asks does
-    if (now === first || !this.#copies.has(shard)) return this.#go(shard, first)
-    if (now === undefined || !able.includes(now)) {
-      const all = able.map(node => this.#seenAt(node, shard))
-      const best = able.find((_, at) => all.every(seen => covers(all[at]!, seen)))
-      return this.#go(shard, best ?? able.find((_, at) => all[at]!.size > 0) ?? first)
-    }
-    const next = this.#next.get(shard)
-    if (next?.to !== first) this.#next.set(shard, { to: first, seen: copyOf(this.#seenAt(now, shard)) })
-    return covers(this.#seenAt(first, shard), this.#next.get(shard)!.seen) ? this.#go(shard, first) : now
-  }
-  #go(shard: number, to: string): string {
-    this.#next.delete(shard)
-    this.#ways.set(shard, to)
-    return to
-  }
-  #where(key: string, method: string): string {
-    if (this.settings.copies === Infinity && this.#rules(method)?.readonly === true) return this.node
-    const shard = this.shardOf(key)
-    return this.#ways.get(shard) ?? this.#choose(shard)
-  }
-  #rules(method: string): { readonly readonly?: boolean; readonly idempotent?: boolean } | undefined {
-    return (this.#inner as { options?: Record<string, { readonly?: boolean; idempotent?: boolean }> }).options?.[method]
-  }
-
-  route(ctx: GroupContext, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
-    const called = handlerOf(ctx, method, false)
-    const own = called === method ? args : args.slice(1) // who calls comes first
-    const handler = called === STATED ? (own[0] as string) : called === SESSION ? (own[1] as string) : called
-    const to = hops >= HOPS ? this.node : this.#where(key, handler)
-    const peer = to === this.node ? undefined : this.#peerAt(to)
-    if (peer === undefined) return ctx.forward(this.#child(key), method, ...args)
-    const { readonly, idempotent } = this.#rules(handler) ?? {}
-    const ms = patience(ctx)
-    if (ms === Infinity || (readonly !== true && idempotent !== true))
-      return ctx.forward(peer.ref, 'run', hops + 1, key, method, ...args)
-    // it may run twice: so it need not wait for a node that is lost meanwhile
-    const reply = ctx.later<unknown>()
-    const call: Call = { key, method, args, reply, until: clock(ctx) + ms, to, tries: 0 }
-    this.#calls.add(call)
-    this.#ask(
-      call,
-      lasting(peer.ref)
-        .with({ deadline: ms })
-        .ask.run(hops + 1, key, method, ...args),
-    )
-    return reply
-  }
-  #callAgain(call: Call): void {
-    const ms = call.until - clock(this.#ctx)
-    if (ms <= 0) return void this.#calls.delete(call)
-    const { key, method, args } = call
-    call.to = this.#choose(this.shardOf(key))
-    const peer = call.to === this.node ? undefined : this.#peerAt(call.to)
-    if (peer !== undefined)
-      this.#ask(
-        call,
-        lasting(peer.ref)
-          .with({ deadline: ms })
-          .ask.run(HOPS, key, method, ...args),
-      )
-    else this.#ask(call, lasting(this.#child(key)).with({ deadline: ms }).ask[method]!(...args))
-  }
-  /** The first answer counts; a failure only of the last try. */
-  #ask(call: Call, asked: Promise<unknown>): void {
-    const tries = ++call.tries
-    asked.then(
-      value => this.#calls.delete(call) && call.reply.resolve(value),
-      (error: Error) => call.tries === tries && this.#calls.delete(call) && call.reply.reject(error),
-    )
-  }
-
-  // ── actors of keys ─────────────────────────────────────────────────────────────────────────────────────────────
-
-  #child(key: string): UntypedRef {
-    const known = this.#children.get(key)
-    if (known !== undefined && !isGone(this.#ctx, known.ref)) {
-      known.used = clock(this.#ctx)
-      return known.ref
-    }
-    const as = keyed(this.#ctx, this.#inner, copyWay, this.settings.group).at(key) as AnyRef
-    const ref = this.#ctx.spawn(copiedActor(this.#inner, undefined), undefined, {
-      as,
-      pinned: true,
-    }) as unknown as UntypedRef
-    this.#children.set(key, { ref, used: clock(this.#ctx) })
-    this.#ctx.watch(ref, 'ended', key, ref.id)
-    return ref
-  }
-  ended(key: string, id: string): void {
-    if (this.#children.get(key)?.ref.id === id) this.#children.delete(key)
-  }
-  /** Its state stays. */
-  async stop(key: string, drain: boolean): Promise<void> {
-    await this.#children.get(key)?.ref.stop({ drain })
-  }
-  #endIdle(): void {
-    const before = clock(this.#ctx) - this.settings.idle
-    for (const { ref, used } of this.#children.values())
-      if (used < before) void ref.stop({ drain: true }).catch(() => {})
-  }
   #tellMerged(keys: readonly string[]): void {
+    if (keys.length === 0 || this.#isOver) return
     if (this.#merged.size === 0) (this.#ctx.self as unknown as Ref<{ merged(): void }>).tell.merged()
     for (const key of keys) this.#merged.add(key)
   }
   merged(): void {
     const keys = this.#merged
     this.#merged = new Set()
-    for (const key of keys) this.#child(key).tell[this.settings.merged!]!()
+    for (const key of keys) this.actors.send(key, actor => actor.tell[this.settings.merged!]!())
   }
 }
 
 const nameOf = (name: string): string => (name === '' ? ALONE : name)
-
-/** How many changes are in `all` and not in `seen`. */
-function lacking(seen: Seen, all: Seen): number {
-  let count = 0
-  for (const ranges of without(all, seen).values())
-    for (let at = 0; at < ranges.length; at += 2) count += ranges[at + 1]! - ranges[at]! + 1
-  return count
-}

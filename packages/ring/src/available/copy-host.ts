@@ -39,7 +39,7 @@ export const copyHost = behavior(import.meta, {
     await ctx.state.group.seek()
   },
   async stopping(ctx, why) {
-    await ctx.state.group?.close(ctx as unknown as GroupContext, why === 'stopped')
+    await ctx.state.group?.close(why === 'stopped')
   },
   handlers: {
     /** Replies when it is ready; with what is different, where the group has other settings. */
@@ -50,7 +50,7 @@ export const copyHost = behavior(import.meta, {
     },
     route: (ctx, key: string, method: string, ...args: unknown[]) => route(ctx, 0, key, method, args),
     run: (ctx, hops: number, key: string, method: string, ...args: unknown[]) => route(ctx, hops, key, method, args),
-    stopKey: (ctx, key: string, drain: boolean) => ctx.state.group!.stop(key, drain),
+    stopKey: (ctx, key: string, drain: boolean) => ctx.state.group!.actors.stop(key, drain),
     /** `hearsAll`: undefined from earlier releases. */
     meet(ctx, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll?: boolean): void {
       ctx.state.group!.meet(ctx.sender as unknown as Ref<HostCalls>, id, name, members, isAnswer, hearsAll)
@@ -70,7 +70,7 @@ export const copyHost = behavior(import.meta, {
     hearAll: (ctx, from: string, summary: Summary): void => ctx.state.group!.hearAll(from, summary),
     changed: (ctx): void => ctx.state.group!.changed(),
     beat: (ctx): Promise<void> => ctx.state.group!.beat(++ctx.state.rounds),
-    ended: (ctx, key: string, id: string): void => ctx.state.group!.ended(key, id),
+    ended: (ctx, key: string, id: string): void => ctx.state.group!.actors.ended(key, id),
     merged: (ctx): void => ctx.state.group!.merged(),
     /** What it had told others is on the disk; the next life begins with that. */
     broken(_, why: string): never {
@@ -108,7 +108,7 @@ function route(
   if (!group.isReady) return ready(ctx).then(() => route(ctx, hops, key, method, args))
   if (method === OWNERS) return group.owners()
   if (method === REPLACE) return replace(ctx, group, args[0] as string)
-  return group.route(ctx, hops, key, method, args)
+  return group.router.route(ctx, hops, key, method, args)
 }
 function replace(ctx: Ctx, group: CopyGroup, node: string): Later<unknown> {
   const reply = ctx.later<unknown>()

@@ -17,7 +17,9 @@ interface Log {
   since: number
 }
 /** Bytes that come behind a snapshot before there is another one, at least. */
-const LITTLE = 1 << 18
+const LITTLE = 1 << 15
+/** Bytes of a file. A store keeps two or three files of dead records before it cleans up, and each group has a store. */
+const SEGMENT_BYTES = 2 ** 21
 const MEMBERS = 'members'
 type By = Pick<Context, 'lookup'>
 
@@ -36,7 +38,8 @@ export class CopyStore {
   static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<CopyStore> {
     const { dataDir } = surroundings(by)
     if (!isDurable || dataDir === undefined) return new CopyStore(by, undefined, failed)
-    return new CopyStore(by, await openStore(`${dataDir}/available/${encodeURIComponent(group)}`), failed)
+    const folder = `${dataDir}/available/${encodeURIComponent(group)}`
+    return new CopyStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed)
   }
   /** The shards that have something here. */
   get shards(): number[] {
@@ -60,7 +63,7 @@ export class CopyStore {
     this.#logs.set(name, {
       next: first + votes.length,
       whole: snapshot?.state.length ?? 0,
-      since: isWhole ? 0 : Infinity,
+      since: isWhole ? (there as Uint8Array[]).reduce((sum, { length }) => sum + length, 0) : Infinity,
     })
     return {
       snapshot: snapshot && this.#unsealed(snapshot.state),

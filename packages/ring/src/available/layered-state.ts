@@ -7,7 +7,7 @@
 // wrapper has per copy is told to nobody. It begins with the key's actor, and ends with it.
 import { type AnyBehavior, InvalidCall } from '@troupe/actors'
 import { type Layer, layersOf } from '@troupe/actors/hosting'
-import { isMergeable, united } from '../mergeable/mergeable.ts'
+import { isMergeable, isReplicated, united } from '../mergeable/mergeable.ts'
 
 export class LayeredState {
   readonly #behavior: AnyBehavior
@@ -15,7 +15,7 @@ export class LayeredState {
   /** By a state that merges: the parts that it was made of, by layer. */
   readonly #parts = new WeakMap<object, readonly unknown[]>()
   /** By a state that turns work on: the one that merges. */
-  readonly #merged = new WeakMap<object, object>()
+  readonly #merged = new WeakMap<object, object | undefined>()
 
   /** Throws InvalidCall where the copies of a layer cannot merge. */
   constructor(group: string, behavior: AnyBehavior, init: unknown) {
@@ -23,7 +23,10 @@ export class LayeredState {
     this.#init = init
     const layers = layersOf(behavior, behavior.state(init))
     const wrong = layers.find(layer => !isOwn(layer) && !isMergeable(layer.state))
-    if (wrong === undefined) return
+    if (wrong === undefined) {
+      checkUnshared(group, [...layers, ...layersOf(behavior, behavior.state(init))])
+      return
+    }
     const isWrapper = wrong !== layers.at(-1)
     throw new InvalidCall(
       `available '${group}': copies of ${isWrapper ? 'the wrapper ' : ''}'${wrong.name}' cannot merge: make its state with mergeable({ … }), from @troupe/ring/mergeable${isWrapper ? '. If each copy may have a state of its own, as a cache may, declare the wrapper with perCopy: true' : ''}`,
@@ -61,15 +64,29 @@ export class LayeredState {
     this.#merged.set(state, merged)
     return state
   }
+  /** Whether `last`, the state of the turn before, was replaced since by code outside of any turn. */
+  isForeign(last: unknown): boolean {
+    return last !== undefined && !this.#merged.has(last as object) && !isReplicated(last)
+  }
   /** Whether a turn has put something else in the place of what merges: the other copies would never hear of that. */
   isReplaced(merged: object, before: unknown, now: unknown): boolean {
     const parts = this.#parts.get(merged)
     if (now !== before || parts === undefined) return now !== before
     const layers = layersOf(this.#behavior, now)
     const isWrong = layers.some((layer, at) => !isOwn(layer) && layer.state !== parts[at])
-    if (isWrong) this.#merged.delete(now as object) // the next turn gets what merges again
+    if (isWrong) this.#merged.set(now as object, undefined) // the next turn gets what merges again
     return isWrong
   }
+}
+
+/** A field belongs to one state: of one that all keys shared, only one key would tell the other copies. */
+function checkUnshared(group: string, layers: readonly Layer[]): void {
+  const fields = layers.flatMap(layer => (isOwn(layer) ? [] : Object.entries(layer.state as object)))
+  const shared = fields.find(([, field], at) => fields.findIndex(([, other]) => other === field) < at)
+  if (shared !== undefined)
+    throw new InvalidCall(
+      `available '${group}': the field '${shared[0]}' is used twice: make each field inside state(), which is called for each key`,
+    )
 }
 
 /** Whether each copy has its own; a wrapper without a state has nothing to merge. */

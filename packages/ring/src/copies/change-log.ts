@@ -3,6 +3,7 @@
 // Invariants: the changes of a writer are in order. Of a key the last one is enough.
 import type { Seen } from '../mergeable/seen.ts'
 import type { Logged } from './journal.ts'
+import { isGap } from './writer.ts'
 
 /** By writer: its last change of a key. */
 type Last = Map<string, number>
@@ -60,12 +61,15 @@ function add(keys: Map<string, Last>, writer: string, { key, number }: Logged): 
   const last = keys.get(key) ?? new Map<string, number>()
   if (!last.has(writer)) keys.set(key, last.set(writer, number))
 }
-/** The first number in these ranges that is not in the others. */
+/** The first change in these ranges that is not in the others. A gap that was closed has none. */
 function firstMissing(ranges: readonly number[] = [], others: readonly number[] = []): number {
   for (let at = 0; at < ranges.length; at += 2) {
     let next = ranges[at]!
-    for (let o = 0; o < others.length; o += 2)
-      if (others[o]! <= next && next <= others[o + 1]!) next = others[o + 1]! + 1
+    for (let o = 0; o < others.length; o += 2) {
+      const isClosedGap =
+        o > 0 && next === others[o - 1]! + 1 && others[o]! <= ranges[at + 1]! && isGap(next, others[o]! - 1)
+      if (isClosedGap || (others[o]! <= next && next <= others[o + 1]!)) next = others[o + 1]! + 1
+    }
     if (next <= ranges[at + 1]!) return next
   }
   return Infinity

@@ -3,21 +3,22 @@
 //   a turn has ended ── kept on disk ── change ──▶ the others ── has ──▶ on `write` disks: its caller is answered
 //   in a steady beat ── has ─────▶ whoever lacks something of that ── want ──▶ ── news ──▶ it has that, too
 //
-// Invariants: 1. What a copy says that it has seen is on its disk, with its effects. 2. Changes are numbered under a
-// name that one life of one copy has at a time. A later life takes it up only if no owner knows more of it than its
-// disk does: so no number comes twice. 3. A copy that is no owner ends once every owner has all of it: so stand-ins,
-// and nodes that were given up, hand over what they took. 4. What is left of a deletion goes only once its writer has
-// dropped it. 5. A change has its own effects and no others: whoever lacks one has nothing of it, and asks.
-import { allOf, changesOf, isEmpty, type Part, sweep, take, writtenBy } from '../mergeable/mergeable.ts'
-import { common, copyOf, covers, type Event, hasSeen, seeAll, type Seen, without } from '../mergeable/seen.ts'
+// Invariants: 1. What a copy says that it has seen is on its disk, with its effects. 2. Every change of a state is
+// stored and sent, whether a turn has made it or other code. 3. A copy that is no owner ends once every owner has all
+// of it: so stand-ins, and nodes that were given up, hand over what they took. 4. What is left of a deletion goes only
+// once its writer has dropped it. 5. A change has its own effects and no others: whoever lacks one has nothing of it,
+// and asks.
+import { allOf, type Part, take } from '../mergeable/mergeable.ts'
+import { common, copyOf, covers, type Event, hasSeen, see, seeAll, type Seen, without } from '../mergeable/seen.ts'
+import type { Refused } from '../mergeable/values.ts'
+import { reassembled } from './answer-parts.ts'
+import { CatchUp } from './catch-up.ts'
 import { ChangeLog } from './change-log.ts'
 import type { Entry, Saved, Snapshot } from './journal.ts'
 import { Legacies } from './legacies.ts'
 import {
   type Answer,
   type AnswerPart,
-  gather,
-  type Gathered,
   inParts,
   type Legacy,
   type Message,
@@ -25,45 +26,23 @@ import {
   type Remains,
   type Word,
 } from './messages.ts'
+import { Milestones } from './milestones.ts'
+import { type Peer, updated } from './peers.ts'
 import type { Place } from './place.ts'
-import { type Answered, type Reach, Spread, Turn } from './spread.ts'
+import { type Answered, type Change, type Reach, Spread, Turn } from './spread.ts'
+import { States } from './states.ts'
+import { ReplicaWriter } from './writer.ts'
 
-/** Another copy, as it has last said. */
-interface Other {
-  names: readonly string[]
-  seen: Seen
-  tidied: Seen | undefined
-  /** By its clock, in which life of it; and when that came, by this one's. */
-  at: number
-  life: string | undefined
-  heardAt: number
-  /** By this copy's clock: it has said what it has on its disk after that. */
-  answered: number
-  /** By this copy's clock: all that it had on its disk then is here. */
-  asOf: number
-  isFull: boolean
-  /** It was out of reach until now. */
-  isBack: boolean
-  /** What it had, and is not here, since when. */
-  lack: { readonly seen: Seen; readonly since: number } | undefined
-}
-/** A question on its way, and what has come of its answers. */
-interface Round {
-  readonly to: string
-  readonly id: string
-  readonly at: number
-  readonly got: Gathered
-}
-
-/** More than a copy numbers between two backups of its disk. */
-const BLOCK = 2 ** 30
+/** How long an answer may be silent before somebody is asked again, in times that a message takes. */
+const ANSWER_TIMEOUT_TRIPS = 8
 
 export class Copy<S extends object> {
   readonly #place: Place<S>
-  readonly #states = new Map<string, S>()
-  readonly #seen: Seen = new Map()
-  /** Of what has not come yet: events that others have replaced. */
-  readonly #over: Seen = new Map()
+  readonly #writer: ReplicaWriter
+  readonly #states: States<S>
+  /** Those of the writer. */
+  readonly #seen: Seen
+  readonly #over: Seen
   /** What is on the disk. */
   #kept: Seen
   /**
@@ -73,24 +52,15 @@ export class Copy<S extends object> {
   readonly #gone: Seen = new Map()
   readonly #log: ChangeLog
   readonly #spread: Spread
-  readonly #others = new Map<string, Other>()
-  /** Turns that wait for something, by key: each stretch between two waits is a change of its own. */
-  readonly #open = new Map<string, Set<Turn>>()
+  readonly #others = new Map<string, Peer>()
+  readonly #catchUp: CatchUp
+  readonly #milestones = new Milestones()
   /** Deletions up to there have been dropped here, as all owners had seen them. */
   #tidied: Seen | undefined
-  /** Keys that may have something to forget. */
-  readonly #untidy = new Set<string>()
   #owners: readonly string[]
   #reach: ReadonlySet<string>
   /** Who can be reached, as it was told. */
   #given: Reach
-
-  // ── what it writes under ──
-  /** `id`: the name. All states are written by it. */
-  readonly #writer: { id: string; next(): number; now(): number; readonly seen: Seen; readonly over: Seen }
-  #last = 0
-  /** Names of earlier lives, with their last numbers. */
-  readonly #spare = new Map<string, number>()
 
   // ── what is on its way to the disk ──
   #entries: Entry[] = []
@@ -100,13 +70,16 @@ export class Copy<S extends object> {
   #saving: { readonly seen: Seen; readonly replies: ReadonlySet<string>; readonly answers: (() => void)[] } | undefined
   #saves = 0
   #rounds = 0
-  #round: Round | undefined
   readonly #legacies = new Legacies()
 
   constructor(place: Place<S>) {
     const { node, life, owners, reach, write, hands, saved } = place
     this.#place = place
-    this.#writer = { id: life, next: () => ++this.#last, now: place.time, seen: this.#seen, over: this.#over }
+    this.#writer = new ReplicaWriter(life, place.time, name => this.#entries.push({ is: 'over', name }))
+    this.#seen = this.#writer.seen
+    this.#over = this.#writer.over
+    this.#states = new States(place, this.#writer, (key, part) => this.#record(key, part))
+    this.#catchUp = new CatchUp(ANSWER_TIMEOUT_TRIPS * place.patience, place.transferAt)
     this.#owners = owners
     this.#reach = new Set(reach.nodes)
     this.#given = reach
@@ -117,7 +90,7 @@ export class Copy<S extends object> {
     if (owners.includes(node)) this.#takeUp()
   }
   #load({ snapshot, entries }: Saved): void {
-    for (const [name, last] of snapshot?.names ?? []) this.#spare.set(name, last)
+    for (const [name, last] of snapshot?.names ?? []) this.#writer.restore(name, last)
     if (snapshot !== undefined) {
       for (const [key, part] of snapshot.states) take(this.state(key), part, true)
       // only now: what has been seen and is not there was deleted
@@ -126,13 +99,11 @@ export class Copy<S extends object> {
       seeAll(this.#gone, snapshot.gone)
     }
     for (const entry of entries) {
-      if (entry.is === 'over') this.#spare.delete(entry.name)
+      if (entry.is === 'over') this.#writer.forget(entry.name)
       else if (entry.is === 'news') this.#takeNews(entry)
       else {
         this.#takeChange(entry)
-        const [name, last] = entry.event
-        // turns of two keys may end in another order than they were numbered in
-        if (entry.isOwn) this.#spare.set(name, Math.max(last, this.#spare.get(name) ?? 0))
+        if (entry.isOwn) this.#writer.restore(...entry.event)
       }
     }
   }
@@ -140,7 +111,7 @@ export class Copy<S extends object> {
   // ── turns ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   get keys(): Iterable<string> {
-    return this.#states.keys()
+    return this.#states.all.keys()
   }
   /** What has been seen here. */
   get seen(): Seen {
@@ -154,63 +125,91 @@ export class Copy<S extends object> {
     return covers(this.#seen, seen)
   }
   state(key: string): S {
-    const known = this.#states.get(key)
-    if (known !== undefined) return known
-    const state = this.#place.make()
-    writtenBy(state, this.#writer)
-    this.#states.set(key, state)
-    this.#untidy.add(key)
-    return state
+    return this.#states.at(key)
   }
   /** A turn of this key waits for something, and will go on: say which one when it has ended. */
   waits(key: string): Turn {
-    const turn = new Turn()
-    const open = this.#open.get(key)
-    if (open === undefined) this.#open.set(key, new Set([turn]))
-    else open.add(turn)
-    this.#commit(key, turn)
+    const turn = this.#states.open(key, new Turn())
+    this.#states.commit(key)
     return turn
   }
   /**
-   * A turn of this key has ended: `answer` is called once all that it has changed is on as many disks as it is to be,
-   * and what it has seen on this one. `waited`: what `waits` gave, if it has waited.
+   * The reply of a turn is given later, by code that may be changing the key just now. Returns a turn to end once that
+   * code has ended. It stands for both, and for the changes between them that are not safe yet.
    */
-  ended(key: string, waited: Turn | undefined, answer: Answered): void {
-    const turn = waited ?? new Turn()
-    this.#commit(key, turn)
-    const open = this.#open.get(key)
-    if (open?.delete(turn) === true && open.size === 0) this.#open.delete(key)
+  resumes(key: string, earlier: Turn | undefined): Turn {
+    const turn = earlier?.fork() ?? new Turn()
+    for (const change of this.#spread.unsafeOf(key)) turn.add(change)
+    return this.#states.open(key, turn)
+  }
+  /** A turn of this key has ended. Returns why one of its changes could not be stored, if one could not. */
+  finish(key: string, turn: Turn): Refused | undefined {
+    const refused = this.#states.close(key, turn)
+    this.#sync()
+    return refused
+  }
+  /** Calls `answer` once all that a turn has changed is on as many disks as it is to be, and what it has seen on this one. */
+  whenSafe(turn: Turn, answer: Answered): void {
     this.#spread.wait(this.#nextSave, turn, answer)
     this.#sync()
     if (this.#saving === undefined) this.#spread.saved(this.#saves)
   }
-  /**
-   * What was changed since it was last asked for is a change of its own. Any of the turns that wait may have made it.
-   */
-  #commit(key: string, by?: Turn): void {
-    const state = this.#states.get(key)
-    const part = state && changesOf(state)
-    if (part === undefined) return
+  /** Both of these. `waited`: what `waits` or `resumes` gave. */
+  ended(key: string, waited: Turn | undefined, answer: Answered): void {
+    const turn = waited ?? new Turn()
+    this.finish(key, turn)
+    this.whenSafe(turn, answer)
+  }
+  /** Stores and sends what has changed since the last turn. */
+  flush(): void {
+    this.#states.commitAll()
+    this.#sync()
+  }
+  /** Nobody stores its changes any more: whoever still holds one of its states is refused, with this error. */
+  close(refusal: (key: string) => Error): void {
+    this.#states.refuse(refusal)
+  }
+  #record(key: string, part: Part): Change {
     // another key may have been changed since
     const event: Event = [this.#writer.id, part.seen.get(this.#writer.id)!.at(-1)!]
     this.#entries.push({ is: 'change', key, parts: [part], event, isOwn: true })
     this.#note(key, ...event)
-    const change = this.#spread.add(key, part, event, this.#nextSave)
-    for (const turn of new Set([...(this.#open.get(key) ?? []), ...(by ? [by] : [])])) turn.add(change)
-  }
-  /** Nothing is said, or kept, of half a stretch. */
-  #commitOpen(): void {
-    for (const key of this.#open.keys()) this.#commit(key)
+    return this.#spread.add(key, part, event, this.#nextSave)
   }
   #note(key: string, writer: string, number: number): void {
-    this.#log.note(key, writer, number, this.#states.size)
-    this.#untidy.add(key)
+    this.#log.note(key, writer, number, this.#states.all.size)
+    this.#states.untidy.add(key)
+  }
+
+  // ── sessions ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** What another copy must have seen to have all that is on this disk, in few events (milestones.ts). */
+  get sessionEvents(): Seen {
+    return this.#milestones.standingFor(this.#kept, event => this.#isOn(this.#otherOwners, event))
+  }
+  /** Sets a milestone if tokens have grown long, and returns whether it has. `key`: any key of the shard. */
+  shortenTokens(key: string): boolean {
+    if (!this.#milestones.isDue(this.#seen)) return false
+    this.#states.commitAll()
+    const event: Event = [this.#writer.id, this.#writer.next()]
+    see(this.#seen, ...event)
+    this.#milestones.add(event, this.#seen)
+    const part: Part = { seen: new Map([[event[0], [event[1], event[1]]]]), whole: false, fields: {} }
+    this.#entries.push({ is: 'change', key, parts: [part], event, isOwn: true })
+    this.whenSafe(new Turn(), () => this.#ownersInReach.forEach(owner => this.#say(owner, { urgent: true })))
+    return true
+  }
+  get isMilestoneSpread(): boolean {
+    return this.#isOn(this.#ownersInReach, this.#milestones.latest!)
+  }
+  #isOn(nodes: readonly string[], event: Event): boolean {
+    return nodes.every(node => hasSeen(this.#others.get(node)?.seen ?? new Map(), ...event))
   }
 
   // ── what other copies say ──────────────────────────────────────────────────────────────────────────────────────
 
   receive(from: string, message: Message): void {
-    this.#commitOpen()
+    this.#states.commitAll()
     switch (message.is) {
       case 'change':
         // whoever sends it then asks the next node; earlier releases, which name no life, would wait for this one
@@ -238,44 +237,20 @@ export class Copy<S extends object> {
     for (const part of parts) take(this.state(key), part)
     this.#note(key, ...event)
   }
-  #hear(
-    from: string,
-    { names, seen, tidied, at, life, echo, of, asks, isFull = false }: Extract<Message, { is: 'has' }>,
-  ): void {
-    if (asks === true) this.#replies.add(from)
+  #hear(from: string, has: Extract<Message, { is: 'has' }>): void {
+    if (has.asks === true) this.#replies.add(from)
     const before = this.#others.get(from)
-    // within a life it only grows: this was overtaken
-    if (life !== undefined && before?.life === life && !covers(seen, before.seen)) return
-    const now = this.#place.now()
-    const other: Other = {
-      asOf: -Infinity,
-      answered: -Infinity,
-      lack: undefined,
-      ...before,
-      isBack: false,
-      isFull,
-      names,
-      seen,
-      tidied,
-      at,
-      life,
-      heardAt: now,
-    }
+    const other = updated(before, has, { life: this.#place.life, seen: this.#seen, now: this.#place.now() })
+    if (other === undefined) return
     this.#others.set(from, other)
-    const isHere = covers(this.#seen, seen)
-    // what it has heard of an earlier life was by another clock
-    if (echo !== undefined && of === this.#place.life) {
-      other.answered = Math.max(other.answered, echo)
-      if (isHere) other.asOf = Math.max(other.asOf, echo)
-    }
-    if (isFull !== (before?.isFull ?? false)) this.#spread.reaches(this.#able)
-    this.#spread.heard(from, seen)
+    if (other.life !== before?.life) this.#catchUp.resetBackoff(from)
+    if (other.isFull !== (before?.isFull ?? false)) this.#spread.reaches(this.#able)
+    this.#spread.heard(from, other.seen)
     this.#takeUp()
-    // what it has had for longer than a message takes will not come by itself; nor what it had when it came into reach
-    if (isHere) other.lack = undefined
-    else if (before === undefined || before.isBack) other.lack = { seen, since: -Infinity }
-    else if (other.lack === undefined || covers(this.#seen, other.lack.seen)) other.lack = { seen, since: now }
     this.#ask()
+  }
+  get #ownersInReach(): string[] {
+    return this.#otherOwners.filter(owner => this.#reach.has(owner))
   }
   get #otherOwners(): string[] {
     return this.#owners.filter(owner => owner !== this.#place.node)
@@ -287,47 +262,44 @@ export class Copy<S extends object> {
   #ask(): void {
     const { node, patience, now, hands, life } = this.#place
     const at = now()
-    if (!this.#owners.includes(node) || (this.#round !== undefined && at - this.#round.at < 8 * patience)) return
+    if (!this.#owners.includes(node) || this.#catchUp.isWaiting(at, this.#reach)) return
     for (const [to, other] of this.#others) {
       const { lack } = other
       if (lack === undefined || at - lack.since < patience || !this.#reach.has(to)) continue
-      if (covers(this.#seen, lack.seen)) continue
+      if (covers(this.#seen, lack.seen) || !this.#catchUp.mayAsk(to, at)) continue
       // what an earlier life has asked for is not what this one lacks
-      this.#round = { to, id: `${life} ${++this.#rounds}`, at, got: new Map() }
+      const round = `${life} ${++this.#rounds}`
+      this.#catchUp.asked(round, to, at)
       this.#others.delete(to)
       this.#others.set(to, other)
-      hands.send(to, { is: 'want', round: this.#round.id, seen: copyOf(this.#seen) })
+      hands.send(to, { is: 'want', round, seen: copyOf(this.#seen) })
       return
     }
   }
   /** All that somebody lacks of what is here now; gives how to send it. */
   #news(to: string, round: string, theirs: Seen): () => void {
     const { hands, chunk, life } = this.#place
-    const parts = inParts(`${life} ${++this.#rounds}`, this.#since(theirs), chunk)
-    return () => parts.forEach(part => hands.send(to, { is: 'news', round, ...part }))
+    const [answer, remains] = [`${life} ${++this.#rounds}`, this.#since(theirs)]
+    return () => {
+      if (hands.stream?.(to, round, answer, remains) === true) return
+      for (const part of inParts(answer, remains, chunk)) hands.send(to, { is: 'news', round, ...part })
+    }
   }
   #since(theirs: Seen): Remains {
     const whole = !covers(theirs, this.#gone)
     const keys = whole ? this.#log.whole() : this.#log.since(this.#seen, theirs)
-    if (whole) for (const key of this.#states.keys()) if (!keys.has(key)) keys.set(key, new Map())
+    if (whole) for (const key of this.keys) if (!keys.has(key)) keys.set(key, new Map())
     const news = [...keys].map(([key, last]): News => ({ key, last, fields: allOf(this.state(key)).fields }))
     const [seen, over, gone] = [this.#seen, this.#over, this.#gone].map(copyOf) as [Seen, Seen, Seen]
     return { seen, over, gone, whole, news }
   }
-  /**
-   * Takes in all of an answer at a time: half of it might never be followed by the other half, and nobody else would
-   * ever have that.
-   */
   #gather(from: string, message: Extract<Message, { is: 'news' }>): void {
-    const known = this.#round
-    if (known?.id !== message.round || known.to !== from) return
-    const news = gather(known.got, message)
-    if (news === undefined) return
-    this.#round = undefined
-    this.#takeAll(message, news)
+    const answer = this.#catchUp.receive(from, message.round, message, this.#place.now())
+    if (answer === undefined) return
+    this.#takeAll(message, reassembled(answer.news))
     this.#replies.add(from)
     const other = this.#others.get(from)
-    if (other !== undefined) other.asOf = Math.max(other.asOf, known.at)
+    if (other !== undefined) other.asOf = Math.max(other.asOf, answer.askedAt)
     this.#ask()
   }
   #takeAll({ seen, over, gone, whole }: Answer, news: readonly News[]): void {
@@ -345,10 +317,10 @@ export class Copy<S extends object> {
     }
     const nothing: Part = { seen, over, whole: true, fields: {} }
     if (whole)
-      for (const [key, state] of this.#states) {
+      for (const [key, state] of this.#states.all) {
         if (there.has(key)) continue
         take(state, nothing, true)
-        this.#untidy.add(key)
+        this.#states.untidy.add(key)
       }
     seeAll(this.#seen, seen)
     if (!covers(this.#seen, over)) seeAll(this.#over, over)
@@ -359,7 +331,7 @@ export class Copy<S extends object> {
 
   /** What somebody lacks who has seen that much, for when this copy ends; undefined where that is nothing. */
   legacy(theirs: Seen): Legacy | undefined {
-    this.#commitOpen()
+    this.#states.commitAll()
     return covers(theirs, this.#seen) ? undefined : { since: copyOf(theirs), ...this.#since(theirs) }
   }
   /**
@@ -367,61 +339,43 @@ export class Copy<S extends object> {
    * builds on what is not here, it is no use: whoever leaves it hears what is.
    */
   inherit(from: string, part: Legacy & AnswerPart, kept: (seen: Seen) => void): void {
-    this.#commitOpen()
+    this.#states.commitAll()
     const news = this.#legacies.take(from, part, this.#place.now())
     if (news !== undefined && covers(this.#seen, part.since)) this.#takeAll(part, news)
-    this.#spread.wait(this.#nextSave, new Turn(), () => kept(copyOf(this.#kept)))
-    this.#sync()
-    if (this.#saving === undefined) this.#spread.saved(this.#saves)
+    this.whenSafe(new Turn(), () => kept(copyOf(this.#kept)))
   }
 
   // ── names ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * Goes on under the name of an earlier life, so that names do not pile up. One of which somebody knows more than its
-   * disk did is not used again: that was an older disk, and sums would go on without what was added since.
-   */
+  /** Goes on under the name of an earlier life, once every owner has said what it knows of that. */
   #takeUp(): void {
-    const hasOwn = this.#writer.id !== this.#place.life || this.#spare.size === 0
-    if (hasOwn || !this.#otherOwners.every(owner => this.#others.has(owner))) return
-    this.#commitOpen()
-    for (const [name, last] of this.#spare) {
-      // what others knew may have come from them already
-      if ([this, ...this.#others.values()].some(({ seen }) => (seen.get(name)?.at(-1) ?? 0) > last)) {
-        this.#giveUp(name)
-        continue
-      }
-      this.#spare.delete(name)
-      if (this.#last > 0) this.#spare.set(this.#writer.id, this.#last)
-      this.#writer.id = name
-      // whoever knew more may be gone as well: no number comes twice even so
-      this.#last = last + BLOCK
-      // that life may have dropped what is on its disk
-      return this.tidy()
-    }
-  }
-  #giveUp(name: string): void {
-    this.#spare.delete(name)
-    this.#entries.push({ is: 'over', name })
-  }
-  get #names(): ReadonlyMap<string, number> {
-    return new Map([...this.#spare, [this.#writer.id, this.#last]])
+    if (!this.#writer.mayResume || !this.#otherOwners.every(owner => this.#others.has(owner))) return
+    this.#states.commitAll()
+    const others = [...this.#others.values()].map(({ seen }) => seen)
+    if (!this.#writer.resume(others)) return
+    const gaps = this.#writer.oldGaps(others)
+    if (gaps.size > 0) this.#takeAll({ seen: gaps, gone: new Map(), whole: false }, [])
+    this.tidy() // that life may have dropped what is on its disk
   }
 
   // ── who is there ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Who are the owners, and who can be reached. */
   reaches(owners: readonly string[], reach: Reach): void {
-    this.#commitOpen()
+    this.#states.commitAll()
     // an owner that was given up unheard may know more of earlier names than this disk, and come back
     if (this.#otherOwners.some(owner => !owners.includes(owner) && !this.#others.has(owner)))
-      for (const name of this.#spare.keys()) this.#giveUp(name)
+      this.#writer.retireSpareNames()
     this.#owners = owners
     const before = this.#reach
     this.#reach = new Set(reach.nodes)
     this.#given = reach
     // whoever comes back has things that will not come by themselves
-    for (const [node, other] of this.#others) if (!before.has(node) && this.#reach.has(node)) other.isBack = true
+    for (const [node, other] of this.#others) {
+      if (before.has(node) || !this.#reach.has(node)) continue
+      other.isBack = true
+      this.#catchUp.resetBackoff(node)
+    }
     if (owners.includes(this.#place.node)) this.#takeUp()
     this.#spread.reaches(this.#able)
     this.#ask()
@@ -431,20 +385,19 @@ export class Copy<S extends object> {
    * are left out.
    */
   announce(to: Iterable<string>): void {
-    this.#commitOpen()
-    this.#sync()
+    this.flush()
     for (const node of to) if (node !== this.#place.node) this.#say(node)
     this.#ask()
   }
-  #say(to: string, asks?: true): void {
+  #say(to: string, flags?: { readonly asks: true } | { readonly urgent: true }): void {
     const { hands, now } = this.#place
     const { at: echo, life: of } = this.#others.get(to) ?? {}
-    hands.send(to, { is: 'has', ...this.word, at: now(), echo, of, asks })
+    hands.send(to, { is: 'has', ...this.word, at: now(), echo, of, ...flags })
   }
   /** What it says to all. */
   get word(): Word {
     return {
-      names: [...this.#names.keys()],
+      names: [...this.#writer.names.keys()],
       seen: copyOf(this.#kept),
       tidied: this.#tidied,
       life: this.#place.life,
@@ -465,7 +418,7 @@ export class Copy<S extends object> {
   inquire(): number {
     const at = this.#place.now()
     for (const other of this.#others.values()) other.isBack = true
-    for (const node of this.#reach) if (node !== this.#place.node) this.#say(node, true)
+    for (const node of this.#reach) if (node !== this.#place.node) this.#say(node, { asks: true })
     return at
   }
   /** What another one has on its disk, as far as it has said, and when that was. */
@@ -477,7 +430,7 @@ export class Copy<S extends object> {
    * that cannot be reached do not count.
    */
   isUpTo(asked: number, copies: number): boolean {
-    const others = this.#otherOwners.filter(owner => this.#reach.has(owner))
+    const others = this.#ownersInReach
     const heard = others.filter(owner => (this.#others.get(owner)?.asOf ?? -Infinity) >= asked)
     return heard.length >= Math.min(copies - 1, others.length)
   }
@@ -508,7 +461,7 @@ export class Copy<S extends object> {
   #sync(): void {
     if (this.#saving !== undefined) return
     if (this.#entries.length === 0 && this.#replies.size === 0 && this.#asked.length === 0) return
-    this.#commitOpen()
+    this.#states.commitAll()
     const entries = this.#entries
     const answers = this.#asked.splice(0).map(({ to, round, seen }) => this.#news(to, round, seen))
     this.#saving = { seen: copyOf(this.#seen), replies: this.#replies, answers }
@@ -529,11 +482,11 @@ export class Copy<S extends object> {
     this.#sync()
   }
   #whole(): Snapshot {
-    const states = [...this.#states].map(([key, state]): [string, Part] => {
+    const states = [...this.#states.all].map(([key, state]): [string, Part] => {
       return [key, { seen: new Map(), whole: true, fields: allOf(state).fields }]
     })
     return {
-      names: this.#names,
+      names: this.#writer.names,
       seen: copyOf(this.#seen),
       over: copyOf(this.#over),
       gone: copyOf(this.#gone),
@@ -546,28 +499,23 @@ export class Copy<S extends object> {
 
   /** Whether this copy, which belongs to no owner, has nothing that one of them lacks. */
   get isOver(): boolean {
-    if (this.#owners.includes(this.#place.node) || !this.#spread.isOver || this.#open.size > 0) return false
+    if (this.#owners.includes(this.#place.node) || !this.#spread.isOver || this.#states.isInUse()) return false
     return this.#owners.every(owner => covers(this.#others.get(owner)?.seen ?? new Map(), this.#seen))
   }
   /** From time to time. */
   tidy(): void {
-    this.#commitOpen()
+    this.#states.commitAll()
     this.#legacies.tidy(this.#place.now())
+    this.#catchUp.prune(this.#place.now())
     const over = without(this.#over, this.#seen)
     this.#over.clear()
     seeAll(this.#over, over)
     const all = this.#onAll
-    const dropped = new Map([...this.#names.keys()].map(name => [name, all]))
+    const dropped = new Map([...this.#writer.names.keys()].map(name => [name, all]))
     for (const { names, seen, tidied } of this.#others.values())
       if (covers(this.#seen, seen)) for (const name of names) dropped.set(name, tidied)
     const told = (writer: string, event: Event): boolean => hasSeen(dropped.get(writer) ?? new Map(), ...event)
-    const empty = new Set<string>()
-    for (const key of this.#untidy) {
-      const state = this.#states.get(key)
-      const isLeft = state !== undefined && sweep(state, told)
-      if (state !== undefined && isEmpty(state)) empty.add(key)
-      else if (!isLeft) this.#untidy.delete(key)
-    }
+    const empty = this.#states.sweep(told)
     this.#tidied = all
     if (all !== undefined && this.#owners.includes(this.#place.node)) this.#forget(empty, all)
   }
@@ -578,15 +526,12 @@ export class Copy<S extends object> {
   }
   /** A key of which nothing is left goes, with all that was known of it, once every owner has seen that. */
   #forget(empty: Set<string>, all: Seen): void {
-    for (const key of empty) if (this.#spread.isBusy(key) || this.#open.has(key)) empty.delete(key)
+    for (const key of empty) if (this.#spread.isBusy(key) || this.#states.isInUse(key)) empty.delete(key)
     if (empty.size === 0) return
     // not only its last change: one in front of that may be what has emptied it
     for (const key of this.#log.since(this.#seen, all).keys()) empty.delete(key)
     if (empty.size === 0) return
-    for (const key of empty) {
-      this.#states.delete(key)
-      this.#untidy.delete(key)
-    }
+    for (const key of empty) this.#states.forget(key)
     this.#log.forget(empty)
     seeAll(this.#gone, all)
   }

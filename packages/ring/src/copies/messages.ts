@@ -14,6 +14,8 @@ export interface News {
   readonly fields: Part['fields']
   /** The last change of the key by each writer, so that it can be passed on. */
   readonly last: ReadonlyMap<string, number>
+  /** It is a further fragment of the key in front of it (answer-parts.ts). */
+  readonly continues?: boolean
 }
 /** What one of several messages that are an answer together has in common with the others. */
 export interface Answer {
@@ -57,6 +59,8 @@ export type Message =
       readonly of?: string | undefined
       /** Somebody waits: the answer is another `has`, at once, also from who has no copy. */
       readonly asks?: boolean | undefined
+      /** No `change` brings what the receiver lacks of this, so it should ask at once. */
+      readonly urgent?: boolean | undefined
     })
   | { readonly is: 'want'; readonly round: string; readonly seen: Seen }
   | ({ readonly is: 'news'; readonly round: string } & AnswerPart)
@@ -72,6 +76,7 @@ export type AnswerPart = Remains & {
   /** A question that has come twice has two answers. */
   readonly answer: string
   readonly at: number
+  /** How many parts there are. Infinity: the last one says so. */
   readonly of: number
 }
 /** In messages of so many keys. */
@@ -81,12 +86,15 @@ export function inParts(answer: string, remains: Remains, chunk: number): Answer
     return { ...remains, answer, at, of, news: remains.news.slice(at * chunk, (at + 1) * chunk) }
   })
 }
-/** What has come of an answer, by its name: all of it, once the last part is there. */
-export type Gathered = Map<string, Map<number, readonly News[]>>
+/** What has come of an answer, by its name. */
+export type Gathered = Map<string, { of: number; readonly parts: Map<number, readonly News[]> }>
+/** The keys of all parts in order, once the last part is there. */
 export function gather(gathered: Gathered, { answer, at, of, news }: AnswerPart): readonly News[] | undefined {
-  const parts = gathered.get(answer) ?? new Map<number, readonly News[]>()
-  gathered.set(answer, parts.set(at, news))
-  return parts.size < of ? undefined : [...parts.values()].flat()
+  const known = gathered.get(answer) ?? { of, parts: new Map<number, readonly News[]>() }
+  gathered.set(answer, known)
+  known.of = Math.min(known.of, of)
+  if (known.parts.set(at, news).size < known.of) return undefined
+  return [...known.parts].toSorted(([a], [b]) => a - b).flatMap(([, keys]) => keys)
 }
 
 /** What a node without a copy says to a `has` that asks. */

@@ -43,6 +43,13 @@ export class Turn {
     })
     this.#changes.push(change)
   }
+  /** Another turn that has changed the same so far. */
+  fork(): Turn {
+    const turn = new Turn()
+    turn.#changes = [...this.#changes]
+    turn.#copies = this.#copies
+    return turn
+  }
   get changes(): readonly Change[] {
     return this.#changes
   }
@@ -84,6 +91,10 @@ export class Spread {
   }
   isBusy(key: string): boolean {
     return this.#unsafe.has(key)
+  }
+  /** The changes of a key that are not on enough disks yet. */
+  unsafeOf(key: string): readonly Change[] {
+    return this.#unsafe.get(key) ?? []
   }
   /** On so many disks a change is as safe as it can be now. */
   get #enough(): number {

@@ -2,7 +2,8 @@
 //
 // Invariants: what Yjs says of a change goes out once, as what was touched. Updates may come late, twice, or in any
 // order: what builds on something that has not come yet waits inside the document. A document writes under a number of
-// its own, made of its first event here, of which there is only one: so simulations can be replayed.
+// its own, made of its first event here, of which there is only one: so simulations can be replayed. Positions
+// count the characters of `value`; Yjs also counts an editor's embeds, such as pictures, which `value` leaves out.
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Yjs from 'yjs'
@@ -32,40 +33,59 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   readonly kind = KIND
   readonly #doc: Yjs.Doc
   #touched: Uint8Array[] = []
-  #hasWritten = false
+  /** The writer whose number the document has. */
+  #writer: string | undefined
+  /** Undefined: not known since the last update from elsewhere. */
+  #hasEmbeds: boolean | undefined = false
   constructor() {
     super()
     this.#doc = new (load().Doc)()
     this.#doc.on('update', (update: Uint8Array, by: unknown) => {
-      if (by === OURS && this[PEN].tells) this.#touched.push(update)
+      if (by !== THEIRS && this[PEN].tells) this.#touched.push(update)
     })
   }
   get value(): string {
     return this.#doc.getText().toJSON()
   }
   /** Changes only what is different, so that what others write elsewhere in it stays. */
-  set value(next: string) {
-    const now = this.value
-    const [start, end] = sameEnds(now, next)
+  set value(given: string) {
+    const [now, next] = [this.value, this.#accepted(given)]
     if (now === next) return
-    this.#change(text => {
-      text.delete(start, now.length - start - end)
-      text.insert(start, next.slice(start, next.length - end))
-    })
+    const [start, end] = sameEnds(now, next)
+    this.#replace(start, now.length - start - end, next.slice(start, next.length - end))
   }
+  /** Half of a surrogate pair becomes U+FFFD, as in any UTF-8. */
   insert(at: number, text: string): void {
     this.#check(at)
-    if (text !== '') this.#change(all => all.insert(at, text))
+    if (text !== '') this.#replace(at, 0, this.#accepted(text))
   }
   delete(at: number, length: number): void {
     this.#check(at)
     this.#check(at + length)
-    if (length > 0) this.#change(all => all.delete(at, length))
+    if (length > 0) this.#replace(at, length, '')
+  }
+  /** Yjs sends UTF-8, so the other replicas would get another text than one that is not well formed. */
+  #accepted(text: string): string {
+    if (typeof text !== 'string')
+      throw new TypeError(`a text takes a string, not ${text === null ? 'null' : typeof text}`)
+    return this[PEN].values.accept(text).toWellFormed()
   }
   #check(at: number): void {
-    const { length } = this.#doc.getText()
+    const length = this.#mixed ? this.value.length : this.#doc.getText().length
     if (!(Number.isInteger(at) && at >= 0 && at <= length))
       throw new RangeError(`there is no place ${at} in a text of ${length} characters`)
+  }
+  /** Whether there are embeds between its characters. */
+  get #mixed(): boolean {
+    return (this.#hasEmbeds ??= this.#doc.getText().length !== this.value.length)
+  }
+  /** Embeds stay, also between characters that are deleted. */
+  #replace(at: number, length: number, inserted: string): void {
+    const spans: readonly Span[] = this.#mixed ? spansOf(this.#doc.getText(), at, length) : [[at, length]]
+    this.#change(text => {
+      for (const span of spans.toReversed()) text.delete(...span)
+      text.insert(spans[0]![0], inserted)
+    })
   }
   /**
    * For an editor with a document of Yjs: the update that it lacks. `vector` is its `encodeStateVector(doc)`; without
@@ -75,8 +95,11 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     return load().encodeStateAsUpdate(this.#doc, vector)
   }
   /** Takes in an update of such an editor. Throws if it is none. */
-  apply(update: Uint8Array): void {
+  apply(given: Uint8Array): void {
+    const update = new Uint8Array(this[PEN].values.accept(given))
+    load().decodeUpdate(update) // one that is cut off would be applied in part
     this.#begin()
+    this.#hasEmbeds = undefined
     load().applyUpdate(this.#doc, update, OURS)
     // what builds on something that has not come changes nothing here yet, and may do so on another copy
     const { pendingStructs, pendingDs } = this.#doc.store
@@ -86,7 +109,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     return this.value
   }
   clear(): void {
-    this.value = ''
+    if (this[ISSET]) this.#change(text => text.delete(0, text.length))
   }
   #change(change: (text: Yjs.Text) => void): void {
     this.#begin()
@@ -94,12 +117,13 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   }
   #begin(): void {
     const event = this[PEN].event()
-    if (!this.#hasWritten) this.#doc.clientID = murmur3OfText(encodeURIComponent(event.join(' ')), 0) >>> 0
-    this.#hasWritten = true
+    // what state() has written has the same number on all replicas, so none may go on with it
+    if (this.#writer !== event[0]) this.#doc.clientID = murmur3OfText(encodeURIComponent(event.join(' ')), 0) >>> 0
+    this.#writer = event[0]
   }
 
   get [ISSET](): boolean {
-    return this.value !== ''
+    return this.#doc.getText().length > 0
   }
   /** Yjs keeps a little of all that was ever deleted. */
   get [ISEMPTY](): boolean {
@@ -116,7 +140,21 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     return touched.length === 0 ? undefined : [load().mergeUpdates(touched)]
   }
   [TAKE]({ data }: Theirs): void {
-    for (const update of (data ?? []) as readonly Uint8Array[]) load().applyUpdate(this.#doc, update, THEIRS)
+    for (const update of (data ?? []) as readonly Uint8Array[]) {
+      this.#hasEmbeds = undefined
+      try {
+        this.#merge(update)
+      } catch (error) {
+        this[PEN].values.warn('an update of a text could not be merged', error)
+      }
+    }
+  }
+  #merge(update: Uint8Array): void {
+    this.#doc.transact(transaction => {
+      load().applyUpdate(this.#doc, update)
+      // after a remote transaction Yjs deletes needless formatting: a change of which no other replica would learn
+      transaction.local = true
+    }, THEIRS)
   }
   [SWEEP](): boolean {
     return false
@@ -128,6 +166,25 @@ export function text(): Text {
   return new Text()
 }
 kindOfField(KIND, text)
+
+/** A position as Yjs counts, and a length. */
+type Span = readonly [at: number, length: number]
+
+/** Where so many characters of `value` lie between the embeds, in order. For a length of 0: where to insert. */
+function spansOf(text: Yjs.Text, at: number, length: number): Span[] {
+  const spans: Span[] = []
+  let [characters, embeds] = [0, 0]
+  for (const { insert } of text.toDelta() as readonly { readonly insert: unknown }[]) {
+    if (typeof insert !== 'string') {
+      embeds++
+      continue
+    }
+    const [from, to] = [Math.max(at, characters), Math.min(at + length, characters + insert.length)]
+    if (from < to || (length === 0 && from === to)) spans.push([from + embeds, to - from])
+    characters += insert.length
+  }
+  return spans.length === 0 ? [[0, 0]] : spans
+}
 
 /** How many characters are the same at the start and at the end, without half of a pair. */
 function sameEnds(a: string, b: string): [start: number, end: number] {
