@@ -21,11 +21,16 @@ function loadedBy(file: string): string[] {
   return files
 }
 
-/** The package of which it is a source file, or loads one. */
-function insideOf(file: string): string | undefined {
+/** The file, and every file that it loads by a path, directly or through others. */
+export function withImports(file: string): string[] {
   const all = new Set([file])
   for (const one of all) for (const next of loadedBy(one)) all.add(next)
-  const sources = [...all].flatMap(one => /^packages\/(\w+)\/src\//.exec(one)?.[1] ?? [])
+  return [...all]
+}
+
+/** The package of which it is a source file, or loads one. */
+function insideOf(file: string): string | undefined {
+  const sources = withImports(file).flatMap(one => /^packages\/(\w+)\/src\//.exec(one)?.[1] ?? [])
   return sources.includes('actors') ? 'actors' : sources[0]
 }
 

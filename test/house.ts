@@ -35,6 +35,7 @@ const folders = (names: string, outside: RegExp, isPure = false): Room[] =>
 // ARCHITECTURE.md says what each room of packages/actors is for.
 const ROOMS: readonly Room[] = [
   ...folders('client', NOTHING),
+  ...folders('react', /^react$/),
   room('core', /^packages\/actors\/src\/core\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('core/frames core/values core/peers core/behaviors core/actors core/turns core/messaging', NOTHING, true),
   ...folders(
@@ -239,7 +240,7 @@ export function packagesMeetByName(tree: Tree): string[] {
       const target = isRelative(specifier) ? resolved(path, specifier) : undefined
       const isTheirs = home === 'test' && target?.includes('/test/fixtures/') === true
       const leaves = target !== undefined && homeOf(target) !== home && !isTheirs
-      const deep = /^@troupe\/\w+\/(?!(testing|hosting|http|client|metrics|nats|mergeable)$)/.test(specifier)
+      const deep = /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|mergeable)$)/.test(specifier)
       if (leaves || deep) broken.push(`${path} imports ${specifier}: import the package by its public name`)
     }
   }

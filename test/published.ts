@@ -13,9 +13,7 @@ import { pack, unpack } from './packed.ts'
 import { root } from './run.ts'
 
 /** The last four always run on what is published. */
-const OF_THE_WORKSPACE = ['house', 'reference', 'package', 'examples', 'readme', 'documents'].map(
-  name => `test/${name}.test.ts`,
-)
+const OF_THE_WORKSPACE = globSync('test/{house,reference,package,examples,readme,documents}.*test.ts', { cwd: root })
 const place = realpathSync(mkdtempSync(join(tmpdir(), 'troupe-published-')))
 
 /** Gives a folder of the copy what the workspace has installed there, but for our own packages. */

@@ -1,4 +1,4 @@
-// When a writer says that its frames were sent. Order and losses: test/nodes/paths.test.ts.
+// When a writer says that its frames were sent. Order and losses: test/nodes/paths.slow.test.ts.
 import { expect, test } from 'vitest'
 import { HEADER_WORDS, headWord, TELL } from '../../core/frames/frame.ts'
 import { FIRST_FAR } from '../../core/platform.ts'

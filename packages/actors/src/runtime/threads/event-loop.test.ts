@@ -1,5 +1,5 @@
 // The event loop on a clock of its own, so that slices and spins end by counting; threads are played by several loops
-// in this one. What needs real threads is in test/lanes.test.ts.
+// in this one. What needs real threads is in test/lanes.threads.test.ts.
 
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { numbered, NumberedFrames } from '../../../test/numbered-frames.ts'

@@ -1,4 +1,4 @@
-// Troupe itself is updated node by node: nodes of this working tree and of the first released version form one cluster,
+// Troupe itself is updated node by node: nodes of this working tree and of a released version form one cluster,
 // whoever comes first, while clients on all of them ask.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,14 +6,16 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings } from './mixed/clients.ts'
 import { MixedCluster } from './mixed/cluster.ts'
-import { checkOut, KEYLESS, missing, programs } from './mixed/releases.ts'
+import { checkOut, KEYLESS, missing, PREVIOUS, programs } from './mixed/releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
 /** Where each has the programs of its nodes. */
-const releases = { first: '', this: programs }
+const releases = { first: '', previous: '', this: programs }
 beforeAll(async () => {
-  if (why === undefined) releases.first = await checkOut(join(folder, 'first'))
+  if (why !== undefined) return
+  releases.first = await checkOut(join(folder, 'first'))
+  releases.previous = await checkOut(join(folder, 'previous'), PREVIOUS)
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -31,6 +33,8 @@ const patient = { timeout: 120_000, interval: 200 }
 describe.for([
   { from: 'first', to: 'this' },
   { from: 'this', to: 'first' },
+  { from: 'previous', to: 'this' },
+  { from: 'this', to: 'previous' },
 ] as const)('nodes of release "$from" give way to those of release "$to"', ({ from, to }) => {
   test('live actors go on, and no client notices', async ({ cluster }) => {
     for (const name of NAMES) await cluster.start(name, releases[from])
@@ -109,8 +113,10 @@ test('each gateway knows what has run, once all nodes know keys; who does not go
 test.for([
   { from: 'earlier', to: 'this' },
   { from: 'this', to: 'earlier' },
+  { from: 'previous', to: 'this' },
+  { from: 'this', to: 'previous' },
 ] as const)('copies merge while nodes of $from give way to those of $to', async ({ from, to }, { cluster }) => {
-  const all = { earlier: await checkOut(join(folder, `earlier, ${from} first`), KEYLESS), this: programs }
+  const all = { ...releases, earlier: await checkOut(join(folder, `earlier, ${from} to ${to}`), KEYLESS) }
   const liked: string[] = []
   const like = async (name: string): Promise<void> => {
     const who = `${name} ${liked.length}`

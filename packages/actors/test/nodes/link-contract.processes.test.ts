@@ -1,5 +1,5 @@
 // What every link promises, held over each transport: Unix sockets, TCP with TLS and without, NATS, and simulated ones.
-// (What lanes between threads promise as well is in link-ways.test.ts.)
+// (What lanes between threads promise as well is in link-ways.processes.test.ts.)
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Greeting } from '../../src/runtime/net/greeting.ts'
 import type { Transport } from '../../src/runtime/net/transport.ts'

@@ -1,0 +1,15 @@
+// A setup file of Vitest. It fails a test file that starts a thread or a process although its name does not say so.
+// Otherwise `pnpm test:quick` would grow slow unnoticed.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { afterAll, expect } from 'vitest'
+
+const KINDS = { worker_threads: 'threads', child_process: 'processes' }
+
+const started = new Set<string>()
+const listeners = Object.entries(KINDS).map(([channel, kind]) => [channel, () => void started.add(kind)] as const)
+for (const [channel, listener] of listeners) subscribe(channel, listener)
+
+afterAll(() => {
+  for (const [channel, listener] of listeners) unsubscribe(channel, listener)
+  expect([...started], 'call this file NAME.threads.test.ts or NAME.processes.test.ts, as it starts them').toEqual([])
+})
