@@ -44,6 +44,7 @@ export {
   BehaviorUnavailable,
   ChannelClosed,
   CheckpointFailed,
+  CloseIncomplete,
   Expired,
   InvalidCall,
   MailboxFull,
@@ -64,7 +65,8 @@ export {
   UnknownMethod,
   UpgradeFailed,
 } from './core/errors.ts'
-export type { ActorId, Ran, RefusalKind } from './core/errors.ts'
+export type { ActorId, CutOff, Ran, RefusalKind } from './core/errors.ts'
+export type { CloseOptions } from './core/supervision/close.ts'
 export type { Upgraded, UpgradeOptions } from './core/upgrade/rollout.ts'
 export { codec } from './core/values/copy.ts'
 export type { Events } from './api/events.ts'

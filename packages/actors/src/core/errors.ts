@@ -74,6 +74,48 @@ export class CheckpointFailed extends coded('checkpoint-failed') {}
 export class UpgradeFailed extends coded('upgrade-failed') {}
 /** The system is closed or closing. */
 export class SystemClosed extends coded('system-closed') {}
+/** An actor whose work `close()` has cut off. */
+export interface CutOff {
+  /** The id of the actor. */
+  readonly actor: ActorId
+  /** The name of its behavior. */
+  readonly behavior: string
+  /** Its key, if it is the actor of one. */
+  readonly key: string | undefined
+  /** The thread that it ran on. */
+  readonly thread: number
+  /**
+   * `'running'`: its `stopping` hook had not ended. `'waiting'`: the hook had not begun. `'expired'`: the hook threw, as
+   * an ask of it got no reply in time. `'unhandled'`: the actor had not handled what the hooks of others had sent it.
+   */
+  readonly why: 'running' | 'waiting' | 'expired' | 'unhandled'
+}
+const MAX_ACTORS_IN_MESSAGE = 10
+/** The system is closed, but some `stopping` hooks could not finish. What they were to save may be lost. */
+export class CloseIncomplete extends TroupeError {
+  /** The actors that were cut off, each as `{ actor, behavior, key, thread, why }`. */
+  readonly actors: readonly CutOff[]
+  /** How many more were on threads that were blocked or lost, and could not name them. */
+  readonly unnamed: number
+  constructor(actors: readonly CutOff[], unnamed: number) {
+    const names = actors
+      .slice(0, MAX_ACTORS_IN_MESSAGE)
+      .map(
+        ({ actor, behavior, key, why }) =>
+          `${key === undefined ? actor : `${behavior} ${JSON.stringify(key)}`} (${why})`,
+      )
+    if (actors.length > names.length) names.push(`${actors.length - names.length} more`)
+    if (unnamed > 0) names.push(`${unnamed} on threads that were blocked or lost`)
+    const count = actors.length + unnamed
+    const advice = 'pass a longer deadline to close(), or find out what their stopping hooks wait for'
+    super(
+      'close-incomplete',
+      `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`,
+    )
+    this.actors = actors
+    this.unnamed = unnamed
+  }
+}
 /** The channel is closed: nothing more can be sent, and it cannot be closed again. */
 export class ChannelClosed extends coded('channel-closed') {}
 /** The call can never work: an option is wrong, or a thread does not exist. */

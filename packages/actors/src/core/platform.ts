@@ -106,6 +106,8 @@ export interface Platform {
   stalled?(): boolean
   /** Actors on this thread have become more or fewer by `change`. */
   hosts(change: number): void
+  /** Shows other threads how many actors of this one have a `stopping` hook that has not ended. */
+  publishHooks?(count: number): void
   /** ms of work that this thread has done, whoever's it was; waiting and spinning are none. */
   busy(): number
   /** How full this thread's heap is, from 0 to 1. */

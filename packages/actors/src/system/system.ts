@@ -11,7 +11,8 @@ import { blame } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
 import { type Again, bidFarewell } from '../core/cluster/farewell.ts'
 import type { Drained } from '../core/cluster/leave.ts'
-import { GRACE, rejectAsks } from '../core/supervision/shutdown.ts'
+import { checkCloseOptions, type CloseOptions, stopActors } from '../core/supervision/close.ts'
+import { rejectAsks } from '../core/supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
 import { host, SystemScope } from '../core/context/scope.ts'
 import type { NodeWishes } from './node-options.ts'
@@ -76,10 +77,13 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
   /** Removes a listener. */
   off<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this
   /**
-   * Stops all actors, children first, each after its current turn; then ends the threads. Messages that still wait
-   * become dead letters.
+   * Stops all actors, children first, each after its current turn; then ends the threads. Actors with a `stopping` hook
+   * stop first, so that their hooks can call the others. Messages that still wait become dead letters. Waits for hooks
+   * until `deadline`, or by default as long as one ends every 10 s. If it has to cut any off, it still closes the
+   * system, and then rejects with CloseIncomplete, which names their actors. A second call returns the first one's
+   * promise.
    */
-  close(): Promise<void>
+  close(options?: CloseOptions): Promise<void>
 }
 
 /** Whatever T offers is there. */
@@ -88,8 +92,6 @@ export type Methods<T> = { readonly [K in keyof T]: unknown }
 /** Of a system of one thread. */
 const NO_LINES = { lines: [] } as unknown as Lines
 
-/** ms for all threads to say that their actors have stopped. */
-const CLOSE_WITHIN = GRACE + 1_000
 /** ms in which a node is to become a member of its cluster; and in which its actors are to have left it. */
 const [JOIN_WITHIN, DRAIN_WITHIN] = [10_000, 30_000]
 /** ms for which a node that comes back to say farewell waits for its own end. */
@@ -216,7 +218,9 @@ class LocalSystem extends SystemScope implements Methods<System> {
    */
   async join(Hub: typeof HubThread, wanted: NodeWishes, within: number, left: number): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
-    const expelled = (): void => void this.close()
+    // The program has not called this close, so it cannot catch its error.
+    const report = (error: unknown): void => emit('unhandledRejection', { actor: undefined, thread: 0, error })
+    const expelled = (): void => void this.close().catch(report)
     this.#cluster = new Cluster(this.#core, emit, expelled, others => {
       const core = this.#core
       if (core.farewells.size === 0 || this.#closing !== undefined) return undefined
@@ -306,23 +310,30 @@ class LocalSystem extends SystemScope implements Methods<System> {
     return this.#rollout.upgrade(module, options)
   }
 
-  close(): Promise<void> {
-    return (this.#closing ??= this.#close())
+  protected get isClosing(): boolean {
+    return this.#closing !== undefined
   }
+  close(options: CloseOptions = {}): Promise<void> {
+    try {
+      checkCloseOptions(options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    return (this.#closing ??= this.#close(options))
+  }
+  /** Whoever began an earlier close has got its error. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+    return this.#closing?.catch(() => {}) ?? this.close()
   }
 
-  async #close(): Promise<void> {
+  async #close(options: CloseOptions): Promise<void> {
     const core = this.#core
     const hosts = this.#hosts
-    core.closing = true
     for (const closed of this.#onClose) closed()
     const answered = Array.from(this[gateways].ways, way => way.close())
     hosts?.close()
-    const others = hosts?.living.map(thread => core.calls.ask(thread, 'close', undefined)) ?? []
     // a handler that never lets go of its thread says nothing: that thread is ended below, whatever it does
-    await Promise.race([Promise.allSettled([core.closeHere(), ...others]), core.sleep(CLOSE_WITHIN)])
+    const incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)
     rejectAsks(core)
     await core.offloads.close()
     hosts?.expectEnd()
@@ -338,6 +349,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform.close()
     await new Promise(done => setImmediate(done)) // only now Node.js tells of what was rejected just before
     this.#endListening()
+    if (incomplete !== undefined) throw incomplete
   }
 
   #emit(event: string, data: unknown): void {

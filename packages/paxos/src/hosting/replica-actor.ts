@@ -18,6 +18,7 @@ import {
   seal,
   type Sealed,
   sites,
+  stopsLast,
   surroundings,
   unpipe,
   unseal,
@@ -244,6 +245,7 @@ export const replica = composed<undefined, ReplicaBehavior>(import.meta, 'replic
   snapshot: ({ spec, driver }): Moved => ({ seat: spec, stored: spec.isDurable ? undefined : driver?.replica.stored }),
   restore: ({ seat: spec, stored }: Moved) => fresh(spec, stored),
   async started(ctx, why) {
+    stopsLast(ctx)
     if (why === 'moved') unpipe(ctx)
     const spec = described(ctx, inner)
     const stored = ctx.state.stored ?? (spec.isDurable ? undefined : ctx.state.driver?.replica.stored)

@@ -1,12 +1,13 @@
 // Passivation: an idle key's actor ends, and its shard keeps its state until the next message. For that the behavior
 // gets two handlers more: one gives the state away and ends the actor, the other shows the state, for copies elsewhere.
+// An actor that has work in progress when it is asked gives nothing away, and goes on.
 //
 // Invariants: its handlers see the behavior's own state, and nothing between. What it gives away is the last that it
 // does: whatever comes from then on waits for the next one, which begins with that. Only behaviors with a `checkpoint`
 // are passivated: they say that their state can be plain data, and is worth it. It has no checkpoint itself: whoever is
 // lost with a thread must not come back beside the one that its shard makes anew.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
-import { composed } from '@troupe/actors/hosting'
+import { composed, isWorking } from '@troupe/actors/hosting'
 
 /** What one begins with. */
 export interface Begun {
@@ -45,6 +46,7 @@ export const passivatable = composed<undefined, Behavior<[Begun], unknown, Handl
       handlers: {
         ...handlers,
         [PASSIVATE](ctx: Context) {
+          if (isWorking(ctx)) return undefined
           const state = plain(ctx.state)
           ctx.stop()
           return { state }

@@ -20,12 +20,15 @@ import {
   closing,
   composed,
   expendable,
+  FLUSH,
   isGone,
   isHosted,
+  isWorking,
   keyed,
   replicasKnowKeys,
   routes,
   sites,
+  stopIfIdle,
   surroundings,
   tellOnce,
   unpipe,
@@ -112,7 +115,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   },
   handlers: {
     route: (ctx, key, method, ...args) =>
-      send(ctx, inner, settings, key, ({ child }) => ctx.forward(child, method, ...args)),
+      method === FLUSH
+        ? undefined
+        : send(ctx, inner, settings, key, ({ child }) => ctx.forward(child, method, ...args)),
     /** Answers when the actor has it. Of a group that may be long, so no turn waits for it. */
     async routeOnce(ctx, key, from, number, method, ...args) {
       const arrived = ctx.later<void>()
@@ -131,12 +136,16 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     /** The actor of a key has ended, for whatever reason: the next one is made when it is wanted. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
-    /** Passivates those that nobody has sent anything for so long; hosts last, and are told their keys. */
+    /** Passivates those that have had no message and no work for so long; hosts last, and are told their keys. */
     sweep(ctx) {
       if (isHosted(inner)) return nameNext(ctx, inner, settings)
-      const before = ctx.now() - settings.idle
-      for (const [key, actor] of ctx.state.live)
-        if (!actor.ending && actor.used <= before) passivate(ctx, inner, key, actor)
+      const now = ctx.now()
+      for (const [key, actor] of ctx.state.live) {
+        if (actor.ending) continue
+        // Its work may last until just before the next sweep.
+        if (isWorking(ctx, actor.child)) actor.used = now + settings.idle / 2
+        else if (actor.used <= now - settings.idle) passivate(ctx, key, actor)
+      }
     },
     /**
      * How it is; or which host a key has, where keys have their own: a handler more would be another protocol than that
@@ -234,9 +243,8 @@ function unpacked({ live, ...rest }: Plain): State {
 }
 
 /** It is idle: it ends, and its state is kept where its behavior says so. */
-function passivate(ctx: Ctx, inner: AnyBehavior, key: string, actor: KeyedActor): void {
+function passivate(ctx: Ctx, key: string, actor: KeyedActor): void {
   actor.ending = true
-  if (!hasCheckpoint(inner)) return void actor.child.stop({ drain: true }).catch(() => {}) // its end is heard, whatever became of the call
   actor.resting = 'asked'
   ctx.after(0, 'rest', key)
 }
@@ -245,13 +253,15 @@ async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, 
   const { live, kept: all } = ctx.state
   const actor = live.get(key)!
   // it may be busy for as long as it likes: who gives up would never know whether it ends
-  const left = actor.child.with({ deadline: Infinity }).ask[PASSIVATE]!()
-  const kept = (await left.catch(() => undefined)) as { state: unknown } | undefined
-  if (kept !== undefined) all.set(key, kept)
+  const asked = hasCheckpoint(inner)
+    ? actor.child.with({ deadline: Infinity }).ask[PASSIVATE]!()
+    : stopIfIdle(ctx, actor.child)
+  const ends = (await asked.catch(() => undefined)) as { state: unknown } | boolean | undefined
+  if (typeof ends === 'object') all.set(key, ends)
   const hasEnded = actor.resting === 'ended'
   actor.resting = undefined
   if (hasEnded) ended(ctx, inner, settings, key)
-  else if (kept === undefined) resume(actor) // it was refused, as by a full mailbox
+  else if (!ends) resume(Object.assign(actor, { used: ctx.now() })) // it has work after all, or a full mailbox
 }
 function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): void {
   const { live } = ctx.state

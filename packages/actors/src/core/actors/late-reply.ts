@@ -22,11 +22,13 @@ export class LateReply {
     this.#thread = thread
     this.#number = number
     this.#owner = owner
+    if (thread >= 0) owner?.owesReply(thread, number)
   }
 
   /** Gives the reply. Throws NotSendable when the value cannot travel. */
   resolve(value: unknown): void {
     reply(this.#owner, this.#core, LateReply.parts(this), { value })
+    this.#owner?.gaveReply(this.#thread, this.#number)
   }
   /**
    * Rejects the ask: with a TroupeError as it is, with any other error as the cause of a Refusal with the code
@@ -38,6 +40,7 @@ export class LateReply {
         ? error
         : new Refusal('rejected', undefined, { message: error.message, cause: error })
     reply(this.#owner, this.#core, LateReply.parts(this), { error: this.#core.failures.own(known) })
+    this.#owner?.gaveReply(this.#thread, this.#number)
   }
 
   static parts(reply: LateReply): [number, number] {

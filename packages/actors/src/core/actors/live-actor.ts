@@ -28,6 +28,9 @@ export interface LiveActor {
   /** Takes in a message, whose argument must already be its own: into the mailbox, or beside a turn that waits. */
   accept(head: number, from: From, argument: unknown, bytes: number): void
   acceptAside(head: number, from: From, argument: unknown, bytes: number): void
+  /** It has got the late reply to the ask of that number on that thread; and it has given the reply. */
+  owesReply(thread: number, ask: number): void
+  gaveReply(thread: number, ask: number): void
 }
 
 interface OpenTurn {

@@ -98,7 +98,7 @@ export class ActorRef {
     if (!own) flush(this.owner) // it comes behind what was told before
     const { address } = this
     const { core } = address
-    const stop = (): Promise<void> => core.stop(address, how.drain ?? false)
+    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, own ? undefined : this.owner)
     // an owner that has just moved may still have told something that is on its way
     const fence = own ? undefined : fenceTo(this.owner, address)
     const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))

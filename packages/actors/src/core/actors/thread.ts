@@ -46,7 +46,8 @@ export interface ActorThread extends BehaviorThread {
   // ── what else is asked of an actor, wherever it is ────────────────────────────────────────────────────────────
   ready(address: Address): Promise<void>
   move(address: Address, to: number, within?: number): Promise<void>
-  stop(address: Address, drain: boolean): Promise<void>
+  /** `by`: the actor that waits for the end. It hears of it behind the messages that the stopped one has sent it. */
+  stop(address: Address, drain: boolean, by?: LiveActor): Promise<void>
 
   // ── threads that are lost ─────────────────────────────────────────────────────────────────────────────────────
   readonly takeover: {

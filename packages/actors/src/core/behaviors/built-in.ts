@@ -16,6 +16,9 @@ export const isRepeated = (method: string): boolean => method === FOLLOW || meth
  */
 export const ONCE = '~once'
 
+/** An ask that a router answers itself, once it has passed on all that came the same way before it. */
+export const FLUSH = '~flush'
+
 const AS = '~as '
 /** A handler, called with who calls as its first argument (core/actors/caller.ts). */
 export const calledAs = (handler: string): string => AS + handler

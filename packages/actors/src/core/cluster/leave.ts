@@ -7,6 +7,7 @@
 import { Drain, type Emptied, type Left } from './drain.ts'
 import { isLoss, NodeRefused } from '../errors.ts'
 import { NOBODY } from '../peers/places.ts'
+import { stopHookedActors } from '../supervision/close.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -49,6 +50,7 @@ export async function drainNode(
 export async function leaveNode(core: ClusterThread, threads: readonly number[], until: number): Promise<Drained> {
   const first = await drainNode(core, threads, until)
   const { moved, left } = await drainNode(core, threads, until, true)
+  if (left.length > 0) await stopHookedActors(core, threads)
   await retire(core, threads, until)
   return { moved: first.moved + moved, left }
 }

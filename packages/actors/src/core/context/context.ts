@@ -12,6 +12,7 @@ import { UserTimer } from '../turns/own-calls.ts'
 import { answeredElsewhere, forward } from '../messaging/forward.ts'
 import { ActorScope, host } from './scope.ts'
 import { LateReply } from '../actors/late-reply.ts'
+import { queuePipedResult } from '../turns/end-notices.ts'
 import * as pipes from '../turns/pipes.ts'
 import type { Place } from '../peers/places.ts'
 import type { Turn } from '../turns/turn.ts'
@@ -196,7 +197,7 @@ export class Context extends ActorScope {
         if (away()) return core.calls.piped(address, lives, number, own)
         const copies = own.map(arg => core.copyFor(arg, cell))
         pipes.end(cell, number)
-        cell.notify(method, copies)
+        queuePipedResult(cell, method, copies)
       })
       .catch((error: unknown) => {
         if (away()) return core.calls.pipeFailed(address, lives, number, error)

@@ -9,7 +9,7 @@ import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
 import type { ChannelOverflow } from '../channels/channel.ts'
-import { InvalidCall } from '../errors.ts'
+import { InvalidCall, SystemClosed } from '../errors.ts'
 import { refuseGoroutine } from './goroutine.ts'
 import { type HostedValue, isHosted, opened, opening } from './opening.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
@@ -48,6 +48,16 @@ abstract class Scope {
 
 /** A system's, or a simulation's. */
 export abstract class SystemScope extends Scope {
+  /** Whether `close` has been called. Actors may still start others while `stopping` hooks run, but the program not. */
+  protected abstract readonly isClosing: boolean
+
+  #refuseIfClosing(call: string): void {
+    if (this.isClosing) throw new SystemClosed(`${call}: the system is closed`)
+  }
+  override go(what: unknown, ...rest: unknown[]): Task {
+    this.#refuseIfClosing('go')
+    return super.go(what, ...rest)
+  }
   /** Moves all of them; one error is given as it is, several as one AggregateError. */
   async move(refs: ActorRef | readonly ActorRef[], to: Place): Promise<void> {
     const all = Array.isArray(refs) ? (refs as readonly ActorRef[]) : [refs as ActorRef]
@@ -58,6 +68,7 @@ export abstract class SystemScope extends Scope {
   }
   /** Of a hosted behavior, it gives what its host does. */
   async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: SpawnOptions): Promise<unknown> {
+    this.#refuseIfClosing('spawn')
     if (isHosted(what)) {
       const handle = await what[opening](this, init, options)
       what[opened]?.(this, handle)

@@ -50,7 +50,12 @@ export class Task {
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      this.#done = this.#core.noted(this.#ended, `the end of ${this.id}`)
+      const by = this.#by
+      const ended =
+        by === undefined
+          ? this.#ended
+          : this.#ended.finally(() => this.#core.calls.afterMessagesFrom(this.#address.home, by))
+      this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // whoever looks may look later
     }
     return this.#done
@@ -60,7 +65,7 @@ export class Task {
   }
   /** Resolves once it has ended. */
   stop(): Promise<void> {
-    return this.#core.stop(this.#address, false)
+    return this.#core.stop(this.#address, false, this.#by)
   }
 
   /** Why it ended, as the body or the caller put it. */

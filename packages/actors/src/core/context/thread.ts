@@ -32,6 +32,8 @@ export interface ContextThread extends FailoverThread {
      * cannot be sent.
      */
     begin(thread: number, call: 'spawn' | 'go', args: SpawnCall, ordered: true, by?: Address): Promise<unknown>
+    /** A promise is about to tell an actor of an end on that thread. Resolves when it may. */
+    afterMessagesFrom(thread: number, cell: Cell): Promise<void>
     /** A goroutine was started by one whose parent is now its own. */
     childAdopted(parent: Address, child: Cell): void
     /** What a promise has given, of an actor that has moved since it asked for that; or why it was rejected. */

@@ -106,7 +106,7 @@ export class RecordWriter {
   #repack(cell: Cell, packing: Checkpoint): void {
     const { core } = cell
     const extra = cell.extra!
-    const calls = (extra.side?.count ?? 0) + (extra.sideAside?.count ?? 0) > 0
+    const calls = (extra.side?.count ?? 0) + (extra.sideAside?.count ?? 0) > 0 || extra.endNotices !== undefined
     if (!packing.stale && !calls && !packing.calls) return
     packing.stale = false
     packing.calls = calls

@@ -7,6 +7,8 @@
 import type { Address } from '../actors/address.ts'
 import { Ask } from '../actors/ask.ts'
 import { MailboxFull, SystemClosed } from '../errors.ts'
+import { fenceTo } from '../actors/gate.ts'
+import type { LiveActor } from '../actors/live-actor.ts'
 import { HUB } from '../peers/places.ts'
 import { FIRST_FAR } from '../platform.ts'
 import type { MessagingThread } from './thread.ts'
@@ -17,6 +19,8 @@ export interface Call<Thread> {
   readonly by: 'hub' | 'node' | 'all'
   /** What it does: its arguments have been decoded; `from` is the thread that called. */
   readonly run: (core: Thread, args: never, from: number) => unknown
+  /** Whether its reply stays behind the messages that were sent before it. */
+  readonly repliesInOrder?: boolean
 }
 
 export abstract class Calls<Name extends string, Thread extends MessagingThread> {
@@ -127,6 +131,13 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   protected sendActor(to: Address, operation: Name, args: unknown): void {
     this.core.outbound.callActor(this.core.routes.of(to), this.#number(operation), -1, args, false)
   }
+  /** The same, but behind the messages sent there before, including those that `sender` holds back after a move. */
+  protected sendBehindMessages(any: Address, operation: Name, args: unknown, sender: LiveActor | undefined): void {
+    const { routes, outbound } = this.core
+    const to = routes.of(any)
+    const holder = fenceTo(sender, to) ?? { hold: (_to, frame) => void routes.dispatch(to, frame, true) }
+    outbound.callActor(to, this.#number(operation), -1, args, true, holder)
+  }
   #number(operation: Name): number {
     return this.#names.indexOf(operation)
   }
@@ -142,13 +153,14 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     const { core } = this
     const name = this.#names[operation]!
     const { thread } = core.platform
+    const inOrder = this.#calls[operation]?.repliesInOrder === true
     const answer = (value: unknown): void => {
       if (number < 0) return
       if (from === thread) core.asks.find(number)?.settle(value)
-      else core.outbound.reply(from, number, value)
+      else core.outbound.reply(from, number, value, inOrder)
     }
     const failed = (error: unknown): void => {
-      if (number >= 0) core.failTo(from, number, core.failures.own(error))
+      if (number >= 0) core.failTo(from, number, core.failures.own(error), inOrder)
       else core.deadLetter(core.systemOf(thread), name, 'unreadable')
     }
     try {

@@ -242,10 +242,10 @@ export abstract class Messaging implements Receiver {
     const ask = this.asks.find(number)
     if (ask !== undefined) ask.settle(this.copyFor(value, ask.sender?.present, 'the late reply'))
   }
-  failTo(thread: number, number: number, error: Error): void {
+  failTo(thread: number, number: number, error: Error, inOrder = false): void {
     const own = this.failures.own(error)
     if (thread === this.platform.thread) this.asks.find(number)?.fail(own)
-    else this.outbound.fail(thread, number, own)
+    else this.outbound.fail(thread, number, own, inOrder)
   }
 }
 

@@ -146,15 +146,16 @@ export class Outbound {
     return this.copy()
   }
 
-  reply(thread: number, number: number, value: unknown): void {
+  /** `inOrder`: it stays behind the user frames before it, and is still never refused. */
+  reply(thread: number, number: number, value: unknown, inOrder = false): void {
     this.argumentsTo(thread, frame.HEADER_WORDS * 4, 1, value)
-    this.#answer(thread, number, frame.REPLY)
+    this.#answer(thread, number, frame.REPLY, inOrder)
   }
 
-  fail(thread: number, number: number, error: TroupeError): void {
+  fail(thread: number, number: number, error: TroupeError, inOrder = false): void {
     this.begun++
     this.packed(frame.HEADER_WORDS * 4, packError(error))
-    this.#answer(thread, number, frame.FAILURE)
+    this.#answer(thread, number, frame.FAILURE, inOrder)
   }
 
   /** A call of another thread's core. Ordered ones stay behind the user frames before them, and may be refused. */
@@ -169,13 +170,13 @@ export class Outbound {
   }
 
   /** A call for an actor, wherever it is: it goes the way of messages. */
-  callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean): boolean {
-    const flags = frame.ADDRESSED | (this.#isRouted(to) ? frame.ROUTED : 0)
+  callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean, holder?: Holder): boolean {
+    const flags = frame.ADDRESSED | (this.#isRouted(to, holder) ? frame.ROUTED : 0)
     this.begun++
     this.packed((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args)
     this.#routed(flags, this.core.platform.thread)
     this.#target(to, operation, number)
-    return this.#send(to, frame.CALL, flags, undefined, !ordered)
+    return this.#send(to, frame.CALL, flags, holder, !ordered)
   }
 
   /** What threads say about an actor that moves, or about themselves: `of` undefined. */
@@ -282,16 +283,16 @@ export class Outbound {
     else entries.undo()
     return sent
   }
-  #answer(thread: number, number: number, kind: number): void {
+  #answer(thread: number, number: number, kind: number, inOrder: boolean): void {
     const words = this.words
     words[2] = words[3] = words[4] = 0
     words[5] = number
-    this.#post(thread, kind, 0, true)
+    this.#post(thread, kind, 0, !inOrder, false, inOrder)
   }
 
-  #post(thread: number, kind: number, flags: number, system: boolean, alone = false): boolean {
+  #post(thread: number, kind: number, flags: number, system: boolean, alone = false, mustDeliver = false): boolean {
     this.finish(kind, flags)
-    const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone)
+    const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone, mustDeliver)
     this.shrink()
     return this.#kept(posted)
   }

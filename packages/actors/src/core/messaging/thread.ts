@@ -10,6 +10,8 @@ import type { TurnThread } from '../turns/thread.ts'
 export interface MessagingThread extends TurnThread {
   readonly core: MessagingThread
   readonly outbound: Outbound
+  /** `inOrder`: the failure stays behind the messages that were sent to that thread before. */
+  failTo(thread: number, number: number, error: Error, inOrder?: boolean): void
   readonly inbound: TurnThread['inbound'] & {
     /** Whom a frame is for. */
     target(words: Int32Array, base: number): Address

@@ -11,6 +11,7 @@ import { Cell } from '../turns/cell.ts'
 import { type ActorId, type TroupeError, words } from '../errors.ts'
 import { UserTimer, Watch } from '../turns/own-calls.ts'
 import { isFar, protocolOf } from '../behaviors/by-name.ts'
+import { queueEnd } from '../turns/end-notices.ts'
 import { pipesOf } from '../turns/pipes.ts'
 import type { Packed } from '../platform.ts'
 import type { Loaded, Protocol } from '../behaviors/protocol.ts'
@@ -38,11 +39,11 @@ function unpacked(cell: Cell, loaded: Loaded, known: Protocol, rest: readonly un
   const [, , turns, lives, timersMade, pinned, init, parent, ...others] = rest as Rest
   const [name, restarts, watchers, children, things, as, pipes] = others
   cell.loaded = loaded
+  cell.parent = parent?.address // before the state, as only a child notes the late replies in it
   takeState(cell, known, cell.core.platform.codec.decode(state.bytes, state.start, state.end, cell))
   cell.pinned = pinned
   cell.turns = turns!
   cell.init = init
-  cell.parent = parent?.address
   const { more } = cell
   more.lives = lives!
   more.timersMade = timersMade!
@@ -136,6 +137,6 @@ export function takeThings(cell: Cell, { heard, timers, watching, calls, origin 
     if (what === FEED) threadOf(cell).feeds.take(cell, call[1] as never, isOld)
     else if (call.length === 2) cell.notify(cell.core.platform.methods.intern(call[0]), call[1])
     else if (typeof what === 'number') cell.remind(more.timers!.get(what)!)
-    else cell.remind(more.watching!.get((what as ActorRef).id)!)
+    else queueEnd(cell, more.watching!.get((what as ActorRef).id)!)
   }
 }

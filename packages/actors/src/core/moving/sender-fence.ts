@@ -301,6 +301,14 @@ export class SenderFences {
     return new SenderFence(...parts)
   }
 
+  /** Runs `then` once all that the actor holds back at this moment has been sent. */
+  afterHeld({ address }: Cell, then: () => void): void {
+    const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
+    let left = held.length
+    if (left === 0) return then()
+    for (const { after } of held) after.push(() => void (--left === 0 && then()))
+  }
+
   marked(ticket: number): void {
     if ((ticket & 1) === 0) return this.#rounds.marked(ticket / 2)
     const mark = this.#marks.get((ticket - 1) / 2)

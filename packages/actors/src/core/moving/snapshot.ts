@@ -143,7 +143,7 @@ export function thingsOf(cell: Cell): Things {
     heard: [...(extra?.heard ?? [])],
     timers: [...(extra?.timers?.values() ?? [])].map(timer => timer.data()),
     watching: [...(extra?.watching?.values() ?? [])].map(watch => watch.data()),
-    calls: [...feedOf(extra), ...callsOf(cell, extra?.side), ...callsOf(cell, extra?.sideAside)],
+    calls: [...feedOf(extra), ...callsOf(cell, extra?.side), ...callsOf(cell, extra?.sideAside), ...endNoticesOf(cell)],
     origin: extra?.origin === undefined ? undefined : new Moment(extra.origin),
   }
 }
@@ -214,6 +214,13 @@ function callsOf({ core }: Cell, queue: Mailbox | undefined): CallData[] {
     else calls.push(call instanceof UserTimer ? [call.number] : [ref((call as Watch).address)])
   }
   return calls
+}
+
+function endNoticesOf({ core, extra }: Cell): CallData[] {
+  return (extra?.endNotices?.calls ?? []).flatMap((call): CallData[] => {
+    if ('args' in call) return [[core.platform.methods.text(call.method), call.args]]
+    return call.cancelled ? [] : [[ref(call.address)]]
+  })
 }
 
 /** Takes its timers out of the wheel; gives those that were in it. */

@@ -72,8 +72,8 @@ class Guest {
 export class Offloads {
   readonly #core: OffloadThread
   readonly #open = new Set<Run>()
-  /** By the signal of their owner's life. */
-  readonly #lives = new WeakMap<AbortSignal, Set<Run>>()
+  /** By the context of their owner's life. */
+  readonly #lives = new WeakMap<object, Set<Run>>()
   #made = 0
   #queue: RunQueue | undefined = undefined
   readonly #guests = new Map<number, Guest>()
@@ -120,12 +120,13 @@ export class Offloads {
 
   /** Those of an actor's present life, whose end is theirs. */
   #runsOf(owner: Cell, name: string): Set<Run> {
-    const { signal } = (owner.context ??= owner.core.contextOf(owner, undefined))
+    const context = (owner.context ??= owner.core.contextOf(owner, undefined))
+    const { signal } = context
     if (signal.aborted) throw lifeOver(name, owner)
-    let runs = this.#lives.get(signal)
+    let runs = this.#lives.get(context)
     if (runs === undefined) {
       const made = new Set<Run>()
-      this.#lives.set(signal, (runs = made))
+      this.#lives.set(context, (runs = made))
       signal.addEventListener('abort', () => this.#endLife(owner, made), { once: true })
     }
     return runs
@@ -133,7 +134,7 @@ export class Offloads {
 
   /** Whether an actor's code waits for a run. */
   has({ context }: Cell): boolean {
-    const runs = context && this.#lives.get(context.signal)
+    const runs = context && this.#lives.get(context)
     return runs !== undefined && runs.size > 0
   }
 

@@ -2,8 +2,10 @@
 //
 // Invariants: a watcher hears of a watched actor's end exactly once, whether it ended before or after, on which thread,
 // or with its thread; after unwatch it hears nothing. What it hears comes after the arguments it gave: how it ended.
+// It hears of the end after the messages that the actor had sent it: the notice takes their way, and waits behind them.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
+import { queueEnd } from '../turns/end-notices.ts'
 import type { TroupeError } from '../errors.ts'
 import { type Ended, Watch } from '../turns/own-calls.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
@@ -52,13 +54,13 @@ export function ended(cell: Cell, how: Ended): void {
   const found = cell.extra?.watching?.get(how.actor)
   if (found === undefined || found.how !== undefined) return
   found.how = how
-  cell.remind(found)
+  queueEnd(cell, found)
 }
 
 export function tellWatchers(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   const actor = cell.address.id
   const how: Ended = error === undefined ? { actor, why } : { actor, why, error: error.message }
-  for (const watcher of cell.extra?.watchers?.values() ?? []) threadOf(cell).calls.ended(watcher, how)
+  for (const watcher of cell.extra?.watchers?.values() ?? []) threadOf(cell).calls.ended(watcher, how, cell)
 }
 
 /** How an actor has ended whose thread was lost. */

@@ -20,6 +20,7 @@ import {
   type TroupeError,
   TurnExpired,
 } from '../errors.ts'
+import { decideIdleStop } from './idle.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type Decision, supervise } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
@@ -86,6 +87,7 @@ function begin(cell: Cell, why: Started): void {
     core.scheduler.begins(NO_TURN)
   }
   if (cell.extra !== undefined) cell.extra.before = undefined
+  core.closeStages.track(cell)
   const { started } = behavior
   if (started === undefined) return hasStarted(cell, why)
   turns.hook(
@@ -106,12 +108,15 @@ function hasStarted(cell: Cell, why: Started): void {
 /** An actor whose thread was lost begins on another one: with the state of its checkpoint, or anew. */
 export function revive(cell: Cell, hasState: boolean): void {
   cell.status = 'starting'
-  if (hasState) goOn(cell, 'revived')
-  else begin(cell, 'revived')
+  if (!hasState) return begin(cell, 'revived')
+  threadOf(cell).closeStages.track(cell)
+  goOn(cell, 'revived')
 }
 /** A life goes on, after a move, or one that failed. `told`: the behavior hears of it. */
 export function arrive(cell: Cell, told: boolean): void {
   cell.status = 'starting'
+  threadOf(cell).closeStages.track(cell)
+  cell.extra?.endNotices?.moveBehindMessages()
   if (told) goOn(cell, 'moved')
   else hasStarted(cell, 'moved')
   endLost(cell)
@@ -206,7 +211,8 @@ function act(cell: Cell, decision: Decision, error: unknown, method: string): vo
       return beginStopping(cell, 'faulted', core.failures.fault(error, address, method))
     case 'escalate': {
       const failure = core.failures.fault(error, address, method)
-      if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure)
+      core.checkpoints.gone(cell) // sends its outbox, which the fault must not overtake
+      if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure, cell)
       return beginStopping(cell, 'faulted', failure)
     }
     default:
@@ -218,7 +224,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
   const { core, address } = cell
   cell.status = 'waiting'
   cell.more.lives++
-  cell.extra!.pipes = undefined
+  cell.extra!.pipes = cell.extra!.owedReplies = undefined
   endLife(cell, 'faulted', core.failures.fault(error, address, ''), () => {
     if (cell.status !== 'waiting') return
     if (cell.state !== NO_STATE) cell.more.before = cell.state
@@ -294,6 +300,7 @@ function attend(cell: Cell): boolean {
     extra.onRoom = undefined
     for (const done of onRoom) done(undefined)
   }
+  if (extra.idleStop !== undefined && decideIdleStop(cell)) return true
   extra.attention = extra.stopping || extra.draining || extra.departing || extra.onRoom !== undefined || extra.leased
   const inTurn = cell.turn !== undefined || (extra.beside?.size ?? 0) > 0
   if (!extra.stopping && !(extra.draining && extra.isDrained(mailbox))) {
@@ -334,6 +341,7 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   checkpoints.gone(cell)
   const begun = cell.status !== 'placed' && cell.status !== 'expected'
   cell.status = 'stopping'
+  cell.extra?.idleStop?.(true)
   returnMessages(cell, error)
   const finish = (): void => finishStopping(cell, why, error)
   if (begun) endLife(cell, why, error, finish)
@@ -348,7 +356,8 @@ function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then
   turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.own(error)))
   letGo(cell, () => {
     const { stopping } = cell.loaded!.behavior
-    if (stopping === undefined || cell.state === NO_STATE) return then()
+    const { closeStages } = core
+    if (stopping === undefined || cell.state === NO_STATE || closeStages.skipsHook(cell)) return then()
     turns.hook(
       cell,
       'stopping',
@@ -356,18 +365,23 @@ function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then
       thrown => {
         if (thrown !== undefined) {
           const error = core.failures.portable(thrown)
-          core.emit('fault', { actor: address.id, method: 'stopping', error, decision: 'stop' })
+          const key = cell.extra?.as?.key
+          const keyed = key === undefined ? undefined : { key }
+          core.emit('fault', { actor: address.id, ...keyed, method: 'stopping', error, decision: 'stop' })
+          closeStages.hookFailed(cell, thrown)
         }
+        closeStages.untrack(cell)
         turns.endContext(cell)
         letGo(cell, then)
       },
+      closeStages.isActive && cell.status === 'stopping' ? Infinity : undefined,
     )
   })
 }
 
 /** Ends timers, watches and what they were about to call, then the children. */
 function letGo(cell: Cell, then: () => void): void {
-  if (cell.extra !== undefined) cell.extra.side = cell.extra.sideAside = undefined
+  if (cell.extra !== undefined) cell.extra.side = cell.extra.sideAside = cell.extra.endNotices = undefined
   for (const timer of cell.extra?.timers?.values() ?? []) {
     cell.core.timers.clear(timer)
     timer.cancelled = true
@@ -427,8 +441,9 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   const stopped = (): void => {
     for (const done of extra.onStop ?? []) done()
   }
-  if (freed === undefined) stopped()
-  else void freed.then(stopped)
+  const sent = (): void => core.handoffs.senders.afterHeld(cell, stopped)
+  if (freed === undefined) sent()
+  else void freed.then(sent)
 }
 
 function stoppedError({ address: { id } }: Cell, ran: Ran): TroupeError {

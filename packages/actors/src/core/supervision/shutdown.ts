@@ -5,26 +5,68 @@
 // have begun, and what waited here for a spawn from it is returned. What becomes of its actors is in
 // core/failover/takeover.ts.
 import type { Ask } from '../actors/ask.ts'
+import type { Cell } from '../turns/cell.ts'
 import { loseThread as loseChannels } from '../channels/loss.ts'
 import { SystemClosed } from '../errors.ts'
 import { endLost } from '../turns/pipes.ts'
 import { beginStopping, requestStop } from './lifecycle.ts'
-import { Alarm } from '../timers.ts'
+import { reportUnrouted } from '../turns/turns.ts'
+import { WaitingResidents } from './waiting-residents.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** ms that open turns have to end when the system closes. */
 export const GRACE = 5_000
 
-export function stopAll(core: SupervisionThread): void {
+/** How often the last stage of a close looks for turns that wait in vain. */
+const SWEEP_INTERVAL_MS = 100
+
+/** The last stage of a close. Resolves when no actor is left, and all that waited for them has been told. */
+export async function stopAll(core: SupervisionThread, graceMs: number): Promise<void> {
+  const lastStopped = core.lastStopped()
+  const residents = new WaitingResidents(core, graceMs)
   for (const cell of [...core.directory]) {
     if (cell.status === 'expected') beginStopping(cell, 'stopped', undefined)
+    else if (residents.add(cell)) continue
     // a goroutine at once, as a turn may be waiting for it
     else if (cell.parent === undefined || cell.extra?.run !== undefined) requestStop(cell, false)
   }
-  const grace = new Alarm(() => {
-    for (const cell of [...core.directory]) beginStopping(cell, 'stopped', undefined)
-  })
-  core.timers.set(grace, core.platform.now() + GRACE)
+  const revokeAt = core.platform.now() + graceMs
+  let cancel: () => void
+  const sweep = (): void => {
+    cancel = core.later(SWEEP_INTERVAL_MS, sweep)
+    endVainWaits(core, residents, core.platform.now() >= revokeAt)
+  }
+  cancel = core.later(SWEEP_INTERVAL_MS, sweep)
+  void residents.stopInOrder()
+  await lastStopped
+  cancel()
+  await core.platform.rest()
+}
+
+/**
+ * Gateways and routers hold messages for actors that have stopped, and a call makes a new gateway at any time. Ending
+ * them lets the turns that wait for them end, too. `isLate` revokes all other turns as well.
+ */
+function endVainWaits(core: SupervisionThread, residents: WaitingResidents, isLate: boolean): void {
+  for (const cell of [...core.directory]) {
+    const isRouting = routesMessages(cell)
+    if (isRouting && cell.status !== 'stopping') {
+      for (const turn of [cell.turn, ...(cell.extra!.beside ?? [])]) if (turn !== undefined) reportUnrouted(cell, turn)
+    }
+    if (isRouting || (isLate && !residents.has(cell))) beginStopping(cell, 'stopped', undefined)
+  }
+  for (const ask of [...core.asks]) {
+    const { target } = ask
+    if (target.serial > 0 && target.present === undefined && core.unreachable(target) === 'stopped') failClosed(ask)
+  }
+}
+function routesMessages({ extra }: Cell): boolean {
+  return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
+}
+
+function failClosed(ask: Ask): void {
+  const { target, method, ran } = ask
+  ask.fail(new SystemClosed(`${target.id}.${method}: the system was closed`, { actor: target.id, method, ran }))
 }
 
 /** After the last actor has stopped: what still waits, waits in vain. */
@@ -36,12 +78,7 @@ export function rejectAsks(core: SupervisionThread): void {
     const error = new SystemClosed(`${address.id}: the system was closed before its move was over`, about)
     for (const { done } of extra?.moves ?? []) done(error)
   }
-  for (const ask of [...core.asks]) {
-    const { id } = ask.target
-    ask.fail(
-      new SystemClosed(`${id}.${ask.method}: the system was closed`, { actor: id, method: ask.method, ran: ask.ran }),
-    )
-  }
+  for (const ask of [...core.asks]) failClosed(ask)
 }
 
 /** These wait for actors of a thread that is lost. */

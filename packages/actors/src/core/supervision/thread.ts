@@ -5,7 +5,8 @@
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ChannelThread } from '../channels/thread.ts'
-import type { TroupeError } from '../errors.ts'
+import type { CloseRequest, CloseStages } from './close-stages.ts'
+import type { CutOff, TroupeError } from '../errors.ts'
 import type { Ended } from '../turns/own-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
 
@@ -13,6 +14,16 @@ export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
   /** An actor has stopped. */
   removed(cell: Cell): void
+  readonly closeStages: CloseStages
+  /** On the first thread: the actors that `leave` has cut off, which the close after it reports. */
+  cutOffByLeave: readonly CutOff[]
+  /** Refuses new actors from now on. Resolves when the last actor has stopped. */
+  lastStopped(): Promise<void>
+  sleep(ms: number): Promise<void>
+  readonly offloads: {
+    /** Whether the actor's code waits for a run. */
+    has(cell: Cell): boolean
+  }
   readonly replacements: Replacements
   /** Actors by name (core/cluster/names.ts). */
   readonly names: {
@@ -42,7 +53,15 @@ export interface SupervisionThread extends ChannelThread {
     /** It begins to stop: it must not be revived. */
     gone(cell: Cell): void
   }
-  readonly handoffs: { readonly departures: Departing }
+  readonly handoffs: {
+    readonly departures: Departing
+    readonly senders: {
+      /** Resolves when that thread has taken in all that this one has sent it. */
+      flushed(thread: number): Promise<void>
+      /** Runs `then` once all that an actor holds back after a move has been sent. */
+      afterHeld(cell: Cell, then: () => void): void
+    }
+  }
   readonly feeds: ChannelThread['feeds'] & {
     /** A life is over, and with it what the actor has begun to follow. */
     stopHearing(cell: Cell): void
@@ -76,9 +95,15 @@ interface ActorNews {
   watch(address: Address, watcher: Address): void
   unwatch(address: Address, watcher: Address): void
   /** To a watcher. */
-  ended(watcher: Address, how: Ended): void
+  ended(watcher: Address, how: Ended, sender?: Cell): void
   childGone(parent: Address, child: Cell): void
-  childFault(parent: Address, error: TroupeError): void
+  childFault(parent: Address, error: TroupeError, child: Cell): void
+  /** Whether an actor on another thread has work in progress. True if that thread cannot tell. */
+  hasWork(address: Address): Promise<boolean>
+  /** Which of these asks of a thread still wait for their replies. */
+  openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
+  /** A stage of the close, on another thread of this node. */
+  close(thread: number, request: CloseRequest): Promise<unknown>
   /** Whether a child, or a parent, lives: who has none any more ends, or forgets it. */
   parented(child: Address, parent: Address): void
   orphaned(parent: Address, child: Cell): void

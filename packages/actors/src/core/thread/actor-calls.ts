@@ -5,14 +5,22 @@
 // has ended finds no cell, and says so to whoever waits.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
+import { fenceTo } from '../actors/gate.ts'
 import { stays } from '../moving/snapshot.ts'
-import { byAll, type CalledThread, endedForm, type Form, list } from './call-forms.ts'
+import { byAll, type CalledThread, endedForm, endingCall, type Form, list } from './call-forms.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
 import { Expired, isLoss, MailboxFull, SystemClosed, type TroupeError } from '../errors.ts'
 import * as life from '../supervision/lifecycle.ts'
 import { hear, type Numbered } from '../messaging/once.ts'
+import type { CloseRequest } from '../supervision/close-stages.ts'
+import { FIRST_FAR } from '../platform.ts'
+import { FLUSH } from '../behaviors/built-in.ts'
+import { hasWork, stopIfIdle } from '../supervision/idle.ts'
+import { holdPipedResults, queuePipedResult } from '../turns/end-notices.ts'
+import { RELEASE_9 } from '../peers/release.ts'
+import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { pipeOf } from '../turns/pipes.ts'
 import { hasRoomAgain, isGoing, requestStop, stopped } from '../supervision/lifecycle.ts'
 import { threadCalls } from './thread-calls.ts'
@@ -30,7 +38,9 @@ const cellOf = (core: CalledThread, { address }: ActorRef): Cell | undefined =>
 /** All calls, by their numbers in frames: those of releases are the same, so a new one comes last. */
 const calls = {
   ...threadCalls,
-  stop: byAll(['ref', 'flag'], (core, [ref, drain]: [ActorRef, boolean]) => stopped(cellOf(core, ref), drain)),
+  stop: endingCall(
+    byAll(['ref', 'flag'], (core, [ref, drain]: [ActorRef, boolean]) => stopped(cellOf(core, ref), drain)),
+  ),
   ready: byAll(['ref'], (core, [ref]: [ActorRef]) => hasRoomAgain(ref.address, cellOf(core, ref))),
   move: byAll(['ref', 'thread', 'moment'], (core, [ref, to, until]: [ActorRef, ThreadNumber, Moment]) =>
     core.handoffs.departures.move(ref.address, cellOf(core, ref), to.number, until.at),
@@ -44,9 +54,9 @@ const calls = {
   unwatch: byAll(['ref', 'ref'], (core, [ref, watcher]: [ActorRef, ActorRef]) => {
     cellOf(core, ref)?.extra?.watchers?.delete(watcher.id)
   }),
-  ended: byAll(['ref', endedForm], (core, [watcher, how]: [ActorRef, Ended]) => {
+  ended: byAll(['ref', endedForm], (core, [watcher, how]: [ActorRef, Ended], from) => {
     const cell = cellOf(core, watcher)
-    if (cell !== undefined) ended(cell, how)
+    if (cell !== undefined) core.calls.endedOn(from, cell, how)
   }),
   childAdopted: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
@@ -82,7 +92,7 @@ const calls = {
       const pipe = cell && pipeOf(cell, lives, number)
       if (pipe === undefined) return
       const copies = args.map(arg => core.copyFor(arg, cell))
-      cell!.notify(cell!.methodNamed(pipe.method), copies)
+      queuePipedResult(cell!, cell!.methodNamed(pipe.method), copies)
     },
   ),
   /** A message that may have come before. */
@@ -109,6 +119,17 @@ const calls = {
   allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
     core.nodes.losses.allPresent(id, numbersOf(tellers), from),
   ),
+  // The calls from here on are for release 9 and later.
+  hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
+    const cell = cellOf(core, ref)
+    return cell !== undefined && hasWork(cell)
+  }),
+  stopIfIdle: byAll(['ref'], (core, [ref]: [ActorRef]) => stopIfIdle(cellOf(core, ref))),
+  openAsks: byAll([list('whole')], (core, [numbers]: [number[]]) =>
+    numbers.filter(number => core.asks.find(number) !== undefined),
+  ),
+  /** Answers once the key's router has passed on all that this thread has sent to the key. */
+  flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
@@ -127,6 +148,11 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     return { cell, gone: cell === undefined && address.route === undefined && address.local }
   }
 
+  /** Whether messages go straight into its mailbox. Just after it has moved here, earlier ones may be on their way. */
+  #isDirect(to: Address): boolean {
+    return this.core.routes.of(to).cell !== undefined
+  }
+
   /** Makes a call where the actor is: here at once, unless it is about to leave, or by the way of messages. */
   #tell(to: Address, name: CallName, ...args: readonly unknown[]): void {
     const { cell, gone } = this.#look(to)
@@ -135,9 +161,89 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     calls[name].run(this.core, [ref(to), ...args] as never, this.core.platform.thread)
   }
 
+  /** The same for news of `sender`'s end, which must not overtake the messages that it has sent. */
+  #tellBehindMessages(to: Address, name: CallName, news: unknown, sender: Cell | undefined): void {
+    const { core } = this
+    const { cell, gone } = this.#look(to)
+    if (gone) return
+    const isDirect = cell !== undefined && this.#isDirect(to) && fenceTo(sender, to) === undefined
+    if (!isDirect) return this.sendBehindMessages(to, name, [ref(to), news], sender)
+    if (core.handoffs.departures.defers(cell, () => this.#tellBehindMessages(to, name, news, sender))) return
+    calls[name].run(core, [ref(to), news] as never, core.platform.thread)
+  }
+
+  /** Whether a thread has the calls that release 9 has added. */
+  #isRelease9(thread: number): boolean {
+    return thread < FIRST_FAR || this.core.nodes.releaseOf(thread) >= RELEASE_9
+  }
+
+  /**
+   * Messages for the actor of a key take a detour, by a gateway and a router. Resolves when those from a thread have
+   * arrived. Returns undefined where there is nothing to wait for.
+   */
+  #flushKey(thread: number, { extra }: Cell): Promise<unknown> | undefined {
+    const { core } = this
+    const key = extra?.as?.bound(undefined)
+    if (key === undefined || !extra!.leased || core.closing || !this.#isRelease9(thread)) return undefined
+    const flushed = thread === core.platform.thread ? key.askUnknown(FLUSH, []) : this.ask(thread, 'flushKey', [key])
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    // A thread that is blocked or lost must not keep the news back.
+    const cancel = core.later(core.limits.askDeadline, () => resolve(undefined))
+    flushed.then(resolve, resolve)
+    return promise.finally(cancel)
+  }
+  /** A watcher here learns of an end on that thread. */
+  endedOn(thread: number, watcher: Cell, how: Ended): void {
+    const isWatching = watcher.extra?.watching?.has(how.actor) === true
+    const flushed = isWatching && how.why !== 'lost' ? this.#flushKey(thread, watcher) : undefined
+    if (flushed === undefined) return ended(watcher, how)
+    void flushed.then(() => {
+      const hasLeft = watcher.status === 'leaving' || watcher.status === 'moved'
+      if (hasLeft) this.#tell(watcher.address, 'ended', how)
+      else ended(watcher, how)
+    })
+  }
+  /** A promise is about to tell an actor of an end on that thread. Resolves when it may. */
+  async afterMessagesFrom(thread: number, cell: Cell): Promise<void> {
+    if (isGoing(cell)) await this.#flushKey(thread, cell)
+    holdPipedResults(cell)
+  }
+
+  async hasWork(address: Address): Promise<boolean> {
+    const { cell, gone } = this.#look(address)
+    if (cell !== undefined || gone) return cell !== undefined && hasWork(cell)
+    if (!this.#reachesRelease9(address)) return true
+    const until = this.core.platform.now() + this.core.limits.askDeadline
+    return (await this.askActor(address, 'hasWork', [ref(address)], true, until).catch(() => true)) !== false
+  }
+  /** `by` has sent the actor's messages. While any of them are held back after a move, the actor is not idle. */
+  async stopIfIdle(address: Address, by: Cell | undefined): Promise<boolean> {
+    const { cell, gone } = this.#look(address)
+    if (fenceTo(by, address) !== undefined) return false
+    if (cell !== undefined && !this.#isDirect(address)) return false
+    if (cell !== undefined || gone) return stopIfIdle(cell)
+    if (!this.#reachesRelease9(address)) return this.stop(address, true).then(() => true)
+    const retry = (): Promise<boolean> => this.stopIfIdle(address, by)
+    return (await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)) === true
+  }
+  /** A call follows an actor that moves, so it may pass by any node. */
+  #reachesRelease9(address: Address): boolean {
+    const { routes, sites } = this.core
+    return routes.placeOf(address) < FIRST_FAR || sites.all.every(({ release }) => release >= RELEASE_9)
+  }
+  async openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]> {
+    if (this.core.peers.hasLost(thread)) return []
+    if (!this.#isRelease9(thread)) return numbers
+    const open = await this.ask(thread, 'openAsks', [numbers]).catch(() => numbers)
+    return Array.isArray(open) ? (open as number[]) : numbers
+  }
+  close(thread: number, request: CloseRequest): Promise<unknown> {
+    return this.ask(thread, 'close', request)
+  }
+
   async stop(address: Address, drain: boolean): Promise<void> {
     const { cell, gone } = this.#look(address)
-    if (cell !== undefined || gone) return stopped(cell, drain)
+    if (gone || (cell !== undefined && (!drain || this.#isDirect(address)))) return stopped(cell, drain)
     const args = [ref(address), drain]
     const again = (): Promise<void> => this.stop(address, drain)
     // behind what was told before, if the way has room for it
@@ -192,8 +298,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   unwatch(address: Address, watcher: Address): void {
     this.#tell(address, 'unwatch', ref(watcher))
   }
-  ended(watcher: Address, how: Ended): void {
-    this.#tell(watcher, 'ended', how)
+  ended(watcher: Address, how: Ended, sender?: Cell): void {
+    this.#tellBehindMessages(watcher, 'ended', how, sender)
   }
   /** A goroutine was started by one whose parent is now its own. That one may have stopped meanwhile, which ends it. */
   childAdopted(parent: Address, child: Cell): void {
@@ -226,8 +332,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   childLost(parent: Address, child: Address): void {
     this.#tell(parent, 'childGone', ref(child))
   }
-  childFault(parent: Address, error: TroupeError): void {
-    this.#tell(parent, 'childFault', error)
+  childFault(parent: Address, error: TroupeError, child: Cell): void {
+    this.#tellBehindMessages(parent, 'childFault', error, child)
   }
   piped(to: Address, lives: number, number: number, args: unknown[]): void {
     this.#tell(to, 'piped', lives, number, args)

@@ -6,6 +6,8 @@
 // whoever reads it.
 import type { Address } from '../actors/address.ts'
 import type { BalanceThread } from '../balance/thread.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { Ended } from '../turns/own-calls.ts'
 import type { Call } from '../messaging/calls.ts'
 
 /**
@@ -35,9 +37,10 @@ export type Form =
 
 /** A thread that gets calls: they do with it what any room may, and close it. */
 export interface CalledThread extends BalanceThread {
-  /** Stops all actors of this thread; resolves when none is left, and all that waited for them is told. */
-  closeHere(): Promise<void>
-  readonly calls: BalanceThread['calls'] & { childLost(parent: Address, child: Address): void }
+  readonly calls: BalanceThread['calls'] & {
+    childLost(parent: Address, child: Address): void
+    endedOn(thread: number, watcher: Cell, how: Ended): void
+  }
 }
 
 /** A call of another core, with the form of its arguments where other nodes may make it. */
@@ -50,6 +53,8 @@ type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
 export function byAll<Args>(items: readonly Form[], run: Run<Args>, least = items.length): CoreCall {
   return { by: 'all', form: { items, least }, run }
 }
+/** A call whose reply tells of an actor's end, and so must not overtake the messages that the actor has sent. */
+export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrder: true })
 /** Threads of this node ask it of each other. */
 export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', form: undefined, run })
 /** The hub of this process alone may say it. */

@@ -17,7 +17,10 @@ import { unlink } from '../turns/extra.ts'
 import { DeadLetters, type DeadReason, type Undelivered } from '../actors/dead-letters.ts'
 import { Directory } from '../turns/directory.ts'
 import { lifecycle } from '../supervision/lifecycle.ts'
-import { loseThread, stopAll } from '../supervision/shutdown.ts'
+import { CloseStages } from '../supervision/close-stages.ts'
+import type { CutOff } from '../errors.ts'
+import type { LiveActor } from '../actors/live-actor.ts'
+import { loseThread } from '../supervision/shutdown.ts'
 import { Failures } from '../actors/failures.ts'
 import { Feeds } from '../feeds/feeds.ts'
 import { Groups } from '../groups/groups.ts'
@@ -90,6 +93,9 @@ export class Core extends Messaging implements BalanceThread {
   readonly #large: Mailbox[] = []
   /** The turn that the next handler runs in. */
   spare = new Turn()
+  readonly closeStages = new CloseStages(this)
+  cutOffByLeave: readonly CutOff[] = []
+  /** The last stage of the close has begun: no actor may start. */
   closing = false
   /** It is closed: no answer comes any more, so nothing is waited for. */
   over = false
@@ -173,8 +179,10 @@ export class Core extends Messaging implements BalanceThread {
 
   // ── what is done to actors ──────────────────────────────────────────────────────────────────────────────────
 
-  stop(address: Address, drain: boolean): Promise<void> {
-    return this.calls.stop(address, drain)
+  stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
+    if (by === undefined) return this.calls.stop(address, drain)
+    const thread = this.routes.placeOf(address)
+    return this.calls.stop(address, drain).then(() => this.calls.afterMessagesFrom(thread, by as Cell))
   }
   /** Moves an actor, wherever it is; rejects with MoveFailed, ActorStopped, ThreadLost or SystemClosed. */
   move(address: Address, to: number, within = this.limits.askDeadline): Promise<void> {
@@ -199,6 +207,7 @@ export class Core extends Messaging implements BalanceThread {
 
   /** An actor has stopped. */
   removed(cell: Cell): void {
+    this.closeStages.untrack(cell)
     this.directory.remove(cell)
     this.routes.finished(cell.address)
     this.checkClosed()
@@ -206,6 +215,7 @@ export class Core extends Messaging implements BalanceThread {
   /** An actor has left for another thread. */
   left(cell: Cell): void {
     const { address, extra, parent } = cell
+    this.closeStages.untrack(cell)
     this.directory.remove(cell)
     for (const child of extra?.children() ?? []) unlink(cell, child)
     const elder = parent && this.directory.at(parent)
@@ -225,17 +235,13 @@ export class Core extends Messaging implements BalanceThread {
     if (this.closing && this.directory.size === 0 && this.handoffs.arrivals.size === 0) this.#closed?.()
   }
 
-  /**
-   * Stops all actors of this thread, children first; resolves when none is left, and all that waited for them is told.
-   */
-  async closeHere(): Promise<void> {
+  /** Refuses new actors from now on. Resolves when the last actor has stopped. */
+  lastStopped(): Promise<void> {
     this.closing = true
-    await new Promise<void>(done => {
+    return new Promise(done => {
       this.#closed = done
-      if (this.directory.size > 0) stopAll(this)
       this.checkClosed()
     })
-    await this.platform.rest()
   }
 
   /**

@@ -6,7 +6,8 @@
 import { ActorRef } from '../actors/ref.ts'
 import type { NamedSource, Source } from '../behaviors/definition.ts'
 import type { ChannelState, Formerly } from '../channels/relocation.ts'
-import { behaviorForm, byAll, byHub, byNode, list, spawnForms } from './call-forms.ts'
+import { behaviorForm, byAll, byHub, byNode, endingCall, list, spawnForms } from './call-forms.ts'
+import type { CloseRequest } from '../supervision/close-stages.ts'
 import { Drain } from '../cluster/drain.ts'
 import { Evacuation, type EvacuationLimits, leave } from '../upgrade/evacuation.ts'
 import { rejectAsks } from '../supervision/shutdown.ts'
@@ -20,7 +21,7 @@ import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
 
 export const threadCalls = {
   spawn: byAll(spawnForms, (core, call: SpawnCall, from) => core.spawning.receive('spawn', call, from)),
-  go: byAll(spawnForms, (core, call: SpawnCall, from) => core.spawning.receive('go', call, from)),
+  go: endingCall(byAll(spawnForms, (core, call: SpawnCall, from) => core.spawning.receive('go', call, from))),
   /** Whether a behavior can be loaded there, so that an actor can move there. */
   knows: byAll([behaviorForm, 'whole'], async (core, [from, protocol]: [Source | FarBehavior, number]) => {
     const known = isFar(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(protocol)
@@ -96,7 +97,7 @@ export const threadCalls = {
     core.takeover.revived(numbersOf(lost))
     core.names.revived(from, names)
   }),
-  close: byNode(core => core.closeHere()),
+  close: byNode((core, request: CloseRequest) => core.closeStages.run(request)),
   end: byNode(core => {
     rejectAsks(core)
     core.onEnd(false)

@@ -13,6 +13,7 @@ import { Extra } from './extra.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { Mailbox, Taken } from './mailbox.ts'
 import type { Loaded } from '../behaviors/protocol.ts'
+import { OwedReplies } from './owed-replies.ts'
 import type { OwnCall } from './own-calls.ts'
 import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
@@ -169,6 +170,14 @@ export class Cell implements LiveActor {
   refuse(head: number, from: From): void {
     if (this.extra?.intake !== undefined) this.extra.intake.refused++
     this.core.undeliverable(this.address, head, from, 'full')
+  }
+
+  /** Only a child can be ended for being idle, so other actors keep no list. */
+  owesReply(thread: number, ask: number): void {
+    if (this.parent !== undefined) (this.more.owedReplies ??= new OwedReplies()).add(thread, ask)
+  }
+  gaveReply(thread: number, ask: number): void {
+    this.extra?.owedReplies?.delete(thread, ask)
   }
 
   // ── turns ───────────────────────────────────────────────────────────────────────────────────────────────────

@@ -7,6 +7,8 @@ import type { Cell } from './cell.ts'
 import type { Address } from '../actors/address.ts'
 import type { EffectRecorder, SenderFence, Sending } from '../actors/live-actor.ts'
 import type { Checkpoint } from './checkpoint.ts'
+import type { EndNotices } from './end-notices.ts'
+import type { OwedReplies } from './owed-replies.ts'
 import type { Followed, Hears } from './followed.ts'
 import type { ActorId, TroupeError } from '../errors.ts'
 import type { Intake } from './intake.ts'
@@ -72,6 +74,8 @@ export class Extra implements Sending {
   side: Mailbox | undefined = undefined
   /** Those of them that may run beside a waiting turn. */
   sideAside: Mailbox | undefined = undefined
+  /** Those of them that tell of an end, while they wait behind messages. */
+  endNotices: EndNotices | undefined = undefined
   /** Set where it says itself how many asks may wait. */
   intake: Intake | undefined = undefined
   /** Whether nothing waits beside the mailbox. */
@@ -108,6 +112,8 @@ export class Extra implements Sending {
   merges = false
   /** It belongs to its node: it does not leave with the others, and ends last (core/cluster/retire.ts). */
   resident = false
+  /** It serves others, so a close stops it only after their `stopping` hooks. */
+  stopsLast = false
   /** The group that it is this thread's way to, if it is one (core/groups/groups.ts). */
   group: KeyedGroup | undefined = undefined
   /** Set where a host runs its turns: it does nothing by itself. */
@@ -155,6 +161,11 @@ export class Extra implements Sending {
   waits: Waits | undefined = undefined
   onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
+  /** Set while a host wants it to stop if it is idle. Gets whether it stops. */
+  idleStop: ((stops: boolean) => void) | undefined = undefined
+  /** The ids of its children on other threads that had no work when they were last asked. */
+  idleChildren: Set<string> | undefined = undefined
+  owedReplies: OwedReplies | undefined = undefined
   stopping = false
   draining = false
   /** Of its own calls, those that a drain still waits for; -1 while there are messages. */

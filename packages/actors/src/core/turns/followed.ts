@@ -7,6 +7,8 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
 
 export interface Followed {
+  /** Whether a page or a program follows the actor. */
+  readonly hasListeners: boolean
   /** Something is said in this turn; `to`: who stores it, if it is to last. */
   say(turn: Turn | undefined, name: string, data: unknown, to?: ActorRef): void
   /** How much the turn has said so far. */

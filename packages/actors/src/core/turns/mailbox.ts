@@ -53,6 +53,15 @@ export class Mailbox {
     return this.#slots[this.#first] as number
   }
 
+  /** Whether the test holds for any message. `index` counts the messages ahead of it. */
+  some(test: (argument: unknown, from: From, index: number) => boolean): boolean {
+    for (let index = 0; index < this.count; index++) {
+      const at = (this.#first + index * STRIDE) & this.#mask
+      if (test(this.#slots[at + 2], this.#slots[at + 1] as From, index)) return true
+    }
+    return false
+  }
+
   /** Whether it is small enough to be kept in a pool. */
   get small(): boolean {
     return this.#mask < 64 * SMALLEST

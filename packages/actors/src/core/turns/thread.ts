@@ -5,7 +5,7 @@
 import type { Address } from '../actors/address.ts'
 import type { MovedAddresses } from '../actors/address-book.ts'
 import type { Asker, From } from '../actors/ask.ts'
-import type { Undelivered } from '../actors/dead-letters.ts'
+import type { DeadLetters, Undelivered } from '../actors/dead-letters.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { ActorThread } from '../actors/thread.ts'
 import type { Cell } from './cell.ts'
@@ -22,6 +22,7 @@ export interface TurnThread extends ActorThread {
   readonly scheduler: Scheduler
   readonly directory: Directory
   readonly lifecycle: Lifecycle
+  readonly deadLetters: DeadLetters
   readonly checkpoints: {
     /** A turn has ended well, or with a Refusal: gives why the checkpoint cannot be made, if so. */
     ended(cell: Cell, readonly: boolean): TroupeError | undefined

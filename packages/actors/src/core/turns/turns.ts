@@ -7,7 +7,8 @@
 // take turns: however slow a handler is, none of them keeps the others waiting for ever.
 import type { Asker, Chain } from '../actors/ask.ts'
 import type { Cell } from './cell.ts'
-import { Expired, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
+import { ROUTE, routedTo } from '../actors/keyed-ref.ts'
+import { type ActorId, Expired, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
 import { type Extra, KINDS, MESSAGES, OWN_BESIDE } from './extra.ts'
 import { LateReply } from '../actors/late-reply.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
@@ -34,7 +35,10 @@ export function run(cell: Cell): void {
     if (queue === undefined) break
     const turn = core.spare
     queue.take(turn)
-    if (extra !== undefined && extra.owed > 0) extra.owed--
+    if (extra !== undefined) {
+      if (extra.owed > 0) extra.owed--
+      extra.endNotices?.taken(queue)
+    }
     core.scheduler.begins(turn.head)
     if (core.scheduler.sampling) core.scheduler.sampler!.begin(cell, turn)
     begin(cell, turn)
@@ -47,6 +51,7 @@ export function run(cell: Cell): void {
 export function proceed(cell: Cell): void {
   const { core, extra, mailbox } = cell
   if (cell.status !== 'running') return
+  extra?.endNotices?.release()
   if (extra !== undefined && extra.attention && cell.attend()) return
   if (mailbox !== undefined && mailbox.count === 0) {
     cell.mailbox = undefined
@@ -278,6 +283,7 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
       throw error
     })
   }
+  if (asker === undefined && error instanceof Refusal && error.code === 'closing') reportUnrouted(cell, turn)
   close(cell, turn)
   turn.clear()
   if (failed) extra?.feed?.forget(turn)
@@ -292,6 +298,14 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
     asker!.fail(expired)
   }
   proceed(cell)
+}
+
+/** A gateway or a router gives up a tell that it was to pass on. Nobody waits for it, so it is a dead letter. */
+export function reportUnrouted({ core, extra, address }: Cell, { head, method, argument }: Turn): void {
+  if (method.name !== ROUTE || (head & ASKED) !== 0 || !Array.isArray(argument)) return
+  const group = extra?.group?.name
+  const to = group === undefined ? address.id : [group, argument[0] as string].filter(Boolean).join('/')
+  core.deadLetters.add(to as ActorId, String(routedTo(argument)), 'stopped')
 }
 
 function reply(turn: Turn, value: unknown): void {

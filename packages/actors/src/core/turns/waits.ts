@@ -23,6 +23,10 @@ export class Waits {
    */
   due: Error | undefined = undefined
 
+  get isWaiting(): boolean {
+    return this.#first !== undefined
+  }
+
   add(wait: Listed): void {
     const first = this.#first
     wait.listed = this

@@ -11,6 +11,7 @@ import type { ThreadBoard } from './thread-board.ts'
 const ACTORS = 0
 const HEAP_USED = 1
 const HEAP_LIMIT = 2
+const HOOKS = 3
 const BEAT = 32
 const TURN = BEAT + 1
 const WORKER = TURN + TURN_WORDS
@@ -58,6 +59,9 @@ export class Pulse {
   addActors(count: number): void {
     Atomics.add(this.#words, this.#at + ACTORS, count)
   }
+  setHooks(count: number): void {
+    Atomics.store(this.#words, this.#at + HOOKS, count)
+  }
   /** In bytes; kept in KiB, so that a word holds terabytes. */
   setHeap(used: number, limit: number): void {
     Atomics.store(this.#words, this.#at + HEAP_LIMIT, limit / 1024)
@@ -68,6 +72,10 @@ export class Pulse {
 
   get actors(): number {
     return Atomics.load(this.#words, this.#at + ACTORS)
+  }
+  /** How many of its actors have a `stopping` hook that has not ended. */
+  get hooks(): number {
+    return Atomics.load(this.#words, this.#at + HOOKS)
   }
   /** How full its heap is, from 0 to 1; 0 while it has not said. */
   get heap(): number {

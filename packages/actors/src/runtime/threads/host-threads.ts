@@ -88,6 +88,12 @@ export class HostThreads implements Lines {
     return Array.from({ length: this.#parts.memory.board.lives - 1 }, (_, i) => i + 1)
   }
 
+  /** How many actors of a thread have a `stopping` hook that has not ended. It works for a blocked thread, too. */
+  hooksOn(thread: number): number {
+    const { board } = this.#parts.memory
+    return new Pulse(board, board.slotOf(thread)).hooks
+  }
+
   /** Why a thread was lost; asked once. */
   reasonOf(thread: number): unknown {
     this.#notice(thread)

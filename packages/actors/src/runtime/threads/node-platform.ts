@@ -281,6 +281,10 @@ export class NodePlatform implements ThreadPlatform {
     if (++this.#changes % HEAP_EVERY === 0) this.#measureHeap()
   }
 
+  publishHooks(count: number): void {
+    this.#pulse?.setHooks(count)
+  }
+
   #seldom(): void {
     this.#measureHeap()
     if (this.thread === 0) this.lanes!.memory.board.inspected = isInspected()

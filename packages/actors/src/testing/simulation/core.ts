@@ -5,6 +5,7 @@
 // the middle of a test, or twice under one name, is found. Invariant: whatever the real core refuses is refused here.
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
+import type { LiveActor } from '../../core/actors/live-actor.ts'
 import { type BehaviorValue, body, defined, remake, type Source, source } from '../../core/behaviors/definition.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { Context } from '../../core/context/context.ts'
@@ -33,8 +34,8 @@ export class SimCore extends Core {
   override noted<T>(promise: Promise<T>, what: string): Promise<T> {
     return waiting(what, promise)
   }
-  override stop(address: Address, drain: boolean): Promise<void> {
-    return waiting(`the end of ${address.id}`, super.stop(address, drain))
+  override stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
+    return waiting(`the end of ${address.id}`, super.stop(address, drain, by))
   }
   override move(address: Address, to: number): Promise<void> {
     return waiting(`the move of ${address.id}`, super.move(address, to))

@@ -8,7 +8,8 @@ import { EventEmitter } from 'eventemitter3'
 import { balanceSettings, startBalancing } from '../../core/balance/rounds.ts'
 import { checkParts } from '../../core/behaviors/definition.ts'
 import type { Core } from '../../core/thread/core.ts'
-import { GRACE, rejectAsks } from '../../core/supervision/shutdown.ts'
+import { checkCloseOptions, type CloseOptions, stopActors } from '../../core/supervision/close.ts'
+import { rejectAsks } from '../../core/supervision/shutdown.ts'
 import { InvalidCall } from '../../core/errors.ts'
 import { host, SystemScope } from '../../core/context/scope.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
@@ -128,7 +129,7 @@ export async function runWorld<T>(
   const sim = new SimulatedSystem(world, events, parts.seed) as unknown as Simulation
   try {
     const value = await course.go(async () => await run(sim, world))
-    await course.go(() => sim.close())
+    await course.go(async () => await sim[Symbol.asyncDispose]())
     if (course.outsider !== undefined) throw course.outsider
     return value
   } catch (error) {
@@ -136,8 +137,7 @@ export async function runWorld<T>(
   }
 }
 
-/** As a real system has them. */
-const CLOSE_WITHIN = GRACE + 1_000
+/** As a real system has it. */
 const END_WITHIN = 1_000
 
 /** The system of one world. */
@@ -189,21 +189,34 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     return waiting('the upgrade', this.#rollout.upgrade(module, options))
   }
 
-  close(): Promise<void> {
-    return waiting('the close of the system', (this.#closing ??= this.#close()))
+  protected get isClosing(): boolean {
+    return this.#closing !== undefined
   }
+  close(options: CloseOptions = {}): Promise<void> {
+    try {
+      checkCloseOptions(options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    return waiting('the close of the system', (this.#closing ??= this.#close(options)))
+  }
+  /** Whoever began an earlier close has got its error. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+    return this.isClosing ? this.close().catch(() => {}) : this.close()
   }
   /** In the order of a real system's close. */
-  async #close(): Promise<void> {
+  async #close(options: CloseOptions): Promise<void> {
     const world = this.#world
     const core = this.#core
-    core.closing = true
     world.lines.close()
     const others = world.threads.slice(1).filter(({ gone }) => !gone)
-    const stopped = others.map(({ thread }) => core.calls.ask(thread, 'close', undefined))
-    await Promise.race([Promise.allSettled([core.closeHere(), ...stopped]), core.sleep(CLOSE_WITHIN)])
+    const hooksOn = (thread: number): number => world.threads[thread]!.core.closeStages.pendingHooks
+    const incomplete = await stopActors(
+      core,
+      others.map(({ thread }) => thread),
+      hooksOn,
+      options,
+    )
     rejectAsks(core)
     await core.offloads.close()
     const ended = others.map(
@@ -221,6 +234,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     for (const other of others) other.end('ended')
     core.deadLetters.publish()
     core.over = true
+    if (incomplete !== undefined) throw incomplete
   }
 
   get trace(): string {

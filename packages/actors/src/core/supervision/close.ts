@@ -1,0 +1,200 @@
+// Stops all actors of a system, from its first thread: begins each stage of close-stages.ts on all threads, and decides
+// how long to wait for it.
+//
+// Invariants: a stage that stalls delays the next one, but never prevents it, as a hook may be waiting for the end of
+// an actor of a later stage. Only the last stage cuts hooks off. Whatever hook does not end is reported, by its actor
+// or, if its thread does not answer, by a count. A system without hooks goes straight to the last stage.
+import { CloseIncomplete, type CutOff, InvalidCall, inWords } from '../errors.ts'
+import { checkParts } from '../behaviors/definition.ts'
+import type { CloseRequest, Ranked } from './close-stages.ts'
+import { GRACE } from './shutdown.ts'
+import type { SupervisionThread } from './thread.ts'
+
+/** The options of `system.close`. */
+export interface CloseOptions {
+  /**
+   * ms after which `stopping` hooks are cut off; may be `Infinity`. By default there is no such limit while hooks keep
+   * ending, and they are cut off when none has ended for 10 s.
+   */
+  readonly deadline?: number | undefined
+}
+
+/** Without a deadline, hooks are cut off when the close has made no progress for so long. */
+const STALL_TIMEOUT_MS = 10_000
+/** A thread that has not answered for so long is blocked. It is also enough for open turns to end or be revoked. */
+const ANSWER_TIMEOUT_MS = GRACE + 1_000
+/** The last stage gets so long even after the deadline, so that stores can flush. */
+const MIN_LAST_STAGE_MS = 500
+/** How long a thread may take to name the hooks that it cuts off. */
+const CUT_OFF_TIMEOUT_MS = 1_000
+const PROGRESS_INTERVAL_MS = 100
+
+/** Throws InvalidCall. */
+export function checkCloseOptions(options: CloseOptions): void {
+  checkParts('close', options, ['deadline'])
+  const { deadline } = options
+  if (deadline === undefined || (typeof deadline === 'number' && deadline >= 0)) return
+  throw new InvalidCall(`close: deadline is ${inWords(deadline)}; it must be a number of ms, 0 or more`)
+}
+
+/**
+ * Stops the actors of this thread and the others. `hooksOn` reads how many hooks a thread has yet to end, without that
+ * thread's help. Resolves with the error to report, if a hook was cut off.
+ */
+export async function stopActors(
+  core: SupervisionThread,
+  others: readonly number[],
+  hooksOn: (thread: number) => number,
+  { deadline }: CloseOptions,
+): Promise<CloseIncomplete | undefined> {
+  const close = new Close(core, others, deadline)
+  const pendingOn = (thread: number): number =>
+    thread === core.platform.thread ? core.closeStages.pendingHooks : hooksOn(thread)
+  const hasHooks = (): boolean => close.threads.some(thread => pendingOn(thread) > 0)
+  const hadHooks = hasHooks()
+  if (hadHooks) await close.stopHooked()
+  await close.finish(hasHooks, pendingOn)
+  const answers = hadHooks || hasHooks() ? await close.cutOff(pendingOn) : new Map<number, CutOff[]>()
+  const actors = [...core.cutOffByLeave, ...[...answers.values()].flat()]
+  const unnamed = close.threads.reduce((sum, thread) => sum + (answers.has(thread) ? 0 : pendingOn(thread)), 0)
+  return actors.length + unnamed === 0 ? undefined : new CloseIncomplete(actors, unnamed)
+}
+
+/** The first stages alone, for a node that leaves with actors that could not move. Its close reports what is cut off. */
+export async function stopHookedActors(core: SupervisionThread, others: readonly number[]): Promise<void> {
+  const close = new Close(core, others, undefined)
+  await close.stopHooked()
+  await close.awaitHooked()
+  for (const actors of (await close.cutOff(() => 0)).values()) core.cutOffByLeave = core.cutOffByLeave.concat(actors)
+}
+
+class Close {
+  readonly #core: SupervisionThread
+  readonly threads: readonly number[]
+  /** When the deadline passes, by the platform's clock. Undefined if there is none. */
+  readonly #until: number | undefined
+  /** The last count of progress from each thread. */
+  readonly #progress = new Map<number, number>()
+  /** For how many ms each thread has owed an answer about its progress. */
+  readonly #silentMs = new Map<number, number>()
+  /** ms without progress. Counted in intervals, so that time in which this thread was blocked is no stall. */
+  #stalledMs = 0
+
+  constructor(core: SupervisionThread, others: readonly number[], deadline: number | undefined) {
+    this.#core = core
+    this.threads = [core.platform.thread, ...others]
+    this.#until = deadline === undefined ? undefined : core.platform.now() + deadline
+  }
+
+  /** Stops the actors with hooks, one behavior after the other, and lets the rest handle what the hooks have sent. */
+  async stopHooked(): Promise<void> {
+    const ranked = [...(await this.#stage<Ranked[]>({ stage: 'begin' })).values()].flat()
+    const ranks = [...new Set(ranked.map(([rank]) => rank))].sort((a, b) => b - a)
+    for (const rank of ranks) {
+      if (this.#remainingMs <= 0) return
+      await this.#stage({ stage: 'stop', rank, graceMs: Math.min(GRACE, this.#remainingMs / 3) })
+      const senders = ranked.filter(([other]) => other >= rank).map(([, behavior]) => behavior)
+      await this.#settle(senders)
+    }
+  }
+  /** What one thread handles may lead to messages for another, so this repeats until no thread has any. */
+  async #settle(senders: readonly string[]): Promise<void> {
+    for (let wasBusy = true; wasBusy;) {
+      await this.#stage({ stage: 'flush', threads: this.#responsive })
+      const answers = await this.#stage<boolean>({ stage: 'settle', senders })
+      wasBusy = [...answers.values()].includes(true) && answers.size >= this.#responsive.length && this.#remainingMs > 0
+    }
+  }
+
+  async awaitHooked(): Promise<void> {
+    await this.#ask(this.threads, { stage: 'await' }, () => this.#stalledMs >= STALL_TIMEOUT_MS)
+  }
+
+  /** Stops all other actors, and waits for the hooks that are left. */
+  async finish(hasHooks: () => boolean, pendingOn: (thread: number) => number): Promise<void> {
+    const graceMs = Math.max(this.#remainingMs, MIN_LAST_STAGE_MS) / 3
+    await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
+      if (waitedMs < MIN_LAST_STAGE_MS) return false
+      if (this.#remainingMs <= 0) return true
+      if (!hasHooks())
+        return waiting.every(thread => this.#isBlocked(thread)) || this.#stalled(waitedMs, ANSWER_TIMEOUT_MS)
+      if (this.#until === undefined) return this.#stalled(waitedMs, STALL_TIMEOUT_MS)
+      return waiting.every(thread => this.#isBlocked(thread) && pendingOn(thread) === 0)
+    })
+  }
+  /** The last stage may begin after a stall, and its open turns still get their time. */
+  #stalled(waitedMs: number, timeoutMs: number): boolean {
+    return this.#stalledMs >= timeoutMs && waitedMs >= ANSWER_TIMEOUT_MS
+  }
+
+  cutOff(pendingOn: (thread: number) => number): Promise<Map<number, CutOff[]>> {
+    const threads = this.threads.filter(thread => !this.#isBlocked(thread) || pendingOn(thread) > 0)
+    return this.#ask(threads, { stage: 'cutOff' }, waitedMs => waitedMs >= CUT_OFF_TIMEOUT_MS)
+  }
+
+  get #remainingMs(): number {
+    return (this.#until ?? Infinity) - this.#core.platform.now()
+  }
+  #isBlocked(thread: number): boolean {
+    return (this.#silentMs.get(thread) ?? 0) >= ANSWER_TIMEOUT_MS - PROGRESS_INTERVAL_MS
+  }
+  get #responsive(): number[] {
+    return this.threads.filter(thread => !this.#isBlocked(thread) && !this.#core.peers.hasLost(thread))
+  }
+
+  /** A stage that stalls may use half of the time that is left. The other half is for the stages after it. */
+  #stage<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
+    return this.#ask(this.#responsive, request, waitedMs => {
+      const remainingMs = this.#remainingMs
+      const timeoutMs = Number.isFinite(remainingMs) ? remainingMs : ANSWER_TIMEOUT_MS
+      return Math.min(waitedMs, this.#stalledMs) >= timeoutMs
+    })
+  }
+
+  /** Sends the request to the threads. Resolves with the answers once all have come, or `givesUp` returns true. */
+  async #ask<Answer>(
+    threads: readonly number[],
+    request: CloseRequest,
+    givesUp: (waitedMs: number, waiting: readonly number[]) => boolean,
+  ): Promise<Map<number, Answer>> {
+    const answers = new Map<number, Answer>()
+    const waiting = new Set(threads)
+    let wake = (): void => {}
+    for (const thread of threads) {
+      void this.#send(thread, request)
+        .then(answer => answers.set(thread, answer as Answer))
+        .catch(() => {}) // its thread is lost, and the count of its hooks tells whether that matters
+        .then(() => waiting.delete(thread) && waiting.size === 0 && wake())
+    }
+    for (let waitedMs = PROGRESS_INTERVAL_MS; waiting.size > 0; waitedMs += PROGRESS_INTERVAL_MS) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const cancel = this.#core.later(PROGRESS_INTERVAL_MS, (wake = resolve))
+      await promise
+      cancel()
+      if (waiting.size === 0) break
+      this.#pollProgress()
+      if (givesUp(waitedMs, [...waiting])) break
+    }
+    return new Map(answers)
+  }
+
+  #pollProgress(): void {
+    this.#stalledMs += PROGRESS_INTERVAL_MS
+    for (const thread of this.threads) {
+      const silentMs = this.#silentMs.get(thread)
+      this.#silentMs.set(thread, (silentMs ?? 0) + PROGRESS_INTERVAL_MS)
+      if (silentMs !== undefined) continue
+      const answered = (progress: unknown): void => {
+        this.#silentMs.delete(thread)
+        if (progress !== (this.#progress.get(thread) ?? 0)) this.#stalledMs = 0
+        this.#progress.set(thread, progress as number)
+      }
+      this.#send(thread, { stage: 'progress' }).then(answered, () => {})
+    }
+  }
+
+  async #send(thread: number, request: CloseRequest): Promise<unknown> {
+    const core = this.#core
+    return await (thread === core.platform.thread ? core.closeStages.run(request) : core.calls.close(thread, request))
+  }
+}
