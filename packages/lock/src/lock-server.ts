@@ -173,7 +173,7 @@ export const lockServer = behavior(import.meta, {
     inspect(ctx, name?: string): ServerReport {
       const { table } = ctx.state
       carryOut(ctx, table.expire(ctx.elapsed()))
-      const named = name === undefined ? table.locks.values().take(LISTED) : [table.locks.get(name)]
+      const named = name === undefined ? table.locksInOrder().take(LISTED) : [table.locks.get(name)]
       const listed = [...named].filter(lock => lock !== undefined).map(lock => reportOf(lock, ctx.elapsed()))
       const waiters = ctx.state.open.size
       return { locks: table.locks.size, holders: table.requests.size - waiters, waiters, listed }

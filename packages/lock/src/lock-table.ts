@@ -96,6 +96,18 @@ export class LockTable {
   get locks(): Pick<TombstoneMap<Lock>, 'get' | 'size' | 'values'> {
     return this.#locks
   }
+  /**
+   * The locks, in the order of their oldest requests. The order of `locks` changes with a snapshot, and replicas must
+   * agree whether they have started from one or not.
+   */
+  *locksInOrder(): Generator<Lock, void> {
+    const seen = new Set<Lock>()
+    for (const { lock } of this.#requests.values()) {
+      if (seen.has(lock)) continue
+      seen.add(lock)
+      yield lock
+    }
+  }
   get requests(): ReadonlyMap<string, Request> {
     return this.#requests
   }
@@ -300,7 +312,7 @@ export class LockTable {
   #expire(now: number): void {
     if (now >= this.#quietUntil && this.#quietUntil > 0) {
       this.#quietUntil = 0
-      for (const lock of this.#locks.values()) this.#serve(lock, now)
+      for (const lock of this.locksInOrder()) this.#serve(lock, now)
     }
     for (let first = this.#due.first; first !== undefined && first.due <= now; first = this.#due.first) {
       if ('givenUp' in first) {

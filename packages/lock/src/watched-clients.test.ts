@@ -19,3 +19,15 @@ test('who has had a request is watched on, and the first of too many no longer',
   expect(watched.wants('1', { n: 1 })).toBe(true)
   expect(watched.rests('nobody')).toBe(undefined)
 })
+
+test('the snapshot is the same whether the clients have come from a snapshot or not', () => {
+  const live = new WatchedClients<string>()
+  for (const id of ['a', 'b', 'c', 'd']) live.wants(id, id)
+  live.gone('a')
+  live.rests('d')
+  live.rests('c')
+  const restored = WatchedClients.restore(live.snapshot())
+  for (const watched of [live, restored]) watched.wants('a', 'a')
+  expect(restored.snapshot()).toEqual(live.snapshot())
+  expect(live.snapshot().map(([id]) => id)).toEqual(['a', 'b', 'd', 'c'])
+})

@@ -31,8 +31,10 @@ export class WatchedClients<Ref extends {}> {
     this.#resting.delete(id)
   }
 
+  /** In an order that does not depend on tombstones, as replicas compare their snapshots. */
   snapshot(): [id: string, ref: Ref, rests: boolean][] {
-    return [...this.#refs.entries()].map(([id, ref]) => [id, ref, this.#resting.has(id)])
+    const active = [...this.#refs.entries()].map(([id]) => id).filter(id => !this.#resting.has(id))
+    return [...active.toSorted(), ...this.#resting].map(id => [id, this.#refs.get(id)!, this.#resting.has(id)])
   }
   static restore<Ref extends {}>(
     all: readonly (readonly [id: string, ref: Ref, rests: boolean])[],

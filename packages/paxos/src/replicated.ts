@@ -17,10 +17,13 @@ import {
 import { clock, hostedAs, type HostOptions, keyed, type Opener, withKey } from '@troupe/actors/hosting'
 import { BEGIN, CALL, gateway, STALE } from './hosting/gateway.ts'
 import { isPassing } from './hosting/group-errors.ts'
+import { replicasOf } from './hosting/group-status.ts'
 import { replica } from './hosting/replica-actor.ts'
+import type { Peer } from './hosting/replica-driver.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
 import { supervisorOf } from './hosting/group-supervisor.ts'
 import './hosting/replica-starter.ts'
+import { ACCEPT_REPLAY } from './hosting/state-repair.ts'
 import { type QuorumSizes, quorumsOf } from './quorum.ts'
 import type { ReadMode } from './log/replica-events.ts'
 
@@ -55,6 +58,13 @@ export interface ReplicatedOptions {
   reads?: ReadMode
   /** After how many ms of silence a leader is replaced. @default 1,000 */
   electionTimeout?: number
+  /**
+   * Opens a group whose stored calls do not give what was answered when they are replayed, and keeps the replayed state.
+   * Answered changes may be lost that way. Set it for one start only, if no code can repeat the answers: after a handler
+   * that was not deterministic.
+   * @default `false`
+   */
+  acceptReplay?: boolean
 }
 
 /**
@@ -68,10 +78,10 @@ export function replicated<I extends unknown[], S, H>(
   b: Behavior<I, S, H>,
   options: ReplicatedOptions = {},
 ): Behavior<I, S, H> {
-  const { name = b?.name, replicas = 3, nodes, durable = true, ...others } = options
+  const { name = b?.name, replicas = 3, nodes, durable = true, acceptReplay = false, ...others } = options
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('replicated: the name of a group must be a string that is not empty')
-  const wrong = wrongIn({ replicas, nodes, durable, ...others })
+  const wrong = wrongIn({ replicas, nodes, durable, acceptReplay, ...others })
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
   try {
     quorumsOf(
@@ -82,19 +92,29 @@ export function replicated<I extends unknown[], S, H>(
     throw new InvalidCall(`replicated '${name}': ${(error as Error).message}`)
   }
   const spec: GroupSpec = { group: name, replicas, nodes, isDurable: durable, options: others }
-  return host(b, spec)
+  return host(b, acceptReplay ? { ...spec, acceptReplay } : spec)
 }
 /** What cannot be among the options, in words. A misspelt one would be as if nothing had been said. */
 function wrongIn(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
-  const { replicas, nodes, durable, quorums: _, reads = 'quorum', electionTimeout = 1_000, ...others } = options
+  const {
+    replicas,
+    nodes,
+    durable,
+    acceptReplay,
+    quorums: _,
+    reads = 'quorum',
+    electionTimeout = 1_000,
+    ...others
+  } = options
   const [strange] = Object.keys(others)
   if (strange !== undefined)
-    return `there is no option '${strange}'; there are name, replicas, nodes, durable, quorums, reads, electionTimeout`
+    return `there is no option '${strange}'; there are name, replicas, nodes, durable, quorums, reads, electionTimeout, acceptReplay`
   if (!Number.isInteger(replicas) || (replicas as number) < 1 || (replicas as number) > 15)
     return `replicas is a whole number from 1 to 15, not ${String(replicas)}`
   if (nodes !== undefined && !(Array.isArray(nodes) && nodes.every(node => typeof node === 'string')))
     return 'nodes is an array of nodes’ names'
   if (typeof durable !== 'boolean') return `durable is true or false, not ${String(durable)}`
+  if (typeof acceptReplay !== 'boolean') return `acceptReplay is true or false, not ${String(acceptReplay)}`
   if (!(Number.isFinite(electionTimeout) && (electionTimeout as number) > 0))
     return `electionTimeout is a number of ms above 0, not ${String(electionTimeout)}`
   if (reads === 'quorum') return undefined
@@ -102,7 +122,9 @@ function wrongIn(options: Partial<Record<keyof ReplicatedOptions, unknown>>): st
   if (lease! > 0 && drift! >= 0 && drift! < 1) return undefined
   return `reads is 'quorum', or { lease, drift }: lease in ms above 0, drift from 0 to 1, such as 0.01 if clocks may run 1 % wrong`
 }
-const host = hostedAs<GroupSpec>(import.meta, 'replicated', open)
+/** What one spawn asks for. `acceptReplay` is not a property of the group, and is not stored. */
+type Opening = GroupSpec & { readonly acceptReplay?: true }
+const host = hostedAs<Opening>(import.meta, 'replicated', open)
 
 /** The methods of a replicated actor, where each reply says how old it may be. */
 export type Stale<B> = {
@@ -127,7 +149,7 @@ const AGAIN = 50
 async function open(
   system: Opener,
   b: AnyBehavior,
-  spec: GroupSpec,
+  spec: Opening,
   init: unknown,
   { name: group = spec.group, on, key }: HostOptions,
 ): Promise<AnyRef> {
@@ -150,14 +172,20 @@ async function open(
 async function attempt(
   system: Opener,
   b: AnyBehavior,
-  wanted: GroupSpec,
+  { acceptReplay, ...wanted }: Opening,
   init: unknown,
   key: string | undefined,
 ): Promise<AnyRef> {
   const supervisor = await supervisorOf(system, replica(b, undefined), wanted)
   await supervisor.with({ deadline: OPENING }).ask.open(wanted)
+  if (acceptReplay) await allowReplay(system, wanted.group)
   const refs = keyed(system, b, gateway, wanted.group)
   const first = refs.at(BEGIN) as unknown as Ref<{ begin(init: unknown, key?: string): boolean }>
   await first.with({ deadline: OPENING }).ask.begin(init, key)
   return refs.at(CALL)
+}
+/** Tells all replicas, as any of them may come to lead. */
+async function allowReplay(system: Opener, group: string): Promise<void> {
+  const running = await replicasOf(system, group)
+  await Promise.allSettled(running.map(({ ref }) => (ref as unknown as Ref<Peer>).ask.receive('', ACCEPT_REPLAY)))
 }

@@ -48,6 +48,8 @@ export type Wanted =
   | { readonly do: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly text: string; readonly data: unknown }
 /** How a call of a `RecordedActor` has ended, and what it wants done. */
 export interface Outcome {
+  /** The handler that has run; `started` for the turn that makes the state. */
+  readonly handler: string
   readonly answer: Answered
   readonly wanted: readonly Wanted[]
 }
@@ -109,12 +111,36 @@ export class RecordedActor {
   snapshot(): unknown {
     return this.#actor.snapshot()
   }
-  restore(snapshot: unknown): void {
-    this.#actor.restore(snapshot as never)
+  /** The version of its behavior. Store it with a snapshot. */
+  get version(): number {
+    return this.#actor.version
+  }
+  /**
+   * `version`: of the behavior that made the snapshot. The state of an earlier one goes through `upgrade`, if the
+   * behavior has that hook. Throws for a later one, and if a hook throws.
+   */
+  restore(snapshot: unknown, version?: number): void {
+    this.#actor.restore(snapshot as never, version)
+  }
+  /** Whether the behavior declares this handler `readonly`. */
+  isReadonly(handler: string): boolean {
+    return this.#actor.isReadonly(handler)
+  }
+  /** A 32-bit hash of a call's answer and effects. It is the same on all nodes, and in all releases. */
+  hashOutcome({ answer, wanted }: Outcome): number {
+    return this.#actor.hashOutcome({ answer, effects: wanted } as unknown as RecordedOutcome)
+  }
+  /** The same of its state, timers and watches. `size`: how many values that covers, as a measure of the cost. */
+  hashState(): { readonly hash: number; readonly size: number } {
+    return this.#actor.hashState()
+  }
+  /** Whether `upgrade` from that version would leave the present state as it is. Throws what the hooks throw. */
+  survivesUpgrade(from: number): boolean {
+    return this.#actor.survivesUpgrade(from)
   }
 }
-function outcome({ answer, effects }: RecordedOutcome): Outcome {
-  return { answer, wanted: effects as unknown as readonly Wanted[] }
+function outcome({ handler, answer, effects }: RecordedOutcome): Outcome {
+  return { handler, answer, wanted: effects as unknown as readonly Wanted[] }
 }
 
 /** Where an actor is. */

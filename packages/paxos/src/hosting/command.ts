@@ -34,8 +34,23 @@ export type Command =
   | readonly ['ended', id: string, how: unknown]
   /** What it has sent, up to this number, has arrived. */
   | readonly ['arrived', upTo: number]
-  /** Late replies with these numbers have arrived. */
-  | readonly ['heard', late: readonly number[]]
+  /**
+   * Late replies with these numbers have arrived. A leader's checksum travels in this command, without any numbers,
+   * because earlier releases then ignore it.
+   */
+  | readonly ['heard', late: readonly number[], checksum?: Checksum]
+
+/** What the slots from `from` to `to` have made on the leader that answered them (checked-machine.ts). */
+export interface Checksum {
+  readonly from: number
+  readonly to: number
+  /** For each handler that has run: a hash of its replies and effects. */
+  readonly handlers: readonly (readonly [name: string, hash: number])[]
+  /** A hash of the state after slot `to`. A large state is not hashed each time. */
+  readonly state?: number
+  /** Of the leader's behavior. */
+  readonly version: number
+}
 
 /** How a call ended: sealed, it is also what the table of sessions keeps. */
 export type Answer = Answered

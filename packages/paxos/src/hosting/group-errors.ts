@@ -31,8 +31,8 @@ export class NotBegun extends Refusal<undefined> {
 
 /** A group, or a change of its replicas, is not possible. The message says why. */
 export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined> {
-  constructor(message: string, forNow = false) {
-    super('group-refused', forNow ? { forNow } : undefined, { message, ran: 'no' })
+  constructor(message: string, forNow = false, ran: Ran = 'no') {
+    super('group-refused', forNow ? { forNow } : undefined, { message, ran })
   }
 }
 /** Whether the same may well go better in a moment: a node has just been lost, or does not answer. */

@@ -32,6 +32,10 @@ interface Kept {
   readonly key?: string
   /** Nothing where nobody has called with a key. */
   readonly keyed?: StoredAnswers
+  /** The version of the behavior. Earlier releases leave it out, and their state counts as that of the running code. */
+  readonly version?: number
+  /** The time and seed that queries see. Earlier releases leave it out. */
+  readonly at?: { readonly time: number; readonly seed: number }
 }
 interface At {
   readonly slot: number
@@ -60,6 +64,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #common = new Map<boolean | undefined, Sealed>()
   /** Lines for the system's log, of which one replica's are enough. */
   logged: Extract<Wanted, { do: 'log' }>[] = []
+  /** Gets each turn that a command runs, but for those of `readonly` handlers, with the hash of its outcome. */
+  onTurn: ((handler: string, hash: number) => void) | undefined = undefined
 
   /** `open`: unseals what is to be said, for whoever says it. */
   constructor(make: () => RecordedActor, open: (sealed: Sealed) => unknown) {
@@ -80,6 +86,35 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   get watched(): AnyRef[] {
     return this.#actor.watched
   }
+  get version(): number {
+    return this.#actor.version
+  }
+  /** Whether the state means the same to that earlier version as to this one. */
+  survivesUpgrade(from: number): boolean {
+    try {
+      return !this.#hasBegun || this.#actor.survivesUpgrade(from)
+    } catch {
+      return false
+    }
+  }
+  isReadonly(handler: string): boolean {
+    return this.#actor.isReadonly(handler)
+  }
+  seal(value: Command | Answer): Sealed {
+    return this.#actor.seal(value)
+  }
+  /** A command, without applying it; undefined if this code cannot read it. */
+  read(sealed: Sealed): Command | undefined {
+    try {
+      return this.#actor.unseal(sealed) as Command
+    } catch {
+      return undefined
+    }
+  }
+  /** Throws what the behavior's `snapshot` hook throws. */
+  hashState(): { readonly hash: number; readonly size: number } {
+    return this.#hasBegun ? this.#actor.hashState() : { hash: 0, size: 0 }
+  }
 
   apply(sealed: Sealed, at: At): Sealed {
     let answer: Answer
@@ -94,7 +129,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       if (command[0] === 'call' && command.length > 5) return this.#once(command[5]!, command)
       answer = this.#apply(command, this.#at)
     } catch (error) {
-      answer = { error: error as Error } // what cannot be read here can be read nowhere
+      answer = { error: error as Error } // if another replica can read it, the checksums differ
     }
     return this.#sealed(answer)
   }
@@ -161,6 +196,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     this.#key = this.#actor.key = key
   }
   #note(outcome: Outcome): Outcome {
+    if (this.onTurn !== undefined && !this.isReadonly(outcome.handler))
+      this.onTurn(outcome.handler, this.#actor.hashOutcome(outcome))
     for (const wanted of outcome.wanted) {
       if (wanted.do === 'watch' || wanted.do === 'unwatch') this.watching++
       if (wanted.do === 'tell' || wanted.do === 'resolve') this.outgoing.push({ number: ++this.#last, wanted })
@@ -214,15 +251,20 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       heard: [...this.#heard],
       ...(this.#key !== '' && { key: this.#key }),
       ...(keyed && { keyed }),
+      version: this.version,
+      at: this.#at,
     }
     return this.#actor.seal(kept)
   }
+  /** Throws if this code cannot take the state over. */
   restore(state: unknown): void {
     this.#actor = this.#make()
     const kept = this.#actor.unseal(state as Sealed) as Kept
     this.#knows(kept.key ?? '')
     this.#hasBegun = kept.hasBegun
-    if (kept.hasBegun) this.#actor.restore(kept.actor)
+    if (kept.hasBegun) this.#actor.restore(kept.actor, kept.version)
+    this.#at = kept.at ?? this.#at
+    this.logged = []
     this.outgoing = this.#open(kept.outgoing) as Outgoing[]
     this.#last = kept.last
     this.late = new Map(kept.late)

@@ -64,6 +64,10 @@ export class Peers {
     if (known === undefined) this.#seek(member)
     return known
   }
+  /** The same as `get`, but one that is not known is not looked for. */
+  known(member: string): Ref<Peer> | undefined {
+    return this.#known.get(member)
+  }
   know(member: string, ref: AnyRef): void {
     if (this.#known.get(member)?.id === ref.id) return
     this.#known.set(member, ref as unknown as Ref<Peer>)

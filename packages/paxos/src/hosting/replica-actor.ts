@@ -51,6 +51,8 @@ interface State {
   peers: Peers | undefined
   effects: SideEffects | undefined
   relays: Relays | undefined
+  /** Writes a last snapshot. It takes the context of the `stopping` hook, as that of the replica's life has ended. */
+  close: ((hook: ReplicaContext) => Promise<void>) | undefined
   /** The next tick, if that is known: one that has come along takes the place of any other. */
   next: Timer | undefined
 }
@@ -162,8 +164,12 @@ const handlers: Handlers = {
     after(ctx)
   },
   waits(ctx, late) {
-    if (ctx.state.driver!.replica.isLeading) ctx.state.effects!.waits(client(ctx), late)
-    else ctx.state.driver!.turnAway(client(ctx))
+    const { driver, effects } = ctx.state
+    const from = client(ctx)
+    driver!.inOrder(() => {
+      if (driver!.isServing) effects!.waits(from, late)
+      else driver!.turnAway(from)
+    })
     after(ctx)
   },
   leads(ctx, isCutOff) {
@@ -244,6 +250,8 @@ export const replica = composed<undefined, ReplicaBehavior>(import.meta, 'replic
   // what is on disk is found there again
   snapshot: ({ spec, driver }): Moved => ({ seat: spec, stored: spec.isDurable ? undefined : driver?.replica.stored }),
   restore: ({ seat: spec, stored }: Moved) => fresh(spec, stored),
+  // the group's own state is upgraded where its snapshot is opened
+  upgrade: (_, { seat: spec, stored }: Moved) => fresh(spec, stored),
   async started(ctx, why) {
     stopsLast(ctx)
     if (why === 'moved') unpipe(ctx)
@@ -267,8 +275,9 @@ export const replica = composed<undefined, ReplicaBehavior>(import.meta, 'replic
       handlers['tick'](ctx) // the one that has come along may be far off
     ;(ctx.self as unknown as Ref<{ guard(): void }>).tell.guard()
   },
-  // one whose move is called off is started again for that: all that it has made belongs to the context that has ended
-  stopping: () => {},
+  // with this hook, one whose move is called off is started again: all that it has made belongs to the context that
+  // has ended
+  stopping: (ctx, why) => (why === 'faulted' ? undefined : ctx.state.close?.(ctx)),
   handlers,
   // what a replica has promised is worth more than a turn that went wrong; and its disk decides whether it may begin
   // again
@@ -280,7 +289,7 @@ expendable('replica', ['receive', 'open', 'submit', 'read', 'waits', 'leads', 's
 
 function fresh(spec: ReplicaSpec, stored: Stored<Sealed> | undefined): State {
   const none = { supervisor: undefined, driver: undefined, peers: undefined, effects: undefined, relays: undefined }
-  return { spec, stored, ...none, next: undefined }
+  return { spec, stored, ...none, close: undefined, next: undefined }
 }
 /** Without a disk, where it is now: the node that it began on may have left. */
 function nodeOfDisk(ctx: ReplicaContext): string | undefined {
@@ -319,7 +328,8 @@ function begin(
   const peers = new Peers(ctx, replica(inner, undefined))
   // no clock of days within a life: those jump
   const base = ctx.now() - clock(ctx)
-  const now = (): number => base + clock(ctx)
+  let current = ctx
+  const now = (): number => base + clock(current)
   const logTime = (): number => ctx.state.driver!.replica.logTime(now())
   const name = `${spec.group} of ${spec.founders[0]}`
   const relays = new Relays(ctx, () => {
@@ -330,17 +340,20 @@ function begin(
   const patient = onNode.with({ deadline: DISK })
   // packed votes are for threads of this process: another one may be of a release that does not know them
   const stores = isBesideDisk(ctx) ? packedEffect : (effect: StoreEffect<Sealed>) => effect
+  const write = (writes: readonly StoreEffect<Sealed>[]): Promise<void> =>
+    patient.ask.write(spec.member, writes.map(stores))
   const life = now()
   const one = running(ctx, inner)
   let led: string | undefined
   const port: ReplicaPort = {
     life,
     here: () => onNode.tell.lives(one),
-    warn: text => ctx.log.warn(text),
+    warn: text => current.log.warn(text),
+    log: (level, text) => current.log[level](text),
     now,
-    peer: member => peers.get(member),
-    takeRuns: all => replicasTakeRuns(ctx, all),
-    write: writes => ctx.pipe(patient.ask.write(spec.member, writes.map(stores)), 'written', life),
+    peer: member => (current === ctx ? peers.get(member) : peers.known(member)),
+    takeRuns: all => replicasTakeRuns(current, all),
+    write: writes => ctx.pipe(write(writes), 'written', life),
     soon: () => (ctx.self as unknown as Ref<{ flush(): void }>).tell.flush(),
     changed: (leader, voters) => {
       peers.follow(leader === spec.member ? undefined : leader)
@@ -351,7 +364,13 @@ function begin(
     leads: isLeading => effects.leads(isLeading),
   }
   const driver = new ReplicaDriver(spec, machine, stored, port)
-  Object.assign(ctx.state, { driver, peers, effects, relays, stored: undefined } satisfies Partial<State>)
+  const close = async (hook: ReplicaContext): Promise<void> => {
+    current = hook
+    const writes = driver.close()
+    // if the store has failed, the next start replays the log and checks the result
+    if (writes.length > 0) await write(writes).catch(() => {})
+  }
+  Object.assign(ctx.state, { driver, peers, effects, relays, close, stored: undefined } satisfies Partial<State>)
   sites(ctx, 'tick')
 }
 
@@ -366,8 +385,9 @@ async function meet({ state: { spec, driver, peers } }: ReplicaContext): Promise
 function copied(ctx: ReplicaContext, { to }: CopyFor): Later<Copied | undefined> {
   const { spec, driver } = ctx.state
   const reply = ctx.later<Copied | undefined>()
-  driver!.copy(seal(ctx, ['heard', []] satisfies Command), snapshot => {
-    if (snapshot === undefined || to === nodeOf(spec.member) || fitsLink(snapshot))
+  driver!.copy(seal(ctx, ['heard', []] satisfies Command), (snapshot, refusal) => {
+    if (refusal !== undefined) reply.reject(new GroupRefused(refusal))
+    else if (snapshot === undefined || to === nodeOf(spec.member) || fitsLink(snapshot))
       reply.resolve(snapshot && { seat: spec, snapshot })
     else
       reply.reject(
@@ -385,7 +405,7 @@ function after(ctx: ReplicaContext): void {
   const { driver, effects } = ctx.state
   if (driver!.isSooner) return handlers['tick'](ctx)
   driver!.tell(ctx.self)
-  effects!.carryOut()
+  if (!driver!.isHeld) effects!.carryOut()
 }
 
 function report({ spec, driver }: State): ReplicaReport {

@@ -6,18 +6,23 @@
 //
 // Invariants: what stands behind a record leaves when that is on disk, in order, also what later steps want said; one
 // write is under way at a time, and takes along all that has come together since the last one. Calls that come together
-// are proposed together.
-import type { AnyRef, Ref } from '@troupe/actors'
+// are proposed together. While the driver is held, no reply and no side effect leaves, and new requests wait. It is held
+// until a checksum is decided (state-guard.ts), and while the only voter writes calls that it has applied already.
+import type { AnyRef, Ran, Ref } from '@troupe/actors'
 import { type Sealed, tellAlike } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
 import type { LogMessage } from '../log/messages.ts'
 import { Replica } from '../log/replica.ts'
-import type { Outcome, ReplicaEffect, ReplicaEvent } from '../log/replica-events.ts'
+import type { Call, Outcome, ReplicaEffect, ReplicaEvent } from '../log/replica-events.ts'
 import { NOBODY, type Snapshot } from '../log/state-machine.ts'
 import type { Stored, StoreEffect } from '../log/storage.ts'
+import { CheckedMachine } from './checked-machine.ts'
 import { inRuns } from './entry-runs.ts'
+import { GroupRefused } from './group-errors.ts'
 import type { GroupMachine } from './machine.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { readChecksums, StateGuard } from './state-guard.ts'
+import { isRepairMessage } from './state-repair.ts'
 import { Costs } from './window.ts'
 
 /** What replicas say to each other. */
@@ -86,6 +91,7 @@ export interface ReplicaPort {
   write(effects: readonly StoreEffect<Sealed>[]): void
   /** Calls `flush` when what is in the mailbox now has been handled. */
   soon(): void
+  /** Whether it leads with a state that has not diverged. */
   leads(isLeading: boolean): void
   /** Who leads, and who votes, as far as is known here. */
   changed(leader: string | undefined, voters: readonly string[]): void
@@ -93,6 +99,7 @@ export interface ReplicaPort {
   here(): void
   /** For whoever runs the node. */
   warn(text: string): void
+  log(level: 'info' | 'warn' | 'error', text: string): void
 }
 interface Asked {
   readonly client: Ref<Client>
@@ -124,11 +131,24 @@ export class ReplicaDriver {
   readonly machine: GroupMachine
   readonly #spec: ReplicaSpec
   readonly #port: ReplicaPort
+  readonly #checked: CheckedMachine
+  readonly #guard: StateGuard
+  /** It is the only voter, so nothing but its disk can keep an entry from being decided. */
+  #isAlone: boolean
+  /** The only voter's acknowledgements to itself, which do not wait for the disk. */
+  readonly #acks: LogMessage<Sealed>[] = []
+  /** It has applied entries that are not on its disk yet. */
+  #isAheadOfDisk = false
+  /** Requests that came while it was held, in order. */
+  #deferred: (() => void)[] = []
+  /** How many calls of `#batch` are under way. */
+  #depth = 0
+  #isClosed = false
   readonly #asked = new Map<number, Asked | Done>()
   /** Requests that wait to be applied, by the keys of their calls. */
   readonly #keyed = new Map<string, number>()
   #requests = 0
-  #calls: Extract<ReplicaEvent<Sealed>, { on: 'propose' }>['calls'][number][] = []
+  readonly #calls: Call<Sealed>[] = []
   #isSoon = false
   #gathered: Batch = { writes: [], sends: [] }
   #writing: Batch | undefined = undefined
@@ -156,11 +176,15 @@ export class ReplicaDriver {
     this.#spec = spec
     this.#port = port
     this.machine = machine
+    const timed = this.#costs.watch(machine, () => port.now())
+    const checked = (this.#checked = new CheckedMachine(machine, timed))
+    const entries = stored?.votes.map(({ value }) => value) ?? []
+    readChecksums(entries, machine, checked)
     this.replica = new Replica<Sealed, Sealed>(
       {
         member,
         founders,
-        machine: this.#costs.watch(machine, () => port.now()),
+        machine: checked,
         ...(contacts && { contacts }),
         ...(stored && { stored }),
         ...(quorums && { quorums }),
@@ -170,11 +194,33 @@ export class ReplicaDriver {
       },
       port.now(),
     )
+    this.#isAlone = this.#hasOnlyVote()
+    this.#guard = new StateGuard({
+      spec,
+      replica: this.replica,
+      machine,
+      checked,
+      log: (level, text) => port.log(level, text),
+      propose: (command, done) => this.step({ on: 'propose', calls: [this.#ownCall(command, done)] }),
+      now: () => port.now(),
+    })
+  }
+  #hasOnlyVote(): boolean {
+    const { voters } = this.replica.status
+    return voters.length === 1 && voters[0] === this.#spec.member
   }
 
+  /** Whether replies and side effects must wait. */
+  get isHeld(): boolean {
+    return this.#isAheadOfDisk || this.#guard.isHolding
+  }
+  /** Whether it leads with a state that has not diverged. */
+  get isServing(): boolean {
+    return this.replica.isLeading && this.#checked.divergence === undefined
+  }
   /** Whether a tick is wanted sooner than that. */
   get isSooner(): boolean {
-    return this.replica.deadline < this.#due
+    return Math.min(this.replica.deadline, this.#guard.deadline) < this.#due
   }
   /** Gives in how many ms the next one is due. */
   tick(): number {
@@ -183,9 +229,12 @@ export class ReplicaDriver {
       this.#hereAt = now
       this.#port.here()
     }
-    this.step({ on: 'tick' })
+    this.#batch(() => {
+      this.#do(this.#guard.tick(now)) // first, so that a checksum leaves before a heartbeat tells of its slots
+      this.step({ on: 'tick' })
+    })
     this.#warn()
-    this.#due = Math.min(this.replica.deadline, this.#hereAt + HERE)
+    this.#due = Math.min(this.replica.deadline, this.#guard.deadline, this.#hereAt + HERE)
     return Math.max(1, this.#due - this.#port.now())
   }
   /** What was missing when it began, its node has told. */
@@ -198,10 +247,42 @@ export class ReplicaDriver {
     this.#isWhole = isWhole
   }
   step(event: ReplicaEvent<Sealed>): void {
-    const now = this.#port.now()
-    const effects = this.replica.step(event, now)
-    this.#costs.stepped(this.#port.now() - now)
-    this.#do(effects)
+    this.#batch(() => {
+      const now = this.#port.now()
+      if (event.on === 'message') {
+        const { from, message } = event
+        if (isRepairMessage(message)) return this.#do(this.#guard.repair.receive(from, message, now))
+        this.#guard.inspect(message)
+      }
+      const effects = this.replica.step(event, now)
+      this.#costs.stepped(this.#port.now() - now)
+      this.#do(effects)
+    })
+  }
+  /** Runs steps, and then all that follows from them. Their records go to the disk in one write. */
+  #batch(steps: () => void): void {
+    this.#depth++
+    try {
+      steps()
+      if (this.#depth > 1) return
+      this.#acknowledge()
+      this.#guard.afterStep(this.#port.now(), this.#isAlone)
+      this.#acknowledge()
+    } finally {
+      this.#depth--
+    }
+    if (this.#isClosed) return
+    this.#write()
+    if (!this.isHeld && this.#deferred.length + this.#calls.length > 0) this.#gather()
+    const { isServing } = this
+    if (isServing !== this.#isLeading) this.#port.leads((this.#isLeading = isServing))
+  }
+  /** The only voter applies its entries before they are on disk, so that their checksum is in the same write. */
+  #acknowledge(): void {
+    for (let message = this.#acks.shift(); message !== undefined; message = this.#acks.shift()) {
+      this.#isAheadOfDisk = true
+      this.step({ on: 'message', from: this.#spec.member, message })
+    }
   }
   #do(effects: readonly ReplicaEffect<Sealed, Sealed>[]): void {
     let hasChanged = false
@@ -220,13 +301,18 @@ export class ReplicaDriver {
             alike = []
           } else if (effect.ahead || (this.#writing === undefined && this.#gathered.writes.length === 0))
             this.#send(effect)
+          else if (this.#isAlone && effect.to === this.#spec.member && effect.message.kind === 'accepted')
+            this.#acks.push(effect.message)
           else this.#gathered.sends.push(effect)
           break
         case 'reply':
           this.#reply(effect.id as number, effect.outcome)
           break
-        case 'leader':
         case 'members':
+          this.#isAlone = this.#hasOnlyVote()
+          hasChanged = true
+          break
+        case 'leader':
           hasChanged = true
           break
         default:
@@ -234,9 +320,6 @@ export class ReplicaDriver {
       }
     }
     if (hasChanged) this.#port.changed(this.replica.leader, this.replica.status.voters)
-    this.#write()
-    const { isLeading } = this.replica
-    if (isLeading !== this.#isLeading) this.#port.leads((this.#isLeading = isLeading))
   }
   #send({ to, message }: { readonly to: string; readonly message: LogMessage<Sealed> }): void {
     const { member } = this.#spec
@@ -255,7 +338,7 @@ export class ReplicaDriver {
   }
   #shortened(to: readonly Ref<Peer>[], message: LogMessage<Sealed>): LogMessage<Sealed> {
     const isLong = message.kind === 'accept' && message.entries.length > 1
-    return isLong && this.#port.takeRuns(to) ? inRuns(message) : message
+    return this.#guard.annotate(isLong && this.#port.takeRuns(to) ? inRuns(message) : message)
   }
   /** It asks again and again: that is said once. */
   #withhold(to: string): void {
@@ -282,9 +365,18 @@ export class ReplicaDriver {
     if (this.#gathered.writes.length === 0) {
       sends.push(...this.#gathered.sends)
       this.#gathered.sends = []
+      this.#isAheadOfDisk = false
     }
     this.#write()
-    for (const one of sends) this.#send(one)
+    this.#batch(() => {
+      for (const one of sends) this.#send(one)
+    })
+  }
+  /** The replica ends or moves in order. Gives what is still to be written, with a last snapshot. */
+  close(): readonly StoreEffect<Sealed>[] {
+    this.#isClosed = true
+    this.#do(this.#guard.close(this.#port.now()))
+    return this.#gathered.writes
   }
 
   // ── clients ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -310,11 +402,36 @@ export class ReplicaDriver {
     let next = 0
     for (const [at, command] of commands.entries()) {
       const number = first + at
-      if (next < keys.length && keys[next]![0] === number)
+      if (this.#checked.divergence !== undefined) this.#submitDiverged(client, session, answered, number, command)
+      else if (next < keys.length && keys[next]![0] === number)
         this.#submitKeyed(client, session, answered, command, keys[next++]!)
       else this.#calls.push({ id: this.#request(client, 'call', number, session), session, number, answered, command })
     }
     this.#gather()
+  }
+  /**
+   * The client asks again while a repair is possible. After that, an ask is refused and its number is given up. A tell
+   * goes into the log, because nobody would hear of its refusal: it takes effect when the group opens again.
+   */
+  #submitDiverged(client: Ref<Client>, session: number, answered: number, number: number, command?: Sealed): void {
+    const refusal = this.#refusal('no')
+    const id = this.#request(client, 'call', number, session, undefined, refusal)
+    if (refusal === undefined) return this.#reply(id, { kind: 'full' })
+    const read = command && this.machine.read(command)
+    const isAsked = read === undefined || read[0] === 'begin' || (read[0] === 'call' && read[4])
+    this.#calls.push({ id, session, number, answered, command: isAsked ? undefined : command })
+  }
+  #refusal(ran: Ran): Sealed | undefined {
+    const text = this.#guard.repair.refusal(this.#port.now())
+    return text === undefined ? undefined : this.machine.seal({ error: new GroupRefused(text, false, ran) })
+  }
+  /** Takes the place of a reply that a diverged state has given. */
+  #withoutState(outcome: Outcome<Sealed>): Outcome<Sealed> {
+    if (outcome.kind !== 'done' && outcome.kind !== 'read') return outcome
+    const reply = this.#refusal(outcome.kind === 'read' ? 'no' : 'unknown')
+    // 'full' would tell the client that the call is not in the log
+    if (reply === undefined) return { kind: outcome.kind === 'read' ? 'full' : 'unknown' }
+    return { ...outcome, reply }
   }
   /**
    * Replicas do not apply again what they have applied under its key. But those of an earlier release would, so it does
@@ -341,26 +458,53 @@ export class ReplicaDriver {
   }
   /** By the leader itself: no client's, and right however often it is applied. */
   propose(command: Sealed): void {
-    this.#calls.push({ id: 0, session: NOBODY, number: 0, answered: 0, command })
+    this.#calls.push(this.#ownCall(command))
     this.#gather()
   }
+  #ownCall(command: Sealed, done?: Done): Call<Sealed> {
+    if (done !== undefined) this.#asked.set(++this.#requests, done)
+    return { id: done === undefined ? 0 : this.#requests, session: NOBODY, number: 0, answered: 0, command }
+  }
   #gather(): void {
-    if (this.#isSoon) return
+    if (this.#isSoon || this.isHeld) return
     this.#isSoon = true
     this.#port.soon()
   }
   flush(): void {
     this.#isSoon = false
-    const calls = this.#calls
-    this.#calls = []
+    if (this.isHeld) return
+    const deferred = this.#deferred
+    this.#deferred = []
+    this.#batch(() => {
+      for (const request of deferred) request()
+      this.#propose(this.#calls.splice(0))
+    })
+  }
+  #propose(calls: Call<Sealed>[]): void {
+    const checksum = this.#guard.takeChecksum(this.#port.now())
+    if (checksum !== undefined) calls.unshift(this.#ownCall(checksum))
     if (calls.length > 0) this.step({ on: 'propose', calls })
+    this.#acknowledge()
+  }
+  /** Runs a request behind the calls that came before it, once the driver is not held. */
+  inOrder(request: () => void): void {
+    const calls = this.#calls.splice(0)
+    this.#deferred.push(() => {
+      this.#propose(calls)
+      request()
+    })
+    this.flush()
   }
   open(client: Ref<Client>, number: number): void {
     this.step({ on: 'open', id: this.#request(client, 'open', number) })
   }
   read(client: Ref<Client>, number: number, query: Sealed, isStale: boolean): void {
-    this.flush() // it sees what came before it
-    this.step({ on: 'read', id: this.#request(client, 'read', number), query, isStale })
+    const id = this.#request(client, 'read', number)
+    this.inOrder(() => {
+      const isUnverified = this.#checked.divergence === undefined && !this.#guard.allowsStaleRead(this.#port.now())
+      if (isStale && isUnverified) this.#reply(id, { kind: 'full' })
+      else this.step({ on: 'read', id, query, isStale })
+    })
   }
   /** Whoever waits for a late reply has to ask the leader. */
   turnAway(client: Ref<Client>): void {
@@ -368,7 +512,7 @@ export class ReplicaDriver {
     this.#reply(this.#request(client, 'waits', 0), { kind: 'not-leader', leader })
   }
   change(voters: readonly string[], done: Done): void {
-    this.#asked.set(++this.#requests, done)
+    this.#asked.set(++this.#requests, (outcome: Outcome<Sealed>) => this.#whenReleased(() => done(outcome)))
     const { founders, options } = this.#spec
     // sizes are for so many: of others a majority decides
     const sizes = voters.length === founders.length ? options.quorums : undefined
@@ -376,12 +520,20 @@ export class ReplicaDriver {
   }
   /**
    * Gives its state when `command`, which changes nothing, has been decided: so all is in it that was acknowledged
-   * before. Undefined where it does not lead.
+   * before. Undefined where it does not lead, or its state has diverged; `refusal` says so if that will not pass.
    */
-  copy(command: Sealed, done: (snapshot: Snapshot | undefined) => void): void {
-    this.#asked.set(++this.#requests, ({ kind }) => done(kind === 'done' ? this.replica.stored.snapshot : undefined))
-    this.#calls.push({ id: this.#requests, session: NOBODY, number: 0, answered: 0, command })
+  copy(command: Sealed, done: (snapshot: Snapshot | undefined, refusal: string | undefined) => void): void {
+    const give = ({ kind }: Outcome<Sealed>): void => {
+      const snapshot = kind === 'done' && this.#checked.isVerified ? this.replica.stored.snapshot : undefined
+      const refusal = this.#guard.repair.refusal(this.#port.now())
+      this.#whenReleased(() => done(snapshot, refusal))
+    }
+    this.#calls.push(this.#ownCall(command, give))
     this.flush()
+  }
+  #whenReleased(then: () => void): void {
+    if (this.isHeld) this.#deferred.push(then)
+    else then()
   }
   leads(client: Ref<Client>): void {
     this.#curious.delete(client.id) // so that the first ones are those that have not asked for longest
@@ -397,6 +549,7 @@ export class ReplicaDriver {
     if (typeof asked === 'function') return asked(outcome)
     const { client, what, number, session, key, answer } = asked
     if (key !== undefined && this.#keyed.get(key) === id) this.#keyed.delete(key)
+    if (this.#checked.divergence !== undefined) outcome = this.#withoutState(outcome)
     if (answer !== undefined && outcome.kind === 'skipped') outcome = { kind: 'done', reply: answer }
     let told = this.#told.get(client.id)
     if (told === undefined) this.#told.set(client.id, (told = { client, all: [] }))
@@ -405,7 +558,7 @@ export class ReplicaDriver {
   /** At the end of each turn: tells clients what has become of their calls. */
   tell(self: AnyRef): void {
     this.#tellCurious(self)
-    if (this.#told.size === 0) return
+    if (this.#told.size === 0 || this.isHeld) return
     const { member } = this.#spec
     const { leader } = this.replica
     const next = leader === member ? self : leader === undefined ? undefined : this.#port.peer(leader)

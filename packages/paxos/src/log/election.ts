@@ -19,6 +19,8 @@ export interface ElectionView {
   readonly decided: number
   /** What it has accepted is known. */
   readonly isWhole: boolean
+  /** It leaves the leadership to others. */
+  readonly abstains?: boolean
 }
 export type Verdict =
   /** It is to lead with this ballot, or to go on. */
@@ -175,8 +177,9 @@ export class Election {
     return { kind: 'none' }
   }
   /** Ballots of round 0 are nobody's. One that has been promised may have been led with, by an earlier life. */
-  #isFit({ promised, leads, members, isWhole }: ElectionView): boolean {
-    if (!isWhole || this.#ballot.round === 0 || (this.#ballot.epoch ?? 0) !== members.epoch) return false
+  #isFit({ promised, leads, members, isWhole, abstains }: ElectionView): boolean {
+    if (!isWhole || abstains === true || this.#ballot.round === 0 || (this.#ballot.epoch ?? 0) !== members.epoch)
+      return false
     return compareBallots(leads, this.#ballot) === 0 || compareBallots(this.#ballot, promised) > 0
   }
 

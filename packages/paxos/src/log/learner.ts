@@ -30,15 +30,23 @@ export class Learner<Command, Reply> {
     this.#snapshot = stored.snapshot
     if (stored.snapshot !== undefined) state.restore(stored.snapshot)
     this.log = new Log(stored.first, stored.votes, stored.decided, stored.damage)
-    for (let slot = state.slot + 1; slot <= stored.decided; slot++) state.apply(slot, this.log.at(slot).value)
+    this.#replay()
+  }
+  #replay(): void {
+    const { log, state } = this
+    for (let slot = state.slot + 1; slot <= log.decided; slot++) state.apply(slot, log.at(slot).value)
+  }
+  get lastSnapshot(): Snapshot | undefined {
+    return this.#snapshot
   }
 
   /** All that this replica knows, with what it has promised. */
   stored(promised: Ballot | undefined): Stored<Command> {
     const { log } = this
-    const snapshot = this.state.snapshot()
-    const first = snapshot.slot + 1
-    return { ...(promised && { promised }), snapshot, first, votes: log.slice(first, log.end), decided: log.decided }
+    const snapshot = this.state.canSnapshot ? this.state.snapshot() : this.#snapshot
+    const first = (snapshot?.slot ?? 0) + 1
+    const votes = log.slice(first, log.end)
+    return { ...(promised && { promised }), ...(snapshot && { snapshot }), first, votes, decided: log.decided }
   }
   /**
    * What a leader writes as the time now: log time goes on from the last entry by as much as has gone by here since,
@@ -78,10 +86,19 @@ export class Learner<Command, Reply> {
     this.#snapshot = snapshot
     return { do: 'snapshot', snapshot, first: this.log.first }
   }
-  /** A snapshot, if it is time for one. */
-  compact(): StoreEffect<Command> | undefined {
-    const { compactAfter, retain } = this.#limits
-    if (this.log.decided - (this.#snapshot?.slot ?? 0) < compactAfter) return undefined
+  /** Replaces the state by a snapshot of a decided slot, and applies the later slots again. Undefined: it is too old. */
+  rebuild(snapshot: Snapshot): StoreEffect<Command> | undefined {
+    if (snapshot.slot < (this.#snapshot?.slot ?? 0)) return undefined
+    this.state.restore(snapshot)
+    this.#snapshot = snapshot
+    this.#replay()
+    this.log.drop(snapshot.slot - this.#limits.retain)
+    return { do: 'snapshot', snapshot, first: this.log.first }
+  }
+  /** A snapshot, if at least `slots` slots have been decided since the last one. */
+  compact(slots = this.#limits.compactAfter): StoreEffect<Command> | undefined {
+    const { retain } = this.#limits
+    if (this.log.decided - (this.#snapshot?.slot ?? 0) < slots || !this.state.canSnapshot) return undefined
     const snapshot = this.state.snapshot()
     this.#snapshot = snapshot
     this.log.drop(snapshot.slot - retain)

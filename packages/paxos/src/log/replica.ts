@@ -56,6 +56,8 @@ export class Replica<Command, Reply> {
   #stirs = false
   /** What it lacked when it last asked for it, in this round. */
   #fetched = -1
+  /** While the host sets this, the replica votes, but leaves the leadership to others. */
+  abstains = false
 
   /** Begins where `stored` ends. Throws `bad-members` and `bad-quorum`. */
   constructor(options: ReplicaOptions<Command, Reply>, now: number) {
@@ -108,6 +110,14 @@ export class Replica<Command, Reply> {
   get stored(): Stored<Command> {
     return this.#learner.stored(this.#acceptor.promised)
   }
+  /** The last slot that it knows to be decided. */
+  get decided(): number {
+    return this.#decided
+  }
+  /** The latest snapshot that it has taken or been given. */
+  get lastSnapshot(): Snapshot | undefined {
+    return this.#learner.lastSnapshot
+  }
   /** Its role, its leader, the voters, and how far its log is. */
   get status(): ReplicaStatus {
     const { epoch, quorums } = this.#learner.state.members
@@ -146,6 +156,23 @@ export class Replica<Command, Reply> {
     return this.#outbox.take()
   }
 
+  /** Takes a snapshot now, if anything has been decided since the last one. Returns the effects to carry out. */
+  snapshot(): ReplicaEffect<Command, Reply>[] {
+    const effect = this.#learner.compact(1)
+    return effect === undefined ? [] : [effect]
+  }
+  /**
+   * Replaces its state by another replica's snapshot, also of a slot that it has applied already: for a host that has
+   * found its state to be wrong. Returns the effects to carry out.
+   */
+  replaceState(snapshot: Snapshot, now: number): ReplicaEffect<Command, Reply>[] {
+    if (snapshot.slot <= this.#decided) {
+      const effect = this.#learner.rebuild(snapshot)
+      if (effect !== undefined) this.#outbox.add(effect)
+    } else if (!this.#leadership.isLeading) this.#install(snapshot, now)
+    return this.#outbox.take()
+  }
+
   // ── messages ──────────────────────────────────────────────────────────────────────────────────────────────────
   get #decided(): number {
     return this.#learner.log.decided
@@ -161,7 +188,7 @@ export class Replica<Command, Reply> {
     const { promised } = this.#acceptor
     const { members } = state
     const isWhole = log.isWhole && this.#rollback.isSure
-    return { members, promised, leads: this.#leadership.ballot, decided: log.decided, isWhole }
+    return { members, promised, leads: this.#leadership.ballot, decided: log.decided, isWhole, abstains: this.abstains }
   }
   #receive(from: string, message: LogMessage<Command>, now: number): void {
     switch (message.kind) {

@@ -19,7 +19,10 @@ export interface Machine<Command, Reply> {
   query(command: Command): Reply
   /** Plain data that later calls of `apply` leave as it is. */
   snapshot(): unknown
-  restore(state: unknown): void
+  /** `slot`: the last one that the state covers. */
+  restore(state: unknown, slot?: number): void
+  /** While this gives false, the replica takes no snapshot, and keeps its log instead. @default always true */
+  canSnapshot?(): boolean
 }
 /** The state of a log up to one slot, as plain data. */
 export interface Snapshot {
@@ -90,6 +93,9 @@ export class StateMachine<Command, Reply> {
   query(command: Command): Reply {
     return this.#machine.query(command)
   }
+  get canSnapshot(): boolean {
+    return this.#machine.canSnapshot?.() ?? true
+  }
   snapshot(): Snapshot {
     return {
       slot: this.#slot,
@@ -100,7 +106,7 @@ export class StateMachine<Command, Reply> {
     }
   }
   restore({ slot, time, members, sessions, state }: Snapshot): void {
-    this.#machine.restore(state)
+    this.#machine.restore(state, slot)
     this.#sessions.restore(sessions)
     this.#members = members
     this.#slot = slot

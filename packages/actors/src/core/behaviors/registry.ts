@@ -214,7 +214,7 @@ export class Upgrades {
 }
 
 /** The state of an actor as its behavior on this thread has it, from what was packed of one of that protocol. */
-export function stateFrom({ behavior, protocol }: Loaded, known: Protocol, plain: unknown): unknown {
+export function stateFrom({ behavior, protocol }: Loaded, known: Pick<Protocol, 'version'>, plain: unknown): unknown {
   if (protocol.version === known.version) return behavior.restore === undefined ? plain : behavior.restore(plain)
   const { name, version, upgrade } = behavior
   if (upgrade === undefined)

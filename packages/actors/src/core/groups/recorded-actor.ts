@@ -9,12 +9,15 @@ import { type ActorId, type ErrorAbout, InvalidCall, Refusal, TroupeError, Unkno
 import type { ActorRef } from '../actors/ref.ts'
 import { Address } from '../actors/address.ts'
 import { handlerIn, hasCaller } from '../behaviors/built-in.ts'
+import type { FeedData } from '../feeds/feed.ts'
 import { type BehaviorValue, stateOf } from '../behaviors/definition.ts'
+import { stateFrom } from '../behaviors/registry.ts'
 import { Cell } from '../turns/cell.ts'
 import { RecordingContext } from './recording-context.ts'
 import { LateReply } from '../actors/late-reply.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import type { GroupThread } from './thread.ts'
+import { mix, ValueHasher } from './value-hash.ts'
 
 // ── turns that end at once ───────────────────────────────────────────────────────────────────────────────────
 // What turns need that must end at once: promises that are settled already, and the error for whatever would wait.
@@ -100,6 +103,8 @@ export type RecordedEffect =
   | { readonly do: 'log'; readonly level: string; readonly text: string; readonly data: unknown }
 export type Answer = { readonly value: unknown } | { readonly error: TroupeError }
 export interface RecordedOutcome {
+  /** The handler that has run; `started` for the turn that makes the state. */
+  readonly handler: string
   readonly answer: Answer | { readonly late: number }
   readonly effects: readonly RecordedEffect[]
 }
@@ -125,6 +130,9 @@ interface Plain {
   /** What it has said, and who follows it; nothing where nobody ever has. */
   readonly feed?: unknown
 }
+
+/** How many of the latest events count for the hash of the state. The whole history would make each state large. */
+const HASHED_EVENTS = 8
 
 export class RecordedActor {
   readonly core: GroupThread
@@ -217,9 +225,15 @@ export class RecordedActor {
     const all = { state: plain, timers: [...timers], watches: [...watches.values()], made, origin }
     return feed === undefined ? all : { ...all, feed: feed.data() }
   }
-  /** Takes over what a snapshot has become in other hands: its own copy. */
-  restore({ state, timers, watches, made, origin, feed }: Plain): void {
-    this.cell.state = this.#behavior.restore === undefined ? state : this.#behavior.restore(state)
+  get version(): number {
+    return this.#behavior.version
+  }
+  /**
+   * Takes over what a snapshot has become in other hands: its own copy. `version`: of the behavior that made the
+   * snapshot. Throws if that is newer than this one, and what `restore` or `upgrade` throws.
+   */
+  restore({ state, timers, watches, made, origin, feed }: Plain, version = this.version): void {
+    this.cell.state = this.#stateFrom(state, version)
     this.timers.clear()
     this.watches.clear()
     for (const [number, timer] of timers) this.timers.set(number, timer)
@@ -228,6 +242,45 @@ export class RecordedActor {
     this.origin = origin
     this.cell.extra!.feed = undefined
     if (feed !== undefined) this.core.feeds.take(this.cell, [feed as never, []], false)
+  }
+  #stateFrom(plain: unknown, from: number): unknown {
+    const { name, version, restore, upgrade } = this.#behavior
+    if (from > version)
+      throw new InvalidCall(
+        `it was written by version ${from} of '${name}', and this node runs version ${version}. State does not go back to older code: run version ${from} or later`,
+      )
+    if (from === version || upgrade === undefined) return restore === undefined ? plain : restore(plain)
+    return stateFrom(this.cell.loaded!, { version: from }, plain)
+  }
+
+  // ── hashes, which replicas compare ────────────────────────────────────────────────────────────────────────────
+
+  /** The hash of a turn's answer and effects. Log lines do not count. */
+  hashOutcome({ answer, effects }: Omit<RecordedOutcome, 'handler'>): number {
+    const hasher = new ValueHasher(this.core)
+    let hash = 'value' in answer ? hasher.hash(answer.value) : hasher.hash(answer)
+    for (const effect of effects) {
+      if (effect.do === 'log') continue
+      // built-in messages carry packed values, whose bytes differ between threads
+      const isBuiltIn = effect.do === 'tell' && effect.method.startsWith('~') && !hasCaller(effect.method)
+      hash = mix(hash, hasher.hash(isBuiltIn ? effect.method : effect))
+    }
+    return hash
+  }
+  /** The hash of the state, timers, watches and latest events, and how many values that covers. */
+  hashState(): { readonly hash: number; readonly size: number } {
+    const { state, timers, watches, feed } = this.snapshot()
+    const [, count = 0, events = []] = (feed ?? []) as Partial<FeedData>
+    const hasher = new ValueHasher(this.core)
+    const hash = hasher.hash([state, timers, watches, count, events.slice(-HASHED_EVENTS)])
+    return { hash, size: hasher.size }
+  }
+  /** Whether `upgrade` from that version would leave the present state as it is. Throws what the hooks throw. */
+  survivesUpgrade(from: number): boolean {
+    const { state } = this.snapshot()
+    const upgraded = this.#stateFrom(this.core.copyFor(state, this.cell), from)
+    const plain = this.#behavior.snapshot === undefined ? upgraded : this.#behavior.snapshot(upgraded)
+    return new ValueHasher(this.core).hash(plain) === new ValueHasher(this.core).hash(state)
   }
 
   // ── what a turn does ──────────────────────────────────────────────────────────────────────────────────────────
@@ -253,7 +306,7 @@ export class RecordedActor {
     }
     this.#tellFollowers(answer, this.isReadonly(method))
     this.#context.end()
-    return { answer, effects: this.effects }
+    return { handler: method, answer, effects: this.effects }
   }
   #tellFollowers(answer: RecordedOutcome['answer'], isReadonly: boolean): void {
     const { feed } = this.cell.extra!

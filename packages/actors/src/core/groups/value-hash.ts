@@ -1,0 +1,115 @@
+// A 32-bit hash of a value, with which replicas compare their replies and states.
+//
+// Invariants: a value and its copy have the same hash, on every thread and node and after a restart. Hashes are stored
+// on disk, so the algorithm never changes. What differs between equal runs is left out: the order of an object's keys,
+// the message and stack of an error, and the thread number in a late reply.
+import { LateReply } from '../actors/late-reply.ts'
+import { ActorRef } from '../actors/ref.ts'
+import { TroupeError } from '../errors.ts'
+import { nativeOf } from '../values/natives.ts'
+import { kindOf } from '../values/sendable.ts'
+
+/** Each type starts from its own seed, so that `1`, `'1'` and `[1]` differ. */
+const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJECT, CYCLE, OPAQUE] = [
+  1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12,
+]
+/** So many characters or bytes take about as long to hash as one value. */
+const UNITS_PER_VALUE = 16
+
+const float = new DataView(new ArrayBuffer(8))
+
+/** Adds a 32-bit word to a hash. The order of the words matters. */
+export function mix(hash: number, word: number): number {
+  const product = Math.imul(hash ^ word, 0x9e3779b1)
+  return (Math.imul(product ^ (product >>> 15), 0x85ebca6b) + 0x27d4eb2f) | 0
+}
+
+export class ValueHasher {
+  /** How many values it has visited: a measure of the work that does not depend on a clock. */
+  size = 0
+  /** The hashes of the objects visited, so that shared objects are hashed once and cycles end. */
+  #visited: Map<object, number> | undefined = undefined
+  readonly #core: unknown
+
+  /** `core`: the thread that the values belong to. */
+  constructor(core: unknown) {
+    this.#core = core
+  }
+
+  /** Throws what the codec of a value throws. */
+  hash(value: unknown): number {
+    this.size++
+    switch (typeof value) {
+      case 'undefined':
+        return UNDEFINED
+      case 'boolean':
+        return value ? TRUE : FALSE
+      case 'number':
+        // NaN has many bit patterns
+        if (Number.isNaN(value)) return NUMBER
+        float.setFloat64(0, value)
+        return mix(mix(NUMBER, float.getInt32(0)), float.getInt32(4))
+      case 'bigint':
+        return this.#string(BIGINT, value.toString(16))
+      case 'string':
+        return this.#string(STRING, value)
+      case 'object':
+        return value === null ? NULL : this.#once(value)
+      case 'function':
+      case 'symbol':
+        return OPAQUE
+    }
+  }
+
+  #once(value: object): number {
+    const visited = (this.#visited ??= new Map())
+    const known = visited.get(value)
+    if (known !== undefined) return known
+    visited.set(value, CYCLE)
+    const hash = this.#object(value)
+    visited.set(value, hash)
+    return hash
+  }
+  #object(value: object): number {
+    if (Array.isArray(value)) return this.#items(ARRAY, value)
+    const prototype = Object.getPrototypeOf(value) as object | null
+    if (prototype === Object.prototype) return this.#properties(value)
+    if (value instanceof Uint8Array) return this.#bytes(value)
+    if (value instanceof ActorRef) return this.#string(OPAQUE, value.id)
+    if (value instanceof LateReply) return mix(OPAQUE, LateReply.parts(value)[1])
+    if (value instanceof TroupeError) return this.#items(OPAQUE, [value.code, (value as { data?: unknown }).data])
+    if (value instanceof Error) return OPAQUE
+    const kind = kindOf(value)
+    if (kind !== undefined) {
+      // Troupe's own kinds pack numbers that hold within one process only
+      const packed = kind.wire === undefined ? kind.pack(value, this.#core) : undefined
+      return this.#items(OPAQUE, [kind.tag, packed])
+    }
+    const native = nativeOf(value, prototype)
+    if (native === undefined) return this.#properties(value)
+    return this.#items(this.#string(OPAQUE, native.tag), native.parts(value))
+  }
+  #items(seed: number, items: readonly unknown[]): number {
+    let hash = seed
+    for (let index = 0; index < items.length; index++) hash = mix(hash, this.hash(items[index]))
+    return mix(hash, items.length)
+  }
+  #properties(value: object): number {
+    let sum = 0
+    for (const key of Object.keys(value))
+      sum = (sum + mix(this.#string(OBJECT, key), this.hash((value as Record<string, unknown>)[key]))) | 0
+    return mix(OBJECT, sum)
+  }
+  #string(seed: number, text: string): number {
+    let hash = seed
+    for (let index = 0; index < text.length; index++) hash = mix(hash, text.charCodeAt(index))
+    this.size += Math.floor(text.length / UNITS_PER_VALUE)
+    return mix(hash, text.length)
+  }
+  #bytes(bytes: Uint8Array): number {
+    let hash = BYTES
+    for (let index = 0; index < bytes.length; index++) hash = mix(hash, bytes[index]!)
+    this.size += Math.floor(bytes.length / UNITS_PER_VALUE)
+    return mix(hash, bytes.length)
+  }
+}

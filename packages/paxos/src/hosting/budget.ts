@@ -1,0 +1,26 @@
+// A token bucket, which keeps optional work to a share of a replica's time.
+//
+// Invariant: the cost of a piece of work is known only afterwards, so the balance may fall below 0. No work starts until
+// it has recovered.
+export class Budget {
+  readonly #perMs: number
+  readonly #burst: number
+  /** When the balance is, or was, 0. */
+  #emptyAt = -Infinity
+
+  /** It earns `perMs` units in each ms, and saves `burst` units at most. */
+  constructor(perMs: number, burst: number) {
+    this.#perMs = perMs
+    this.#burst = burst
+  }
+  /** From this time on, work may start. */
+  get availableAt(): number {
+    return this.#emptyAt
+  }
+  allows(now: number): boolean {
+    return now >= this.#emptyAt
+  }
+  spend(units: number, now: number): void {
+    this.#emptyAt = Math.max(this.#emptyAt, now - this.#burst / this.#perMs) + units / this.#perMs
+  }
+}

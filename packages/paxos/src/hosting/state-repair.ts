@@ -1,0 +1,159 @@
+// Repairs a replica whose state has diverged (checked-machine.ts), and decides when its group must refuse calls.
+//
+//   diverged ─ asks the leader, or everybody if that cannot help ─┬─ a snapshot comes ─▶ repaired
+//                                                                 └─ nobody has one ─▶ the group refuses
+//
+// Invariants: a diverged replica still votes and may lead, because its log is right. Only a verified state is given to
+// others, and never to older code. The messages are `fetch` and `install` with more properties, so replicas of earlier
+// releases take them for ordinary ones.
+import type { Sealed } from '@troupe/actors/hosting'
+import type { Fetch, Install, LogMessage } from '../log/messages.ts'
+import type { Replica } from '../log/replica.ts'
+import { DEFAULTS, type ReplicaEffect } from '../log/replica-events.ts'
+import type { CheckedMachine, Divergence } from './checked-machine.ts'
+import { acceptedText, refusalText, repairText } from './divergence-text.ts'
+import type { ReplicaSpec } from './replica-spec.ts'
+import type { Snapshots } from './snapshots.ts'
+
+/** `version`: of the sender's behavior. */
+type RepairMessage =
+  /** The sender has diverged, and needs a snapshot that covers `slot`. */
+  | (Fetch & { readonly repair: 'request'; readonly slot: number; readonly version: number })
+  | (Install & { readonly repair: 'state'; readonly version: number })
+  /** From a spawn with the option `acceptReplay`. */
+  | (Fetch & { readonly repair: 'accept' })
+type Effects = ReplicaEffect<Sealed, Sealed>[]
+
+export const ACCEPT_REPLAY: RepairMessage = { kind: 'fetch', decided: Number.MAX_SAFE_INTEGER, repair: 'accept' }
+export const isRepairMessage = (message: LogMessage<Sealed>): message is RepairMessage => 'repair' in message
+
+/** In election timeouts: between two requests; how long a request counts; and how long calls wait for a repair. */
+const [REQUEST_INTERVAL, REQUEST_LIFETIME, REPAIR_TIMEOUT] = [0.25, 1, 5]
+
+interface Deps {
+  readonly spec: ReplicaSpec
+  readonly replica: Replica<Sealed, Sealed>
+  readonly checked: CheckedMachine
+  readonly snapshots: Snapshots
+  readonly version: number
+  readonly log: (level: 'info' | 'warn' | 'error', text: string) => void
+}
+
+export class StateRepair {
+  readonly #deps: Deps
+  readonly #electionTimeoutMs: number
+  /** The replicas that have asked for a state, and when they did last. */
+  readonly #requests = new Map<string, number>()
+  /** Since when no leader has been able to help. */
+  #helplessSince: number | undefined = undefined
+  #requestAt = -Infinity
+  #acceptsReplay = false
+  /** A replica with other code diverges again and again: each text is logged once. */
+  readonly #logged = new Set<string>()
+
+  constructor(deps: Deps) {
+    this.#deps = deps
+    this.#electionTimeoutMs = deps.spec.options.electionTimeout ?? DEFAULTS.electionTimeout
+  }
+  /** When to call `tick` next. */
+  get deadline(): number {
+    return this.#deps.checked.divergence === undefined ? Infinity : this.#requestAt
+  }
+
+  tick(now: number): Effects {
+    const { checked, replica, spec, version } = this.#deps
+    const { divergence } = checked
+    // no snapshot can help it, so another replica should lead; if none can, it leads in order to refuse the calls
+    replica.abstains = divergence?.kind === 'unreadable' && !this.#isHopeless(now)
+    if (divergence === undefined || now < this.#requestAt) return []
+    this.#requestAt = now + REQUEST_INTERVAL * this.#electionTimeoutMs
+    const leader = this.#helpfulLeader(now)
+    this.#helplessSince = leader === undefined ? (this.#helplessSince ?? now) : undefined
+    const others = leader === undefined ? this.#others() : [leader]
+    if (others.length > 0) {
+      const isUpdate = divergence.version !== undefined && divergence.version !== version
+      this.#log(isUpdate ? 'info' : 'error', repairText(spec.group, spec.member, divergence, version))
+    }
+    if (this.#isHopeless(now) && replica.isLeading && !replica.isCatchingUp) {
+      if (this.#acceptsReplay && divergence.kind !== 'unreadable') return this.#accept(divergence, now)
+      this.#log('error', refusalText(spec.group, divergence, version))
+    }
+    const { slot } = divergence
+    return others.map(to => send(to, { kind: 'fetch', decided: replica.decided, repair: 'request', slot, version }))
+  }
+  receive(from: string, message: RepairMessage, now: number): Effects {
+    const { checked, replica, snapshots, version } = this.#deps
+    switch (message.repair) {
+      case 'request': {
+        this.#requests.set(from, now)
+        const canHelp = checked.isVerified && replica.decided >= message.slot && version <= message.version
+        return canHelp && snapshots.isAffordable(now) ? [...snapshots.take(now), ...this.#give([from], false)] : []
+      }
+      case 'state': {
+        const isOfUse = !checked.isVerified && message.snapshot.slot >= (checked.divergence?.slot ?? 0)
+        if (!isOfUse || message.version > version) return []
+        this.#helplessSince = undefined
+        return replica.replaceState(message.snapshot, now)
+      }
+      case 'accept':
+        this.#acceptsReplay = true
+        this.#requestAt = -Infinity
+        return []
+    }
+  }
+  /**
+   * A leader that ends gives its last snapshot to the others, as they may run newer code that cannot repeat its last
+   * calls. `isNew`: it has taken that snapshot just now; an older one goes only to those that have asked.
+   */
+  handOver(isNew: boolean): Effects {
+    const others = this.#others().filter(member => isNew || this.#requests.has(member))
+    return this.#give(others, true)
+  }
+  /** Why calls are refused. Undefined while the state is right, or may soon be repaired. */
+  refusal(now: number): string | undefined {
+    const { checked, spec, version } = this.#deps
+    const { divergence } = checked
+    if (divergence === undefined || !this.#isHopeless(now)) return undefined
+    if (this.#acceptsReplay && divergence.kind !== 'unreadable') return undefined
+    return refusalText(spec.group, divergence, version)
+  }
+
+  #give(members: readonly string[], ahead: boolean): Effects {
+    const { replica, version } = this.#deps
+    const snapshot = replica.lastSnapshot
+    if (snapshot?.slot !== replica.decided) return []
+    return members.map(to => send(to, { kind: 'install', snapshot, repair: 'state', version }, ahead))
+  }
+  #accept(divergence: Exclude<Divergence, { kind: 'unreadable' }>, now: number): Effects {
+    const { checked, snapshots, spec } = this.#deps
+    this.#log('warn', acceptedText(spec.group, divergence))
+    checked.acceptReplay()
+    this.#helplessSince = undefined
+    return snapshots.take(now)
+  }
+  #isHopeless(now: number): boolean {
+    if (this.#others().every(member => this.#hasDiverged(member, now))) return true
+    return now - (this.#helplessSince ?? now) >= REPAIR_TIMEOUT * this.#electionTimeoutMs
+  }
+  #helpfulLeader(now: number): string | undefined {
+    const { leader } = this.#deps.replica
+    return leader === undefined || leader === this.#deps.spec.member || this.#hasDiverged(leader, now)
+      ? undefined
+      : leader
+  }
+  #hasDiverged(member: string, now: number): boolean {
+    return now - (this.#requests.get(member) ?? -Infinity) <= REQUEST_LIFETIME * this.#electionTimeoutMs
+  }
+  #others(): string[] {
+    return this.#deps.replica.status.voters.filter(member => member !== this.#deps.spec.member)
+  }
+  #log(level: 'info' | 'warn' | 'error', text: string): void {
+    if (this.#logged.has(text)) return
+    this.#logged.add(text)
+    this.#deps.log(level, text)
+  }
+}
+
+function send(to: string, message: RepairMessage, ahead = true): ReplicaEffect<Sealed, Sealed> {
+  return { do: 'send', to, message, ahead }
+}

@@ -1,0 +1,259 @@
+// Other code opens a group's data, or runs on some of its replicas: the group serves the answered state, or none.
+import { randomUUID } from 'node:crypto'
+import { type AnyBehavior, behavior, type Context, createSystem, type Ref, type System } from '@troupe/actors'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { DrivenGroup } from './fixtures/driven-group.ts'
+
+interface State {
+  balance: number
+  history: unknown[]
+}
+type Ctx = Context<State, 'interest'>
+type Auditor = Ref<{ note(amount: number): void }>
+const HANDLERS = {
+  deposit: (ctx: Ctx, amount: number) => (ctx.state.balance += amount),
+  credit: (ctx: Ctx, amount: number) => void (ctx.state.balance += amount),
+  report: (ctx: Ctx) => (ctx.self as unknown as Auditor).tell.note(ctx.state.balance),
+  schedule: (ctx: Ctx) => void ctx.after(60_000, 'interest'),
+  interest: (ctx: Ctx) => void (ctx.state.balance += 7),
+  note: () => {},
+  fill: (ctx: Ctx, count: number) => void (ctx.state.history = Array.from({ length: count }, (_, n) => ({ n }))),
+  balance: (ctx: Ctx) => ctx.state.balance,
+}
+
+let editions = 0
+/** The bank, with some edits. */
+function bank(handlers: object = {}, parts: object = {}): AnyBehavior {
+  const all = Object.entries({ ...HANDLERS, ...handlers }).filter(([, handler]) => handler !== undefined)
+  return behavior(import.meta, {
+    name: `bank ${++editions}`,
+    state: (): State => ({ balance: 0, history: [] }),
+    handlers: Object.fromEntries(all),
+    options: { balance: { readonly: true } },
+    ...parts,
+  } as never)
+}
+const OLD = bank()
+const FEE = bank({
+  deposit: (ctx: Ctx, amount: number) => (ctx.state.balance += amount - 10),
+  credit: (ctx: Ctx, amount: number) => void (ctx.state.balance += amount - 10),
+})
+const COMPATIBLE = bank(
+  { added: () => 1, balance: (ctx: Ctx) => Number(ctx.state.balance) },
+  { state: (): State => ({ history: [], balance: 0 }) },
+)
+const RANDOM = bank({ credit: (ctx: Ctx) => void ctx.state.history.push(randomUUID()) })
+const CENTS = bank(
+  {
+    deposit: (ctx: Context<{ cents: number }>, amount: number) => (ctx.state.cents += amount * 100) / 100,
+    balance: (ctx: Context<{ cents: number }>) => ctx.state.cents / 100,
+  },
+  { version: 2, upgrade: (from: number, old: State) => ({ cents: from === 1 ? old.balance * 100 : NaN }) },
+)
+
+let system: System
+beforeAll(async () => void (system = await createSystem({ threads: 0 })))
+afterAll(() => system.close())
+
+function opened(replicas: number, code = OLD, options = {}): DrivenGroup {
+  const group = new DrivenGroup(system, replicas, options)
+  reopen(group, code)
+  return group
+}
+function reopen(group: DrivenGroup, code: AnyBehavior): void {
+  group.start(code)
+  group.open()
+}
+const refusal = (text: RegExp): unknown =>
+  expect.objectContaining({ code: 'group-refused', ran: 'no', message: expect.stringMatching(text) })
+
+describe.each([1, 3])('with %i replicas', replicas => {
+  test.each<[string, (group: DrivenGroup) => void]>([
+    ['a close', group => group.close()],
+    ['a close of the followers first', group => group.close([...group.followers, group.leader!])],
+    ['a pause and a kill', group => [group.wait(300), group.kill()]],
+  ])('after %s, new code finds the answered state', (_, end) => {
+    const group = opened(replicas)
+    for (let n = 0; n < 5; n++) group.ask('deposit', 100)
+    end(group)
+    reopen(group, FEE)
+    expect([group.read('balance'), group.ask('deposit', 100)]).toEqual([500, 590])
+    group.wait(2_000)
+    for (const member of group.members) expect(group.stale(member, 'balance')).toBe(590)
+  })
+
+  test.each<[string, AnyBehavior, (group: DrivenGroup) => unknown, RegExp]>([
+    ['another reply', FEE, group => group.ask('deposit', 100), /the handler 'deposit' gives another reply/],
+    ['another state', FEE, group => group.ask('credit', 100), /the handler 'credit' makes another state/],
+    ['another state after a tell', FEE, group => group.tell('credit', 100), /the handler 'credit'/],
+    ['a removed handler', bank({ credit: undefined }), group => group.tell('credit', 1), /the handler 'credit'/],
+    [
+      'another message',
+      bank({ report: (ctx: Ctx) => (ctx.self as unknown as Auditor).tell.note(-1) }),
+      group => group.ask('report'),
+      /the handler 'report' gives another reply, or sends other messages/,
+    ],
+    [
+      'another timer',
+      bank({ schedule: (ctx: Ctx) => void ctx.after(1, 'interest') }),
+      group => group.ask('schedule'),
+      /the handler 'schedule'/,
+    ],
+    ['another first state', bank({}, { state: () => ({ balance: 1, history: [] }) }), () => {}, /state\(\) or started/],
+    ['a later version', CENTS, group => group.ask('deposit', 1), /start version 1, the code that answered/],
+    [
+      'a later version with the same handlers',
+      bank({}, { version: 2, upgrade: (_: number, old: State) => ({ ...old, balance: old.balance * 100 }) }),
+      group => group.ask('deposit', 1),
+      /start version 1/,
+    ],
+  ])('a kill right after the last answer, and %s: it refuses, and the old code opens it', (_, code, call, text) => {
+    const group = opened(replicas)
+    call(group)
+    const told = [...group.told]
+    const answered = group.read('balance')
+    group.kill()
+    expect(() => reopen(group, code)).toThrow(refusal(text))
+    expect(() => group.ask('deposit', 1)).toThrow(refusal(/start .* that answered these calls/))
+    expect(() => group.read('balance')).toThrow(refusal(text))
+    group.wait(2_000)
+    for (const member of group.members) expect(() => group.stale(member, 'balance')).toThrow(refusal(text))
+    expect([...group.told]).toEqual(told)
+    group.close()
+    reopen(group, OLD)
+    expect(group.read('balance')).toBe(answered)
+    group.close()
+    reopen(group, FEE)
+    expect(group.read('balance')).toBe(answered)
+  })
+
+  test('the very last call before a kill is checked, also without the replica that answered it', () => {
+    const group = opened(replicas)
+    for (let n = 0; n < 20; n++) group.ask('deposit', 1)
+    group.ask('deposit', 5_000)
+    const others = replicas === 1 ? group.members : group.followers
+    group.kill()
+    const deposit = (ctx: Ctx, amount: number): number => (ctx.state.balance += Math.min(amount, 1_000))
+    group.start(bank({ deposit }), others)
+    expect(() => group.open()).toThrow(refusal(/'deposit'/))
+  })
+
+  test('a changed handler shows in a large state, which is not hashed after each call', () => {
+    const group = opened(replicas)
+    group.ask('fill', 5_000)
+    for (let n = 0; n < 110; n++) group.ask('note')
+    group.tell('credit', 100)
+    group.kill()
+    expect(() => reopen(group, FEE)).toThrow(refusal(/'credit'/))
+  })
+
+  test('compatible code opens it after a kill, without a line in the log', () => {
+    const group = opened(replicas, OLD, { compactAfter: 7 })
+    for (let n = 1; n <= 30; n++) {
+      group.ask(['deposit', 'credit', 'report', 'schedule', 'balance'][n % 5]!, 1)
+      if (n % 4 !== 0) continue
+      group.kill()
+      reopen(group, n % 8 === 0 ? OLD : COMPATIBLE)
+    }
+    expect([group.read('balance'), group.logged]).toEqual([12, []])
+  })
+
+  test('a handler that is not deterministic is named, and acceptReplay opens the group', () => {
+    const group = opened(replicas, RANDOM)
+    group.ask('deposit', 5)
+    group.ask('credit')
+    group.kill()
+    expect(() => reopen(group, RANDOM)).toThrow(refusal(/'credit'.*randomUUID.*acceptReplay/))
+    group.acceptReplay()
+    expect(group.ask('deposit', 1)).toBe(6)
+    group.wait(1_000)
+    group.kill()
+    reopen(group, OLD)
+    expect(group.read('balance')).toBe(6)
+  })
+
+  test('a stored state is upgraded once, and does not go back', () => {
+    const group = opened(replicas)
+    group.ask('deposit', 5)
+    group.close()
+    reopen(group, CENTS)
+    expect(group.ask('deposit', 1)).toBe(6)
+    group.kill()
+    expect(() => reopen(group, OLD)).toThrow(refusal(/written by version 2/))
+    group.close()
+    reopen(group, CENTS)
+    group.wait(2_000)
+    group.close()
+    expect(() => reopen(group, OLD)).toThrow(refusal(/written by version 2 of .*, and this node runs version 1/))
+    group.close()
+    reopen(group, CENTS)
+    expect(group.read('balance')).toBe(6)
+  })
+
+  test('an upgrade that throws leaves the data as it was', () => {
+    const group = opened(replicas)
+    group.ask('deposit', 5)
+    group.close()
+    const upgrade = (): never => {
+      throw new Error('oops')
+    }
+    expect(() => reopen(group, bank({}, { version: 2, upgrade }))).toThrow(refusal(/upgrade\(1, …\) threw: .*oops/))
+    group.close()
+    reopen(group, OLD)
+    expect(group.read('balance')).toBe(5)
+  })
+})
+
+test('one voter needs one write for a call and its checksum, and a busy group of three no second round', () => {
+  for (const replicas of [1, 3]) {
+    const group = opened(replicas)
+    for (let n = 0; n < 400; n++) group.ask('deposit', 1)
+    const before = group.writesOf(group.leader!)
+    for (let n = 0; n < 200; n++) group.ask('deposit', 1)
+    expect(group.writesOf(group.leader!) - before).toBeLessThan(replicas === 1 ? 201 : 215)
+  }
+})
+
+describe('replicas with different code', () => {
+  test.each([true, false])(
+    'a follower names the handler, and serves the state of the leader (durable: %s)',
+    isDurable => {
+      const group = new DrivenGroup(system, 3, { isDurable })
+      const follower = group.members[2]!
+      group.start(OLD, group.members.slice(0, 2))
+      group.start(FEE, [follower])
+      group.open()
+      for (let n = 1; n <= 20; n++) {
+        group.ask('credit', 100)
+        expect(((group.stale(follower, 'balance') as number | undefined) ?? 0) % 100).toBe(0)
+        group.wait(n * 5)
+      }
+      group.wait(1_000)
+      expect(group.stale(follower, 'balance')).toBe(2_000)
+      expect(group.logged).toEqual([expect.stringMatching(/^error bank: on the replica .*'credit'.*different code/)])
+    },
+  )
+
+  test.each([
+    ['compatible code', COMPATIBLE, /^$/],
+    ['a later version of the same state', bank({}, { version: 2, upgrade: (_: number, old: State) => old }), /^info /],
+    ['a changed handler', FEE, /^error .*'deposit'/],
+    ['a later version', CENTS, /^info /],
+  ])('a rolling update to %s keeps each answer, whoever leads', (_, code, line) => {
+    for (const order of ['leader first', 'leader last']) {
+      const group = opened(3)
+      const members = [group.leader!, ...group.followers]
+      let balance = 0
+      for (const member of order === 'leader first' ? members : members.toReversed()) {
+        for (let n = 0; n < 150; n++) balance = group.ask('deposit', 100) as number
+        group.close([member])
+        group.start(code, [member])
+        expect(group.read('balance')).toBe(balance)
+        group.wait(100)
+      }
+      group.wait(2_000)
+      for (const member of members) expect(group.stale(member, 'balance')).toBe(balance)
+      for (const text of group.logged) expect(text).toMatch(line)
+    }
+  })
+})
