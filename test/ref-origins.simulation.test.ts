@@ -2,11 +2,13 @@
 // messages take effect once and in order. SEEDS=500 searches for longer.
 import { behavior, type Keyed, type Ref, type System } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
+import { tellOnce } from '@troupe/actors/hosting'
 import { replicas, replicated, stale } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 
-const SEEDS = Number(process.env['SEEDS'] ?? 4)
+/** A program takes as long as some six of most other searches. */
+const SEEDS = Math.ceil(Number(process.env['SEEDS'] ?? 25) / 6)
 
 interface Payee {
   credit(from: string, n: number): void
@@ -115,6 +117,38 @@ test.each(upTo(SEEDS >> 1).map(n => n + 1))('to a plain key that ends when it is
   await simulateNodes(seed, async cluster => {
     const [got, sent] = await program(cluster, seed, false)
     expect(got).toEqual(sent)
+  })
+})
+
+test('a tell of a replicated actor waits for its receiver, however long that has no majority', async () => {
+  await simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const logged: string[] = []
+    a.on('log', ({ text }) => logged.push(text))
+    const payer = await a.spawn(replicated(account, { ...inMemory, name: 'payer', replicas: 1, nodes: ['a'] }))
+    await cluster.join('d', { threads: 0 })
+    const payee = await a.spawn(replicated(account, { ...inMemory, name: 'payee', replicas: 1, nodes: ['d'] }))
+    await payee.ask.introduce(payer)
+    await until(a, async () => (await payer.ask.kept()) === 1)
+    const unblock = cluster.block('d')
+    await payer.ask.pay('payer', [[0, 0]])
+    await a.sleep(40_000)
+    await payer.ask.pay('payer', [[0, 1]])
+    unblock()
+    await a.sleep(10_000)
+    expect(await payee.ask.credits()).toEqual({ payer: [0, 1] })
+    expect(logged.join()).toContain('tells of other replicated actors wait')
+  })
+})
+
+test('a plain key drops a repeated tell after its idle end, too', async () => {
+  await simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const bob = (await openPayees(a, false)).at('bob')
+    await tellOnce(bob, 'ann', 1, 'credit', ['ann', 0])
+    await a.sleep(1_000)
+    await tellOnce(bob, 'ann', 1, 'credit', ['ann', 0])
+    expect(await bob.ask.credits()).toEqual({ ann: [0] })
   })
 })
 

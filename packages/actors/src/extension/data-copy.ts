@@ -5,13 +5,12 @@
 //
 // Invariants: whatever is in a `dataDir` is copied, left to the caller, or named as omitted. A reader gives out nothing
 // but what it has listed. Everything is synced before the copy resolves.
-import { open, readFile } from 'node:fs/promises'
-import { dirname, join, resolve, sep } from 'node:path'
 import { behavior, type Context } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { BehaviorUnavailable, InvalidCall } from '../core/errors.ts'
 import { RELEASE_9 } from '../core/peers/release.ts'
-import { makeDirectory, syncDirectory } from '../disk/node-disk.ts'
+import { readWhole, writeWithin } from '../disk/copied-files.ts'
+import { makeDirectory } from '../disk/node-disk.ts'
 import { findStores, StoreImage } from '../disk/store-image.ts'
 import type { Sends } from './host.ts'
 import { spawnRoot, surroundings } from './recorded.ts'
@@ -53,9 +52,7 @@ const dataReader = behavior(import.meta, {
       const { stores, others } = await findStores(dataDir)
       ctx.state.stores = stores
       const knownNodes = `known-nodes-${node}.json`
-      const files = others.includes(knownNodes)
-        ? [[knownNodes, new Uint8Array(await readFile(join(dataDir, knownNodes)))] as const]
-        : []
+      const files = others.includes(knownNodes) ? [[knownNodes, await readWhole(dataDir, knownNodes)] as const] : []
       return { stores, files, others: others.filter(path => !path.startsWith(knownNodes)) }
     },
     /** Gives the names of the store's files. */
@@ -63,7 +60,7 @@ const dataReader = behavior(import.meta, {
       const { state } = ctx
       if (!state.stores.includes(store)) throw new InvalidCall(`there is no store '${store}' in this node's dataDir`)
       await state.image?.close()
-      state.image = await StoreImage.of(join(surroundings(ctx).dataDir!, store))
+      state.image = await StoreImage.of(`${surroundings(ctx).dataDir}/${store}`)
       return state.image.names
     },
     read(ctx, name: string, at: number): Promise<Uint8Array> {
@@ -109,7 +106,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
     throw error
   }
   try {
-    return await copyFrom(reader.with({ deadline: DEADLINE_MS }), name, join(folder, name), except)
+    return await copyFrom(reader.with({ deadline: DEADLINE_MS }), name, `${folder}/${name}`, except)
   } finally {
     await reader.stop().catch(() => {}) // its node may be lost, and the copy has said so
   }
@@ -126,29 +123,10 @@ async function copyFrom(
   const stores = listing.stores.filter(store => !except.includes(store))
   for (const store of stores) {
     for (const file of await reader.ask.open(store))
-      await writeFile(within(target, join(store, file)), at => reader.ask.read(file, at))
-    await writeFile(within(target, join(store, 'lock')), () => new Uint8Array())
+      await writeWithin(target, `${store}/${file}`, at => reader.ask.read(file, at))
+    await writeWithin(target, `${store}/lock`, () => new Uint8Array())
   }
-  for (const [file, bytes] of listing.files) await writeFile(within(target, file), at => bytes.subarray(at))
+  for (const [file, bytes] of listing.files) await writeWithin(target, file, at => bytes.subarray(at))
   const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: 'this is not a store of Troupe' }))
   return { nodes: [node], stores: stores.map(store => `${node}/${store}`), omitted }
-}
-/** The path comes from another node. */
-function within(folder: string, path: string): string {
-  const whole = resolve(folder, path)
-  if (!whole.startsWith(resolve(folder) + sep)) throw new InvalidCall(`'${path}' is not a path within a dataDir`)
-  return whole
-}
-/** `chunkAt` gives nothing at the end. */
-async function writeFile(path: string, chunkAt: (at: number) => Uint8Array | Promise<Uint8Array>): Promise<void> {
-  makeDirectory(dirname(path))
-  const file = await open(path, 'w', 0o600)
-  try {
-    for (let at = 0, chunk = await chunkAt(0); chunk.length > 0; chunk = await chunkAt((at += chunk.length)))
-      await file.writeFile(chunk)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  syncDirectory(dirname(path))
 }

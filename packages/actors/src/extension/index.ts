@@ -58,6 +58,7 @@ export {
 } from './routing.ts'
 export type { CallKey, Site } from './routing.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
+export { perThread } from './per-thread.ts'
 export { keepsSessions } from './sessions.ts'
 export { spawnSheltered } from './shelter.ts'
 export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'

@@ -57,6 +57,8 @@ interface Supervised {
  */
 const LOOK = 50
 const [HUSH, SILENCE] = [2 * LOOK, 750]
+/** In place of SILENCE for a group of one replica: no other one can answer, and a search adds to its node's work. */
+const SOLE_SILENCE_MS = 3_000
 /** ms after which a client on a relay asks whether the leader can be reached again. */
 const RETURN = 5_000
 /** ms before the end of an ask at which it is said why: whoever asks would only know that its time is over. */
@@ -184,7 +186,7 @@ export const gateway = behavior(import.meta, {
       const silence = now - state.heardAt
       turnStale(state, now)
       seekMissing(ctx, now)
-      if (state.leader !== undefined && silence > SILENCE) {
+      if (state.leader !== undefined && silence > (state.size === 1 ? SOLE_SILENCE_MS : SILENCE)) {
         state.isCutOff = true
         follow(ctx, undefined)
       } else if (state.isRelayed && now - state.inquiredAt > RETURN) inquire(ctx, now)

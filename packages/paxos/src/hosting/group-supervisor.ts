@@ -53,6 +53,8 @@ interface State {
   nodes: string
   /** The last look has found all replicas, and they have been watched since. */
   isCalm?: boolean
+  /** How many looks in a row have lacked an answer of a node or replica that is up. */
+  unanswered?: number
   /** The log has said that there are two groups of this name. */
   isTwinTold?: boolean
   /** The next glance at whether that is so; there is one whenever other nodes are there, too. */
@@ -112,7 +114,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
       },
       /** Of a node that was silent. */
       heard(ctx, isThere) {
-        if (isThere) lookIn(ctx, SOON)
+        if (isThere) lookIn(ctx, retryDelay(ctx.state))
       },
       async inspect(ctx) {
         return (await groupStatus(ctx, kind, spec.group)).report
@@ -164,6 +166,10 @@ export async function supervisorOf(
   )
 }
 
+/** Answers are late where nodes are busy, and thousands of supervisors that ask again at once would keep them so. */
+function retryDelay({ unanswered = 0 }: State): number {
+  return Math.min(SOON * 2 ** Math.max(0, unanswered - 1), CALM)
+}
 /** In place of any that was to come. */
 function lookIn(ctx: SupervisorContext, ms: number): void {
   ctx.state.due = clock(ctx) + ms
@@ -171,7 +177,9 @@ function lookIn(ctx: SupervisorContext, ms: number): void {
   ctx.state.next = ctx.after(ms, 'glance')
 }
 async function look(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
-  ctx.state.nodes = nodesOf(ctx).join()
+  const nodes = nodesOf(ctx).join()
+  if (nodes !== ctx.state.nodes) ctx.state.unanswered = 0
+  ctx.state.nodes = nodes
   ctx.state.isCalm = false
   lookIn(ctx, LOOK)
   try {
@@ -186,6 +194,9 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const { state } = ctx
   state.hasRun ||= seen.running.length > 0
   if (!state.hasRun) return
+  const isAnswered = seen.silent.length === 0 && seen.report.replicas.length === seen.running.length
+  state.unanswered = isAnswered ? 0 : (state.unanswered ?? 0) + 1
+  if (retryDelay(state) > LOOK && state.wanted.length === 0) lookIn(ctx, retryDelay(state))
   // a node that has just come up does not keep replicas yet
   for (const name of seen.silent) ctx.pipe(keepsReplicas(ctx, name), 'heard')
   await startIdle(ctx, kind, seen)

@@ -100,7 +100,7 @@ export function seek(ctx: GatewayContext): void {
   const { state } = ctx
   const now = clock(ctx)
   const isLost = state.leader === undefined && state.size > 0
-  if (state.isSeeking && !(isLost && now - state.soughtAt > STUCK)) return
+  if (state.isSeeking && !(isLost && state.size > 1 && now - state.soughtAt > STUCK)) return
   state.isSeeking = true
   state.soughtAt = now
   ctx.pipe(revivedReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')

@@ -41,8 +41,8 @@ export const [HOST, BY_SHARD] = ['~host', '~by shard'] as const
 export const [ANY, ONCE] = ['', 'once'] as const
 /** The key's shard is lost, and has no successor yet. */
 export const NoShard = refusal('no-shard')
-/** ms for one attempt, and between two. */
-const [LONGEST, AGAIN] = [60_000, 20]
+/** ms between two attempts. */
+const AGAIN = 20
 
 interface Destination {
   readonly ref: UntypedRef
@@ -123,8 +123,9 @@ async function found(ctx: Ctx): Promise<Destination> {
   const shard = keyed(ctx, gateway, gateway as never, group).at(key) as unknown as UntypedRef
   for (;;) {
     try {
-      // all who come later wait for it, too, so it does not end with the ask that was first
-      const said = (await lasting(shard).with({ deadline: LONGEST }).ask[HOST]!()) as UntypedRef | Report
+      // all who come later wait for it, too, so it does not end with the ask that was first; and the opening,
+      // which may wait in a queue, would inherit a deadline
+      const said = (await lasting(shard).with({ deadline: Infinity }).ask[HOST]!()) as UntypedRef | Report
       // one of an earlier release says how it is, whatever it is asked
       return 'keys' in said ? { ref: shard, isShard: true } : { ref: said, isShard: false }
     } catch (error) {

@@ -5,9 +5,10 @@
 // another state of the same calls. So where nodes are updated one after the other, groups are opened without, and are
 // opened again, with their key, once the last old node has gone.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { openHosted, replicasKnowKeys, sites } from '@troupe/actors/hosting'
+import { openHosted, perThread, replicasKnowKeys, sites } from '@troupe/actors/hosting'
 import type { KeyedActor } from './keyed-actor.ts'
 import type { GroupSettings } from './group.ts'
+import { OpeningQueue } from './opening-queue.ts'
 
 /** What a shard knows of that. */
 export interface HostNaming {
@@ -21,6 +22,7 @@ type Ctx = Context<State, 'sweep'>
 
 /** ms until it is tried again where it has failed, as a node was lost meanwhile. */
 const AGAIN = 1_000
+const openingQueueOf = perThread(() => new OpeningQueue())
 
 /** Has the host open a key's actor, or find it: in a turn that stays open until then. */
 export function openHost(
@@ -30,7 +32,8 @@ export function openHost(
   key: string,
   isNamed: boolean,
 ): Promise<AnyRef> {
-  return openHosted(ctx, inner, init, { name: `${group}/${key}`, ...(isNamed && { key }) })!
+  const options = { name: `${group}/${key}`, ...(isNamed && { key }) }
+  return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
 }
 
 /** By a shard that has started: `sweep` is called now, and whenever other nodes are there. */

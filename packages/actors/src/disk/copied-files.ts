@@ -1,0 +1,32 @@
+// Reads and writes single files for a copy of a `dataDir`.
+//
+// Invariants: a written file is synced, with its name. Its path may come from another node, and never leads out of the
+// folder.
+import { open, readFile } from 'node:fs/promises'
+import { dirname, join, resolve, sep } from 'node:path'
+import { InvalidCall } from '../core/errors.ts'
+import { makeDirectory, syncDirectory } from './node-disk.ts'
+
+export async function readWhole(folder: string, path: string): Promise<Uint8Array> {
+  return new Uint8Array(await readFile(join(folder, path)))
+}
+
+/** `chunkAt` gives the bytes from an offset on, and none at the end. */
+export async function writeWithin(
+  folder: string,
+  path: string,
+  chunkAt: (at: number) => Uint8Array | Promise<Uint8Array>,
+): Promise<void> {
+  const target = resolve(folder, path)
+  if (!target.startsWith(resolve(folder) + sep)) throw new InvalidCall(`'${path}' is not a path within a dataDir`)
+  makeDirectory(dirname(target))
+  const file = await open(target, 'w', 0o600)
+  try {
+    for (let at = 0, chunk = await chunkAt(0); chunk.length > 0; chunk = await chunkAt((at += chunk.length)))
+      await file.writeFile(chunk)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  syncDirectory(dirname(target))
+}
