@@ -4,9 +4,11 @@
 // Invariants: what clients were told is true in the end (copies-told.ts), they see what they have seen and done, and
 // whoever need not have a copy has none. `wrong` is what the world does to copies that they do not expect: then it must
 // find something.
+import { serialize } from 'node:v8'
+import { inSizedParts } from '../src/copies/answer-parts.ts'
 import { Copy } from '../src/copies/copy.ts'
 import type { Saved } from '../src/copies/journal.ts'
-import { inParts, type Legacy, type Message, noCopy } from '../src/copies/messages.ts'
+import { inParts, type Legacy, type Message, noCopy, type Remains } from '../src/copies/messages.ts'
 import { Search } from '../src/copies/search.ts'
 import type { Reach } from '../src/copies/spread.ts'
 import { Heard, Summaries, type Summary } from '../src/copies/summary.ts'
@@ -67,6 +69,12 @@ export interface Options {
   readonly lostDisks?: number
   /** Nodes that end for good hand over what others lack. */
   readonly leaves?: boolean
+  /** Answers come in parts of a limited size, and take longer than a copy waits before it asks again. */
+  readonly slowAnswers?: boolean
+  /** Some changes are made outside of any turn. */
+  readonly strayChanges?: boolean
+  /** Names are so long that tokens need milestones. */
+  readonly longNames?: boolean
   readonly wrong?: Wrong
 }
 export interface Report {
@@ -95,6 +103,8 @@ export interface Report {
   /** How often a copy began, and under how many names changes were numbered. */
   lives: number
   names: number
+  /** Tokens that named a milestone in place of what it stands for. */
+  shortened: number
 }
 
 /** ms after which each node knows who can be reached. */
@@ -103,6 +113,9 @@ const NOTICED = 30
 const PATIENCE = 150
 const FAULTS = 3_000
 const QUIET = 4_000
+const USUAL = { slowAnswers: false, strayChanges: false, longNames: false }
+/** Longer than the 8 × 40 ms after which a copy asks again. */
+const SLOW_ANSWER_MS = 450
 
 export class World {
   readonly #random: () => number
@@ -139,14 +152,17 @@ export class World {
     left: 0,
     lives: 0,
     names: 0,
+    shortened: 0,
   }
   readonly #told = new Told()
+  /** The latest short tokens, each with all that it stands for. */
+  #tokens: { readonly token: Seen; readonly all: Seen }[] = []
   /** What was on each disk that was lost, or thrown away. */
   readonly #gone: Seen[] = []
 
   constructor(seed: number, options: Options = {}) {
     this.#random = random(seed)
-    this.#options = { nodes: 5, write: 2, lostDisks: 1, leaves: true, ...options }
+    this.#options = { nodes: 5, write: 2, lostDisks: 1, leaves: true, ...USUAL, ...options }
     const names = ['a', 'b', 'c', 'd', 'e'].slice(0, this.#options.nodes)
     this.#owners = names.slice(0, 3)
     this.#nodes = names.map(name => ({
@@ -176,7 +192,7 @@ export class World {
     this.#isOver = true
     this.#side = new Map()
     for (const node of this.#nodes) if (!node.isUp && !this.#leaving.has(node)) this.#start(node)
-    this.#until(FAULTS + QUIET)
+    this.#until(FAULTS + QUIET * (this.#options.slowAnswers ? 3 : 1))
     this.#check()
     return this.report
   }
@@ -218,6 +234,12 @@ export class World {
     if (said.is === 'has' && said.isFull === true) this.report.refused++
     const message = this.#spoilt(said)
     this.#carry(from, to, node => this.#receive(node, from, message))
+  }
+  #stream(from: Node, to: string, round: string, answer: string, remains: Remains): boolean {
+    if (!this.#options.slowAnswers) return false
+    for (const part of inSizedParts(answer, remains, 3_000, value => serialize(value).length))
+      this.#after(SLOW_ANSWER_MS, () => this.#send(from, to, { is: 'news', round, ...part }))
+    return true
   }
   #carry(from: Node, to: string, arrive: (at: Node) => void): void {
     const times = this.#isOver ? 1 : this.#random() < 0.03 ? 0 : this.#random() < 0.05 ? 2 : 1
@@ -282,7 +304,7 @@ export class World {
     const { life } = node
     const { write, wrong } = this.#options
     const isHere = (): boolean => node.isUp && node.life === life && node.copy === copy
-    node.born = `${node.name}.${++this.#births}`
+    node.born = `${node.name}.${++this.#births}`.padEnd(this.#options.longNames ? 150 : 0, '.')
     const skew = (node.name.charCodeAt(0) - 99) * 400
     const copy: Copy<Shop> = new Copy<Shop>({
       make: shop,
@@ -295,6 +317,7 @@ export class World {
       patience: 40,
       hands: {
         send: (to, message) => this.#send(node, to, message),
+        stream: (...answer) => this.#stream(node, ...answer),
         keep: (entries, whole) => {
           const { snapshot, entries: before = [] } = node.disk ?? {}
           const saved: Saved =
@@ -466,6 +489,9 @@ export class World {
     if (!copy.has(client.seen)) return this.#await(client, node, copy)
     if (this.#random() < 0.1 && !isBrief) this.#readStrongly(key, node, copy)
     this.#isNoOlder(node, copy)
+    if (this.#options.longNames) this.#checkTokens(key, node, copy)
+    if (this.#options.strayChanges && this.#random() < 0.2)
+      copy.state(this.#pick(KEYS)).title.value = `stray ${++this.#order}`
     const troubles = this.#isCalm ? this.#troubles : -1
     const number = ++this.#order
     const what = this.#below(7)
@@ -519,6 +545,16 @@ export class World {
       })
     }
     this.#after(400, () => isAnswered || this.report.unknown++)
+  }
+  /** A copy that has what a token names has all that the token stands for. */
+  #checkTokens(key: string, node: Node, copy: Copy<Shop>): void {
+    for (const { token, all } of this.#tokens)
+      if (copy.has(token) && !copy.has(all)) throw new Error(`${node.name} has a milestone, and lacks what came before`)
+    copy.shortenTokens(key)
+    const token = copy.sessionEvents
+    if (covers(token, copy.kept)) return
+    this.report.shortened++
+    this.#tokens = [...this.#tokens.slice(-20), { token, all: copy.kept }]
   }
   /** What a client has seen is not here: it may come. */
   #await(client: Client, node: Node, copy: Copy<Shop>): void {

@@ -39,6 +39,15 @@ test.each<Options>([{}, { nodes: 3 }, { write: 3, lostDisks: 2 }, { lostDisks: 0
   },
 )
 
+test.each<Options>([{ slowAnswers: true }, { strayChanges: true, longNames: true }])(
+  'copies end up the same, and short tokens stand for all that was seen: %j',
+  async options => {
+    let shortened = 0
+    expect(await first(1, 1 + SEEDS, options, report => (shortened += report.shortened))).toBeUndefined()
+    expect(shortened > SEEDS).toBe(options.longNames === true)
+  },
+)
+
 test('a node comes back that was given up: after an older disk, a disk thrown away, a deletion', async () => {
   for (const seed of [106, 395, 331]) expect(await first(seed, seed + 1, { write: 3, lostDisks: 2 })).toBeUndefined()
 })

@@ -232,6 +232,28 @@ test('after an older disk was put back, sums do not go on without what only a no
     expect(owners.shown(node)).toEqual({ likes: 3, likedBy: ['ann', 'bob', 'cid'], title: '' })
 })
 
+test('what copies have seen does not grow with restarts, and closing a gap sends no key again', () => {
+  const owners = new Owners(['a', 'b'])
+  owners.at('a').state('old').likes.add(1)
+  owners.at('a').ended('old', undefined, () => {})
+  const sizes: number[] = []
+  for (let restart = 1; restart <= 40; restart++) {
+    owners.turn('a', like('ann'))
+    if (restart === 25) owners.at('a').state('rare').likes.add(1)
+    owners.beats(3)
+    sizes.push([...owners.at('b').seen.values()].flat().length)
+    owners.start('a', owners.diskOf('a'))
+    owners.beats(1)
+  }
+  owners.beats(3)
+  expect(sizes.at(-1)).toBe(sizes[14])
+  expect(owners.at('b').seen).toEqual(owners.at('a').seen)
+  expect(owners.shown('b')).toMatchObject({ likes: 40 })
+  const answers = owners.diskOf('b').flatMap(entry => (entry.is === 'news' ? [entry.news.map(({ key }) => key)] : []))
+  expect(answers.length).toBeGreaterThan(20)
+  expect(answers.flat()).toEqual([])
+})
+
 test('a node that was given up, and has not seen a deletion, does not say that it has dropped what was deleted', () => {
   const owners = new Owners(['a', 'b', 'c'])
   owners.turn('b', like('ann'))

@@ -113,6 +113,69 @@ test('what an editor has sent reaches all copies, also if an earlier part of it 
   expect([plain(a), plain(b)]).toEqual([{ body: 'two one' }, { body: 'two one' }])
 })
 
+test('positions count the characters of the value, and the embeds of an editor stay', () => {
+  const piece = fc.constantFrom<string | object>('a', 'bc', '😀', { image: 'logo.png' })
+  const words = fc.array(fc.constantFrom('a', 'x', '😀'), { maxLength: 6 }).map(all => all.join(''))
+  const runs = fc.property(fc.array(piece, { maxLength: 8 }), words, fc.nat(), (pieces, next, place) => {
+    const editor = new Doc()
+    editor.getText().applyDelta(pieces.map(insert => ({ insert })))
+    const { body } = written(make(), 'a')
+    body.apply(encodeStateAsUpdate(editor))
+    const letters = Array.from(body.value)
+    const at = letters.slice(0, place % (letters.length + 1)).join('').length
+    const before = body.value
+    body.insert(at, '!')
+    expect(body.value).toBe(`${before.slice(0, at)}!${before.slice(at)}`)
+    body.delete(0, at + 1)
+    expect(body.value).toBe(before.slice(at))
+    body.value = next
+    expect(body.value).toBe(next)
+    applyUpdate(editor, body.since())
+    expect(editor.getText().length - next.length).toBe(pieces.filter(one => typeof one === 'object').length)
+    body.clear()
+    applyUpdate(editor, body.since())
+    expect(editor.getText().length).toBe(0)
+  })
+  fc.assert(runs, { numRuns: 100 })
+})
+
+test('half of a surrogate pair is the same on all copies, and what is no string is refused', () => {
+  const [a, b] = [written(make(), 'a'), written(make(), 'b')]
+  a.body.value = 'tea🍵'.slice(0, 4)
+  a.body.insert(0, '\udf75🍵🍵')
+  a.body.delete(2, 2)
+  take(b, structuredClone(changesOf(a)!))
+  expect([a.body.value, b.body.value]).toEqual(['���tea�', '���tea�'])
+  expect(() => a.body.insert(0, { image: 'x' } as never)).toThrow('a text takes a string, not object')
+})
+
+test('a damaged update is refused, or reaches all copies', () => {
+  const editor = new Doc()
+  editor.clientID = 7
+  editor.getText().insert(0, 'pay 100 now', { bold: true })
+  editor.getText().insert(4, 'not ')
+  editor.getText().delete(0, 2)
+  const good = encodeStateAsUpdate(editor)
+  const damage = fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(12)), { minLength: 1, maxLength: 2 })
+  const runs = fc.property(damage, fc.boolean(), (bytes, isKnown) => {
+    const [a, b, c] = [written(make(), 'a'), written(make(), 'b'), written(make(), 'c')]
+    a.body.value = 'Dear all'
+    if (isKnown) a.body.apply(good)
+    const update = good.slice()
+    for (const [at, byte] of bytes) update[at] = byte
+    try {
+      a.body.apply(update)
+    } catch {
+      // refused
+    }
+    a.body.insert(0, '>')
+    take(b, structuredClone(changesOf(a)!))
+    take(c, structuredClone(allOf(a)))
+    expect([b.body.value, c.body.value]).toEqual([a.body.value, a.body.value])
+  })
+  fc.assert(runs, { numRuns: 10 * RUNS })
+})
+
 test('it moves with its state, and goes through a copy of an older version that does not know it', () => {
   const [a, older, b] = [written(make(), 'a'), written(mergeable({ likes: counter() }), 'o'), written(make(), 'b')]
   a.body.insert(0, 'hello')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { seenIn, together } from './session-token.ts'
+import { seenIn, SessionTokens, together } from './session-token.ts'
 
 test('a session in which calls run beside each other knows what any of them has seen', () => {
   const token = (shard: number, ...seen: [string, number[]][]): string => btoa(JSON.stringify([shard, ...seen]))
@@ -13,4 +13,15 @@ test('a session in which calls run beside each other knows what any of them has 
   expect(seenIn(`${one}, nonsense,${token(1, ['a', [1, 9]])}`, 0)).toEqual(new Map([['a', [1, 5]]]))
   expect(together(one, token(1, ['a', [1, 2]]))).toBe(token(1, ['a', [1, 2]]))
   expect(together('', one)).toBe(one)
+})
+
+test('a session whose calls always overlap keeps only what its latest answers name', () => {
+  const token = (n: number): string => btoa(JSON.stringify([0, [`writer ${n}`, [1, 1]]]))
+  const tokens = new SessionTokens('')
+  for (let n = 0; n < 100; n++) {
+    tokens.add(token(n), Math.max(0, n - 2)) // its call began before the last two answers
+    const names = [...seenIn(tokens.token, 0).keys()]
+    expect(names).toEqual(expect.arrayContaining([n, n - 1, n - 2].filter(k => k >= 0).map(k => `writer ${k}`)))
+    expect(names.length).toBeLessThan(8)
+  }
 })
