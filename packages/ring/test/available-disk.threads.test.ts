@@ -2,10 +2,12 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { behavior, createSystem, type Ref } from '@troupe/actors'
+import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
 import { available } from '@troupe/ring'
 import { mergeable, register } from '@troupe/ring/mergeable'
 import { afterEach, expect, test } from 'vitest'
+import { CopyStore } from '../src/available/copy-store.ts'
+import type { Entry, Snapshot } from '../src/copies/journal.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-available-disk-'))
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
@@ -21,9 +23,12 @@ const draft = behavior(import.meta, {
     closed: ctx => ctx.state.closed.value.times,
   },
 })
-async function oneRun(run: (ref: Ref<typeof draft>) => Promise<void>): Promise<void> {
+function start(): Promise<System> {
   const node = { name: 'a', cluster: `available-disk-${process.pid}`, within: 60_000 }
-  await using system = await createSystem({ threads: 0, dataDir: folder, askDeadline: 60_000, node })
+  return createSystem({ threads: 0, dataDir: folder, askDeadline: 60_000, node })
+}
+async function oneRun(run: (ref: Ref<typeof draft>) => Promise<void>): Promise<void> {
+  await using system = await start()
   await run(await system.spawn(available(draft)))
 }
 function bytesOnDisk(): number {
@@ -35,7 +40,27 @@ test('what `stopping` changes as the system closes is there after the restart', 
   for (const times of [0, 1]) await oneRun(async ref => expect(await ref.ask.closed()).toBe(times))
 })
 
-test('the disk does not grow with the changes that each run makes', async () => {
+test('a log is compacted also if no single run writes much', async () => {
+  const counts: number[] = []
+  const entry: Entry = { is: 'over', name: 'x'.repeat(20_000) }
+  const whole = (): Snapshot => ({
+    names: new Map(),
+    seen: new Map(),
+    gone: new Map(),
+    log: new Map(),
+    states: new Map(),
+  })
+  await using system = await start()
+  for (let run = 0; run < 20; run++) {
+    const store = await CopyStore.open(system, 'drafts', true, error => expect.unreachable(error.message))
+    counts.push(store.load(0)?.entries.length ?? 0)
+    await new Promise<void>(stored => store.keep(0, [entry], whole, stored))
+    await store.close()
+  }
+  expect(Math.max(...counts)).toBe(2)
+})
+
+test('the files hold a few MiB of dead records at most', async () => {
   for (let run = 0; run < 3; run++)
     await oneRun(async ref => {
       for (const letter of 'abcdefghijklmnopqrstuvwxyz') await ref.ask.save(letter)

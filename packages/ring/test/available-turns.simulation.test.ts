@@ -27,7 +27,7 @@ const poll = behavior(import.meta, {
   },
   handlers: {
     vote: ctx => ctx.state.votes.add(1),
-    /** Gives how many came before, which is `n` if none was lost or overtaken. */
+    /** Notes if it is not the `n`th vote: then a message was lost or overtaken. */
     count: (ctx, n: number) => void (ctx.state.votes.add(1) !== n && ctx.state.log.add(`${n} is out of order`)),
     voteIn(ctx, ms: number): void {
       const { votes } = ctx.state
@@ -55,6 +55,7 @@ const poll = behavior(import.meta, {
       reply.resolve(ctx.state.votes.value + 1)
       ctx.state.votes.add(1)
     },
+    voteByPipe: (ctx, ms: number): void => ctx.pipe(sleep(ms), 'vote'),
     voteAndHandOver(ctx, to: Ref<typeof echo>): Later<string> {
       const reply = ctx.later<string>()
       ctx.state.votes.add(1)
@@ -100,7 +101,9 @@ test('a change outside of a turn reaches all copies at once', async () => {
 test('a deferred reply has its value, belongs to the session, and waits for `write` copies', async () => {
   await withCopies(poll, { write: 3 }, async copies => {
     const system = copies.cluster.system('a')
-    const others = await Promise.all(copies.cluster.names.map(name => system.spawn(echo, undefined, { on: node(name) })))
+    const others = await Promise.all(
+      copies.cluster.names.map(name => system.spawn(echo, undefined, { on: node(name) })),
+    )
     type Calls = Record<string, (...args: unknown[]) => Promise<unknown>>
     const calls: [method: string, args: unknown[], reply: unknown][] = [
       ['voteAndDefer', [], 1],
@@ -157,8 +160,13 @@ test.each([1, 2])('an actor that ends loses and refuses no message, and keeps th
   })
 })
 
-test('an actor that owes a reply is not idle', async () => {
-  await withCopies(poll, { idle: 300 }, async ({ groups }) => {
-    expect(await groups[0].at('k').ask.voteByTimer(4_000)).toBe(1)
+test('an actor that owes a reply, or waits for a pipe, is not idle', async () => {
+  await withCopies(poll, { idle: 300 }, async copies => {
+    ;({ sleep } = copies)
+    const one = copies.groups[0].at('k')
+    expect(await one.ask.voteByTimer(4_000)).toBe(1)
+    await one.ask.voteByPipe(4_000)
+    await sleep(4_100)
+    expect((await one.ask.read()).votes).toBe(2)
   })
 })

@@ -111,7 +111,10 @@ test('what is changed in place, or is odd, is the same on all copies', async () 
     cycle: [{ any: cyclic() }, s => (s.any.value = cyclic())],
     getter: [{ any: { n: 1 } }, s => (s.any.value = ticking())],
     proto: [
-      { any: JSON.parse('{"__proto__":{"x":1}}') as object, byKey: JSON.parse('{"__proto__":1,"\\ud83c":2}') as object },
+      {
+        any: JSON.parse('{"__proto__":{"x":1}}') as object,
+        byKey: JSON.parse('{"__proto__":1,"\\ud83c":2}') as object,
+      },
       s => (s.any.value = JSON.parse('{"__proto__":{"x":1}}')),
       s => fill(s as State, { byKey: JSON.parse('{"__proto__":1,"\\ud83c":2}') as never }),
     ],
@@ -191,7 +194,9 @@ test('a join that fails on values of two sides is logged, and holds up no other 
     heal()
     await sleep(3_000)
     for (const group of groups) expect((await group.at('other').ask.read()).best).toBe(1)
-    expect(logged.join()).toContain("box/k: a value of another copy could not be merged into a field of the kind 'joined")
+    expect(logged.join()).toContain(
+      "box/k: a value of another copy could not be merged into a field of the kind 'joined",
+    )
     await run(groups[0], 'k', s => s.best.join(8))
     for (const group of await everywhere(copies)) expect((await group.at('k').ask.read()).best).toBe(8)
   })

@@ -239,7 +239,6 @@ test('what copies have seen does not grow with restarts, and closing a gap sends
   const sizes: number[] = []
   for (let restart = 1; restart <= 40; restart++) {
     owners.turn('a', like('ann'))
-    if (restart === 25) owners.at('a').state('rare').likes.add(1)
     owners.beats(3)
     sizes.push([...owners.at('b').seen.values()].flat().length)
     owners.start('a', owners.diskOf('a'))

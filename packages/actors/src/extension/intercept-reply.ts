@@ -22,10 +22,11 @@ export interface Reply {
 }
 /** What a host does with a reply: the second argument of `interceptReply`. */
 export interface ReplyInterceptor {
-  /** Gets the reply in place of the caller. A deferred one comes in the middle of the code that gives it. */
-  replied(value: unknown, caller: Reply): void
-  /** The reply is deferred by `ctx.later()` or `ctx.forward`. Returns what to call once it is given, fails or expires. */
-  deferred(): () => void
+  /**
+   * Gets the reply in place of the caller. `isDeferred`: it is given through `ctx.later()` or `ctx.forward`, and comes
+   * in the middle of the code that gives it.
+   */
+  replied(value: unknown, caller: Reply, isDeferred: boolean): void
 }
 
 /** By a handler, before it uses its context: the reply goes to the interceptor. Does nothing if nobody has asked. */
@@ -88,14 +89,13 @@ class Intercepted implements Asker, Reply {
   #answer(value: unknown): void {
     if (this.#isAnswered) return
     this.#isAnswered = true
-    this.#interceptor.replied(value, this)
+    this.#interceptor.replied(value, this, this.#relay !== undefined)
   }
   #defer(): Relay {
     if (this.#relay !== undefined) return this.#relay
     const core = this.#core
     const relay = (this.#relay = new Relay(core, this.#actor, this.#method, this.sender, this.chain))
-    const release = this.#interceptor.deferred()
-    relay.promise().then(release, release)
+    relay.promise().catch(() => {})
     relay.onValue = value => this.#answer(value)
     relay.onError = error => this.reject(error)
     relay.begin()

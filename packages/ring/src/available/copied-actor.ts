@@ -126,15 +126,13 @@ function hook(ctx: Context, run: () => unknown): void | Promise<void> {
 /** The same call again, once this copy has what the session has seen: others have their turns meanwhile. */
 function whenSeen(ctx: Context, copy: Copy<object>, seen: Seen, call: readonly unknown[]): unknown {
   const reply = ctx.later<unknown>()
-  const done = hostOf(ctx)!.keepAwake(ctx.key ?? '')
   const again = (ctx.self as unknown as UntypedRef).with({ deadline: patience(ctx), caller: ctx.caller }).ask
-  void hasSeen(ctx.self.id, copy, seen)
+  hasSeen(ctx.self.id, copy, seen)
     .then(() => again[SESSION]!(...call))
     .then(
       value => reply.resolve(value),
       (error: Error) => reply.reject(error),
     )
-    .finally(done)
   return reply
 }
 /** Without the wait, a session could be sent away by a node that has all but the milestone. */

@@ -245,9 +245,6 @@ export class CopyGroup implements CopyHost {
   withinReach(key: string): number {
     return this.#reach(this.shardOf(key)).nodes.length
   }
-  keepAwake(key: string): () => void {
-    return this.actors.keepAwake(key)
-  }
   #owns(shard: number): boolean {
     return this.#members.ownersOf(shard).includes(this.node)
   }
@@ -291,9 +288,10 @@ export class CopyGroup implements CopyHost {
     this.#changing.add(copy)
   }
   #flush(): void {
-    for (const copy of this.#changing) {
-      copy.flush()
-      this.#changing.delete(copy)
+    try {
+      for (const copy of this.#changing) copy.flush()
+    } finally {
+      this.#changing.clear()
     }
   }
   #send(to: string, shard: number, message: Message): void {
@@ -306,8 +304,7 @@ export class CopyGroup implements CopyHost {
   }
   #stream(to: string, shard: number, round: string, answer: string, remains: Remains): boolean {
     const peer = this.#peerAt(to)
-    const release = this.#sites.find(({ id }) => id === peer?.id)?.release ?? 0
-    if (peer === undefined || release < STREAMED_ANSWERS || this.#isClosed) return false
+    if (peer === undefined || this.#releaseOf(to) < STREAMED_ANSWERS || this.#isClosed) return false
     if (this.#streams.get(to)?.to !== peer.ref.id) {
       this.#streams.get(to)?.stream.close()
       const { ask } = lasting(peer.ref).with({ deadline: Infinity })
@@ -349,6 +346,10 @@ export class CopyGroup implements CopyHost {
     const isThere =
       peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
     return isThere ? peer : undefined
+  }
+  /** 0 where that is not known. */
+  #releaseOf(name: string): number {
+    return this.#sites.find(one => nameOf(one.name) === name)?.release ?? 0
   }
   #reach(shard: number): Reach {
     const isThere = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined

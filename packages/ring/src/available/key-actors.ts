@@ -3,7 +3,7 @@
 // Invariants: a key has one actor at a time. While it ends, messages for the key are held in order, and go to the next
 // actor. The state is not the actor's, so nothing else is lost with it.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { clock, holdMessage, isEnding, keyed, type LastingScope } from '@troupe/actors/hosting'
+import { clock, holdMessage, isEnding, isWorking, keyed, type LastingScope, stopIfIdle } from '@troupe/actors/hosting'
 import type { UntypedRef } from '../hosting/keyed-actor.ts'
 import { copiedActor } from './copied-actor.ts'
 import { copyWay } from './gateway.ts'
@@ -29,8 +29,6 @@ export class KeyActors {
   readonly #inner: AnyBehavior
   readonly #settings: CopySettings
   readonly #actors = new Map<string, KeyActor>()
-  /** By key: calls whose replies are deferred. The timer or pipe that is to give one would end with the actor. */
-  readonly #deferred = new Map<string, number>()
   #isClosed = false
 
   constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: CopySettings) {
@@ -104,23 +102,13 @@ export class KeyActors {
     for (const actor of this.#actors.values()) refuseHeld(actor)
   }
 
-  /** The actor of a key is not idle until the function that this returns is called. */
-  keepAwake(key: string): () => void {
-    if (this.#settings.idle === Infinity) return () => {}
-    this.#deferred.set(key, (this.#deferred.get(key) ?? 0) + 1)
-    return () => {
-      const left = this.#deferred.get(key)! - 1
-      if (left === 0) this.#deferred.delete(key)
-      else this.#deferred.set(key, left)
-    }
-  }
   endIdle(): void {
     const { idle } = this.#settings
     if (idle === Infinity) return
     const now = clock(this.#scope)
-    for (const [key, actor] of this.#actors) {
-      if (this.#deferred.has(key)) actor.usedAt = now
-      else if (now - actor.usedAt > idle) void actor.ref.stop({ drain: true }).catch(() => {})
+    for (const actor of this.#actors.values()) {
+      if (isWorking(this.#scope, actor.ref)) actor.usedAt = now
+      else if (now - actor.usedAt > idle) void stopIfIdle(this.#scope, actor.ref).catch(() => {})
     }
   }
 }

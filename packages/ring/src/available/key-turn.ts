@@ -15,8 +15,6 @@ export interface TurnHost {
   readonly least: number
   readonly states: LayeredState
   copyOf(key: string): Copy<object>
-  /** The actor of a key is not idle until the function that this returns is called. */
-  keepAwake(key: string): () => void
 }
 /** What the caller gets for a handler's value, when so many disks have its changes. */
 export type ReplyFormat = (value: unknown, copies: number, copy: Copy<object>) => unknown
@@ -39,7 +37,6 @@ export class KeyTurn implements ReplyInterceptor {
   readonly #copy: Copy<object>
   readonly #format: ReplyFormat
   #turn: Turn | undefined = undefined
-  #isDeferred = false
 
   constructor(ctx: Context, host: TurnHost, format: ReplyFormat) {
     this.#ctx = ctx
@@ -100,17 +97,13 @@ export class KeyTurn implements ReplyInterceptor {
     throw new InvalidCall(`${this.#self.id}: ${NOT_REPLACED}`)
   }
 
-  deferred(): () => void {
-    this.#isDeferred = true
-    return this.#host.keepAwake(this.#key)
-  }
-  replied(value: unknown, caller: Reply): void {
+  replied(value: unknown, caller: Reply, isDeferred: boolean): void {
     const [copy, { least }] = [this.#copy, this.#host]
     const answer = (copies: number): void => {
       if (copies > 0 && copies < least) caller.reject(tooFew(this.#self.id, copies, least, 'yes'))
       else caller.resolve(this.#format(value, copies, copy))
     }
-    if (!this.#isDeferred) return copy.whenSafe(this.#turn!, answer)
+    if (!isDeferred) return copy.whenSafe(this.#turn!, answer)
     const turn = copy.resumes(this.#key, this.#turn)
     queueMicrotask(() => copy.ended(this.#key, turn, answer))
   }

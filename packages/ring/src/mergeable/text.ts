@@ -96,6 +96,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   }
   /** Takes in an update of such an editor. Throws if it is none. */
   apply(given: Uint8Array): void {
+    if (typeof given !== 'object' || given === null) throw new TypeError('an update of a text is a Uint8Array')
     const update = new Uint8Array(this[PEN].values.accept(given))
     load().decodeUpdate(update) // one that is cut off would be applied in part
     this.#begin()
