@@ -18,7 +18,7 @@ import type { Copied, CopyFor } from './hosting/replica-actor.ts'
 import { nodeOf } from './hosting/replica-spec.ts'
 import { askStore, nodesWithQueries, type StoredReplica } from './hosting/store-queries.ts'
 import { specName, specRecord } from './hosting/stored-values.ts'
-import { type WakeNote, writeWakeNote } from './hosting/wake-notes.ts'
+import { writeWakeNote } from './hosting/wake-notes.ts'
 import type { StoreEffect } from './log/storage.ts'
 
 /** What a backup contains. */
@@ -171,10 +171,7 @@ async function copyOf(system: By, group: string): Promise<Copied> {
     `backup: ${group} has no leader: make sure that a majority of its replicas is running, on nodes that have imported its behavior`,
   )
 }
-async function saveCopy(
-  { seat: spec, snapshot, wake }: Copied & { wake?: WakeNote },
-  target: BackupFolder,
-): Promise<void> {
+async function saveCopy({ seat: spec, snapshot, wake }: Copied, target: BackupFolder): Promise<void> {
   // the backup has a replica for each vacancy, too
   const { vacancies: _, ...filled } = spec
   for (const member of snapshot.members.quorums.members) {

@@ -44,6 +44,7 @@ interface At {
 
 /** ms for which a late reply waits for its client. */
 const KEPT = 3_600_000
+const TELLS_SKIPPED_BY_BACKUP = 2 ** 32
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -255,6 +256,14 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       at: this.#at,
     }
     return this.#actor.seal(kept)
+  }
+  /**
+   * A snapshot for a backup. The receivers of its tells may be saved later, with numbers that it has yet to use: after a
+   * restore they would drop its next tells as repeats. So its numbers go on beyond any that it can use meanwhile.
+   */
+  forBackup(state: Sealed): Sealed {
+    const kept = this.#actor.unseal(state) as Kept
+    return this.#actor.seal({ ...kept, last: kept.last + TELLS_SKIPPED_BY_BACKUP } satisfies Kept)
   }
   /** Throws if this code cannot take the state over. */
   restore(state: unknown): void {

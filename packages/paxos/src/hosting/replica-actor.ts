@@ -40,6 +40,7 @@ import { groupSpecOf, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { namesOf } from './stored-values.ts'
 import { SideEffects } from './side-effects.ts'
 import { type GroupSupervisor, supervisorOf } from './group-supervisor.ts'
+import { type WakeNote, wakeNoteOf } from './wake-notes.ts'
 
 interface State {
   readonly spec: ReplicaSpec
@@ -143,6 +144,8 @@ export interface CopyFor {
 export interface Copied {
   readonly seat: ReplicaSpec
   readonly snapshot: Snapshot
+  /** Release 8 leaves it out. */
+  readonly wake?: WakeNote | undefined
 }
 
 const handlers: Handlers = {
@@ -340,8 +343,12 @@ function begin(
   const patient = onNode.with({ deadline: DISK })
   // packed votes are for threads of this process: another one may be of a release that does not know them
   const stores = isBesideDisk(ctx) ? packedEffect : (effect: StoreEffect<Sealed>) => effect
-  const write = (writes: readonly StoreEffect<Sealed>[]): Promise<void> =>
-    patient.ask.write(spec.member, writes.map(stores))
+  const write = (writes: readonly StoreEffect<Sealed>[]): Promise<void> => {
+    const last = writes.findLast(effect => effect.do === 'snapshot')
+    const wake = last && wakeNoteAt(last.snapshot, spec, driver, now())
+    if (wake === undefined) return patient.ask.write(spec.member, writes.map(stores))
+    return patient.ask.write(spec.member, writes.map(stores), wake)
+  }
   const life = now()
   const one = running(ctx, inner)
   let led: string | undefined
@@ -363,7 +370,7 @@ function begin(
     },
     leads: isLeading => effects.leads(isLeading),
   }
-  const driver = new ReplicaDriver(spec, machine, stored, port)
+  const driver: ReplicaDriver = new ReplicaDriver(spec, machine, stored, port)
   const close = async (hook: ReplicaContext): Promise<void> => {
     current = hook
     const writes = driver.close()
@@ -372,6 +379,13 @@ function begin(
   }
   Object.assign(ctx.state, { driver, peers, effects, relays, close, stored: undefined } satisfies Partial<State>)
   sites(ctx, 'tick')
+}
+
+/** Undefined if the replica has gone on since that snapshot: another one follows. */
+function wakeNoteAt({ slot }: Snapshot, spec: ReplicaSpec, driver: ReplicaDriver, now: number): WakeNote | undefined {
+  const { status } = driver.replica
+  if (slot !== status.decided) return undefined
+  return wakeNoteOf(spec, driver.machine, status, now - driver.replica.logTime(now))
 }
 
 /** Others, who are a majority with it. */
@@ -388,7 +402,13 @@ function copied(ctx: ReplicaContext, { to }: CopyFor): Later<Copied | undefined>
   driver!.copy(seal(ctx, ['heard', []] satisfies Command), (snapshot, refusal) => {
     if (refusal !== undefined) reply.reject(new GroupRefused(refusal))
     else if (snapshot === undefined || to === nodeOf(spec.member) || fitsLink(snapshot))
-      reply.resolve(snapshot && { seat: spec, snapshot })
+      reply.resolve(
+        snapshot && {
+          seat: spec,
+          snapshot: { ...snapshot, state: driver!.machine.forBackup(snapshot.state as Sealed) },
+          wake: wakeNoteAt(snapshot, spec, driver!, ctx.now()),
+        },
+      )
     else
       reply.reject(
         new GroupRefused(

@@ -93,7 +93,7 @@ test('after a restart a key wakes for its timer, and other keys sleep', async ()
   cluster.logged.length = 0
   await cluster.start('a')
   await expect.poll(() => cluster.logged, SLOW).toContain('soon got 5')
-  expect([...cluster.ran]).toContain('accounts/soon')
+  expect([...cluster.ran]).toEqual(['accounts/soon'])
 })
 
 test('after a restart a key sends the tell that it owes, once the receiver can be reached', async () => {
@@ -143,6 +143,26 @@ test('a key whose only replica may be on a node that is down is not created agai
   expect(await at('ann').ask.balance()).toBe(5)
 })
 
+test('after a restore a group hears the tells of one that was saved at an earlier moment', async () => {
+  const cluster = new Cluster()
+  const open = async () => {
+    const system = await cluster.start('a')
+    const spawn = (name: string) => system.spawn(replicated(account, { name, replicas: 1 }))
+    return { system, payer: await spawn('1 payer'), payee: await spawn('2 payee') }
+  }
+  const before = await open()
+  const to = join(cluster.folder, 'backup')
+  let isSaved = false
+  const saved = backup(before.system, to).then(() => (isSaved = true))
+  while (!isSaved) await Promise.all(Array.from({ length: 20 }, () => before.payer.ask.pay(before.payee, 0)))
+  await saved
+  await cluster.close('a')
+  cluster.restore('a', to)
+  const { payer, payee } = await open()
+  await payer.ask.pay(payee, 1)
+  await expect.poll(() => payee.ask.balance(), { timeout: 10_000 }).toBe(1)
+})
+
 test('a backup has the stores of all nodes, wakes no key, and names what it lacks', async () => {
   const cluster = new Cluster()
   const open = async (): Promise<System> => {
@@ -155,6 +175,7 @@ test('a backup has the stores of all nodes, wakes no key, and names what it lack
   await (await first.spawn(available(views, { name: 'closed' }))).ask.add(4)
   await expect.poll(async () => (await replicas((await accountsOf(first, 2))('ann')).inspect()).replicas.length).toBe(2)
   await cluster.close('b', 'a')
+  cluster.ran.clear()
   const second = await open()
   await (await second.spawn(available(views, { name: 'open' }))).ask.add(5)
   mkdirSync(join(cluster.folder, 'b', 'uploads'))
@@ -162,6 +183,7 @@ test('a backup has the stores of all nodes, wakes no key, and names what it lack
   const to = join(cluster.folder, 'backup')
   const { groups, stores, omitted } = await backup(second, to)
   expect(groups).toEqual(['accounts/ann'])
+  expect([...cluster.ran]).toEqual([])
   expect(stores).toEqual(expect.arrayContaining(['a/available/closed', 'a/available/open']))
   expect(omitted).toEqual([{ path: 'b/uploads', why: 'this is not a store of Troupe' }])
   expect(cluster.logged.join()).toContain('lacks the files of b/uploads')
