@@ -3,6 +3,7 @@
 //
 // Behaviors go to other simulated threads by value: their source carries a number besides, so that one that was made in
 // the middle of a test, or twice under one name, is found. Invariant: whatever the real core refuses is refused here.
+import { describedAs } from '../../api/takes.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
@@ -134,7 +135,7 @@ export class SimBehaviors {
     const from: NumberedSource = { ...behavior[source], number }
     const handlers = Object.entries(behavior.handlers).map(([name, handler]) => [
       name,
-      (ctx: unknown, ...args: unknown[]) => this.#turn(cellOf(ctx), () => handler(ctx, ...args)),
+      describedAs(handler, (ctx: unknown, ...args: unknown[]) => this.#turn(cellOf(ctx), () => handler(ctx, ...args))),
     ])
     return {
       ...behavior,
