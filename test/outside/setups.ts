@@ -200,6 +200,13 @@ export const setups: readonly SetUp[] = [
     run: next('{ serverExternalPackages: ["@troupe/actors"] }'),
     prints: /\{"sum":2\}/,
   },
+  {
+    name: 'next-gateway',
+    install: NEXT,
+    files: { 'route.js': 'next-gateway.js', 'layout.js': 'next-layout.js', 'serve.js': 'next-gateway-serve.js' },
+    run: `mkdir -p 'app/api/[...path]' && mv route.js 'app/api/[...path]' && mv layout.js app && echo 'export default { serverExternalPackages: ["@troupe/actors", "@troupe/ring"] }' > next.config.js && next build && node serve.js`,
+    prints: /call: 1\nform: 5\nfeed: 1\nkeys: 200 429 200/,
+  },
   { name: 'next-bundled', install: NEXT, files: NEXT_FILES, run: next('{}'), fails: IS_BUNDLED },
 
   // Yarn's Plug'n'Play: packages stay in their archives

@@ -1,5 +1,5 @@
-// One gateway in what you have already: Hono, and node:http. Express takes `app.use('/api', api.node)`, and Fastify
-// `fastify.all('/api/*', (request, reply) => { reply.hijack(); api.node(request.raw, reply.raw) })`.
+// One gateway in what you have already: Hono, and node:http. docs/mounts.md has the recipes for Express, Fastify and
+// Next.js.
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { behavior, createSystem } from '@troupe/actors'
@@ -22,7 +22,7 @@ const api = gateway(
 
 const hono = new Hono()
 hono.get('/', c => c.text('a page'))
-hono.all('/api/*', c => api.fetch(c.req.raw))
+hono.all('/api/*', c => api.fetch(c.req.raw, c.env))
 const first = await serve(hono, 0)
 console.log((await client<typeof api>(`${first.url}/api`).clock.ask.day()) instanceof Date)
 

@@ -59,6 +59,8 @@ export {
 export type { CallKey, Site } from './routing.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
 export { perThread } from './per-thread.ts'
+export { answersCensus, CENSUS, type CensusQuestion } from './census.ts'
+export { RecentKeys, type StoredRecentKeys } from './recent-keys.ts'
 export { keepsSessions } from './sessions.ts'
 export { spawnSheltered } from './shelter.ts'
 export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'

@@ -4,37 +4,134 @@
 // Invariants: nothing reaches an actor that its schemas have not let in. A file in pieces comes no faster than its
 // actor reads; one that breaks off ends with the reason.
 import { isUtf8 } from 'node:buffer'
+import { createHash, hash } from 'node:crypto'
 import type { Problem } from '../client/door-types.ts'
 import { DEEPEST, fromJson } from '../client/value.ts'
 import type { Issue, Schema } from '../api/takes.ts'
 import { rawIn } from '../api/takes.ts'
 import type { Channel } from '../api/channel.ts'
-import { steady } from './body.ts'
+import { bounded, joined, steady, unsupportedType } from './body.ts'
+import { type Form, readForm } from './form.ts'
 import type { Incoming } from './incoming.ts'
 import { fromMsgpack } from './msgpack.ts'
 import { Denied } from './problem.ts'
 
 /** Pieces of a file that may wait for its actor. */
 const PIECES = 4
+export const PIECES_OF_A_FILE = { capacity: PIECES } as const
+const FORM = 'multipart/form-data'
+/** In characters of base64: 96 bits. */
+const DIGEST_LENGTH = 16
 
-/**
- * `query`: what the URL says behind the path; `most`: bytes, where the schemas say nothing; `channel`: makes one, for a
- * file in pieces. Rejects with Denied.
- */
+/** The body of a call, read as far as it can be before the call runs. */
+export interface Input {
+  /** A hash of what the caller has sent, if that was asked for. A file in pieces has one once it is complete. */
+  readonly digest: { value: string | undefined }
+  /** Checks the arguments, and starts a file in pieces on its way. Rejects with Denied. */
+  arguments(channel: () => Channel<unknown>): Promise<Arguments>
+  /** For a call that does not run: reads the rest, so that `digest` is known. Rejects with Denied. */
+  skip(): Promise<void>
+}
+interface Arguments {
+  readonly args: readonly unknown[]
+  /** Resolves when the actor has taken a file in pieces, or the reason why it is not complete. */
+  readonly upload: Promise<void> | undefined
+}
+
+/** The arguments of a read, from the query of its URL. Rejects with Denied. */
 export async function argumentsOf(
+  _incoming: Incoming,
+  query: URLSearchParams | undefined,
+  schemas: readonly Schema[] | undefined,
+  _most: number,
+): Promise<readonly unknown[]> {
+  return await checked(inQuery(query), schemas)
+}
+
+/** `maxBytes` limits a body for which the schemas have no limit of their own. Rejects with Denied. */
+export async function readInput(
   incoming: Incoming,
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
-  most: number,
-  channel?: () => Channel<unknown>,
-): Promise<readonly unknown[]> {
+  maxBytes: number,
+  needsDigest: boolean,
+): Promise<Input> {
   const { method } = incoming
-  if (method === 'GET' || method === 'HEAD') return await checked(inQuery(query), schemas)
+  if (method === 'GET' || method === 'HEAD') return completeInput(inQuery(query), schemas, undefined)
   const raw = rawIn(schemas?.[0])
-  if (raw?.['~raw'] === 'chunks') return [streamed(incoming, raw.max, channel!())]
-  const isPlain = raw !== undefined && !/json|msgpack/.test(incoming.header('content-type') ?? '')
-  const body = await incoming.read(isPlain ? raw.max : most)
-  return await checked(decoded(incoming, body, raw !== undefined), schemas)
+  const type = mediaTypeOf(incoming)
+  if (raw === undefined || (raw['~raw'] === 'bytes' && type !== FORM)) {
+    const body = await incoming.read(raw === undefined || /json|msgpack/.test(type) ? maxBytes : raw.max)
+    const digest = needsDigest ? hash('sha256', body, 'base64url').slice(0, DIGEST_LENGTH) : undefined
+    return completeInput(decoded(type, body, raw !== undefined), schemas, digest)
+  }
+  const { file, fields }: Form =
+    type === FORM
+      ? await readForm(incoming, raw.max, maxBytes)
+      : { file: bounded(steady(incoming.body), raw.max), fields: {} }
+  const digest: Input['digest'] = { value: undefined }
+  const pieces = needsDigest ? hashed(file, fields, digest) : file
+  // the fields of a form are the second argument, if the handler takes one
+  const rest = (): unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : [])
+  if (raw['~raw'] === 'chunks') return streamedInput(pieces, rest(), schemas!, digest)
+  const bytes = new Uint8Array(await joined(pieces))
+  return completeInput([bytes, ...rest()], schemas, digest.value)
+}
+
+function completeInput(
+  args: readonly unknown[],
+  schemas: readonly Schema[] | undefined,
+  digest: string | undefined,
+): Input {
+  return {
+    digest: { value: digest },
+    arguments: async () => ({ args: await checked(args, schemas), upload: undefined }),
+    skip: async () => {},
+  }
+}
+function streamedInput(
+  pieces: AsyncIterable<Uint8Array>,
+  rest: readonly unknown[],
+  schemas: readonly Schema[],
+  digest: Input['digest'],
+): Input {
+  return {
+    digest,
+    async arguments(createChannel) {
+      const [, ...others] = rest.length === 0 ? [] : await checked([pieces, ...rest], schemas)
+      const channel = createChannel()
+      return { args: [channel.receiver, ...others], upload: pump(pieces, channel) }
+    },
+    async skip() {
+      for await (const _ of pieces);
+    },
+  }
+}
+/** The envelope of a form differs from try to try, so only the file and the fields count. */
+async function* hashed(
+  file: AsyncIterable<Uint8Array>,
+  fields: Form['fields'],
+  digest: Input['digest'],
+): AsyncGenerator<Uint8Array> {
+  const sum = createHash('sha256')
+  for await (const piece of file) {
+    sum.update(piece)
+    yield piece
+  }
+  digest.value = sum.update(JSON.stringify(fields)).digest('base64url').slice(0, DIGEST_LENGTH)
+}
+/** Sends the pieces as fast as the actor takes them. If the file is not complete, the last one is the reason. */
+async function pump(pieces: AsyncIterable<Uint8Array>, channel: Channel<unknown>): Promise<void> {
+  try {
+    try {
+      for await (const piece of pieces) await channel.send(new Uint8Array(piece))
+    } catch (error) {
+      await channel.send(error instanceof Denied && error.status === 413 ? 'content-too-large' : 'interrupted')
+    }
+    channel.close()
+  } catch {
+    // the channel has ended with the system
+  }
 }
 
 function inQuery(query: URLSearchParams | undefined): readonly unknown[] {
@@ -44,9 +141,11 @@ function inQuery(query: URLSearchParams | undefined): readonly unknown[] {
   const fields = [...query].filter(([name]) => name !== 'tell')
   return fields.length === 0 ? [] : [Object.fromEntries(fields)]
 }
-function decoded(incoming: Incoming, body: Buffer, isRaw: boolean): readonly unknown[] {
-  const said = incoming.header('content-type') ?? ''
-  const type = said === 'application/json' ? said : said.split(';')[0]!.trim().toLowerCase()
+function mediaTypeOf(incoming: Incoming): string {
+  const header = incoming.header('content-type') ?? ''
+  return header === 'application/json' ? header : header.split(';')[0]!.trim().toLowerCase()
+}
+function decoded(type: string, body: Buffer, isRaw: boolean): readonly unknown[] {
   switch (type) {
     case 'application/json':
       return body.length === 0 ? [] : listed(read(() => fromJson(textOf(body), DEEPEST)))
@@ -57,7 +156,7 @@ function decoded(incoming: Incoming, body: Buffer, isRaw: boolean): readonly unk
     default:
       if (body.length === 0 && !isRaw) return []
       if (isRaw) return [new Uint8Array(body)]
-      throw new Denied(415, 'unsupported-media-type', 'send application/json (curl --json) or application/msgpack')
+      throw unsupportedType()
   }
 }
 function textOf(body: Buffer): string {
@@ -72,25 +171,6 @@ function read(decode: () => unknown): unknown {
     throw new Denied(400, 'bad-request', `the arguments cannot be read: ${(error as Error).message}`)
   }
 }
-
-/** The receiver of a channel that the body goes through. */
-function streamed({ body }: Incoming, most: number, channel: Channel<unknown>): unknown {
-  const send = async (): Promise<void> => {
-    let left = most
-    for await (const piece of steady(body)) {
-      left -= piece.length
-      if (left < 0) return await channel.send('content-too-large')
-      await channel.send(new Uint8Array(piece)) // as fast as the actor takes them
-    }
-  }
-  // an actor that does not read on has ended its turn, and the channel with it
-  send()
-    .catch(() => channel.send('interrupted'))
-    .then(() => channel.close())
-    .catch(() => {})
-  return channel.receiver
-}
-export const PIECES_OF_A_FILE = { capacity: PIECES } as const
 
 // ── schemas ───────────────────────────────────────────────────────────────────────────────────────────────────────
 

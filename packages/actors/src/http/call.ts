@@ -3,7 +3,6 @@
 // Invariants: the reply leaves as the handler's third argument of `takes` lets it.
 import { createHash } from 'node:crypto'
 import { toJson } from '../client/value.ts'
-import type { Identity } from '../core/actors/caller.ts'
 import type { CallKey, RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef, AskLimits } from '../core/actors/ref.ts'
 import { InvalidCall, UnknownMethod } from '../core/errors.ts'
@@ -67,17 +66,6 @@ async function leaving({ id }: ActorRef, { name, gives }: Shown, reply: unknown)
   if (said.issues === undefined) return said.value
   throw new InvalidCall(`the reply of ${id}.${name} does not fit its schema in takes(): ${said.issues[0]!.message}`)
 }
-export function told(
-  ref: ActorRef,
-  { name }: Shown,
-  args: readonly unknown[],
-  caller: Identity | undefined,
-  key?: CallKey,
-): void {
-  const by = caller === undefined ? ref : ref.with({ caller })
-  if (key !== undefined) (by as RoutedRef).tellUnder(key, name, args)
-  else (by.tell as Record<string, (...args: readonly unknown[]) => void>)[name]!(...args)
-}
 
 /** ms that a caller waits: as long as it says, or `usual`. */
 export function patienceOf(incoming: Incoming, usual: number, most: number): number {
@@ -100,7 +88,7 @@ function body(incoming: Incoming, type: string, content: string | Uint8Array): A
   const { method } = incoming
   if (method !== 'GET' && method !== 'HEAD') return { status: 200, headers: { 'content-type': type }, body: content }
   const etag = `"${createHash('sha1').update(content).digest('base64url')}"`
-  const headers = { etag, 'cache-control': 'private, no-cache' }
+  const headers = { etag, 'cache-control': 'private, no-cache', vary: 'accept' }
   const known = incoming
     .header('if-none-match')
     ?.split(',')

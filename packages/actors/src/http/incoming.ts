@@ -6,7 +6,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
-import { gathered, wholeOf } from './body.ts'
+import { consumed, gathered, parsedBodyOf, tooLarge, wholeOf } from './body.ts'
+import { Denied } from './problem.ts'
 
 export interface Incoming {
   readonly method: string
@@ -14,7 +15,11 @@ export interface Incoming {
   readonly target: string
   /** Of the caller, where it is known: it may be a proxy's. */
   readonly address: string | undefined
-  /** In pieces. */
+  /** Whether the client of this process calls, without a network. */
+  readonly isLocal?: boolean | undefined
+  /** Set once `identify` has returned: a hash of who calls, by which a client notices a login. */
+  callerTag?: string
+  /** In pieces. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined
   /** The whole body. Rejects with Denied where it has more than `most` bytes, breaks off, or does not go on. */
   read(most: number): Promise<Buffer>
@@ -22,12 +27,17 @@ export interface Incoming {
   header(name: string): string | undefined
   /** Aborted when the caller has gone. */
   signal(): AbortSignal
-  /** For `identify`. */
+  /** For `identify`. Throws Denied if no Request can have this host, method or header. */
   request(): Request
 }
 
 /** Where requests are sent to that do not say it. */
 const NOWHERE = 'localhost'
+
+/** A request line may name the whole URL (RFC 9112). */
+const ABSOLUTE_FORM = /^https?:\/\/[^/?#]*\/?/i
+/** With one of these, a `Host` header would change the path of the URL. */
+const NOT_IN_HOST = /[/\\?#@]|^$/
 
 /** Without it, a Request takes no stream as body. */
 const STREAMED = { duplex: 'half' } as const
@@ -43,17 +53,27 @@ export class NodeIncoming implements Incoming {
     this.#to = to
     this.method = from.method ?? 'GET'
     // Express takes away the path that it is mounted at, and keeps it there
-    this.target = (from as { originalUrl?: string }).originalUrl ?? from.url ?? '/'
+    const url = (from as { originalUrl?: string }).originalUrl ?? from.url ?? '/'
+    this.target = url.startsWith('/') ? url : `/${url.replace(ABSOLUTE_FORM, '')}`
   }
   get address(): string | undefined {
     return this.#from.socket.remoteAddress
   }
   /** Whoever leaves it early leaves the rest to be thrown away, and the connection as it is. */
   get body(): AsyncIterable<Uint8Array> {
+    if (this.#wasRead) return once(parsedBodyOf(this.#from))
     return { [Symbol.asyncIterator]: () => this.#from.iterator({ destroyOnReturn: false }) }
   }
   read(most: number): Promise<Buffer> {
-    return wholeOf(this.#from, most)
+    return this.#wasRead ? this.#readParsed(most) : wholeOf(this.#from, most)
+  }
+  get #wasRead(): boolean {
+    return this.#from.readableDidRead || this.#from.readableEnded
+  }
+  async #readParsed(maxBytes: number): Promise<Buffer> {
+    const body = parsedBodyOf(this.#from)
+    if (body.length > maxBytes) throw tooLarge(maxBytes)
+    return body
   }
   header(name: string): string | undefined {
     const value = this.#from.headers[name]
@@ -63,7 +83,8 @@ export class NodeIncoming implements Incoming {
   signal(): AbortSignal {
     const gone = new AbortController()
     const to = this.#to
-    to?.once('close', () => to.writableFinished || gone.abort())
+    if (to?.destroyed === true) gone.abort()
+    else to?.once('close', () => to.writableFinished || gone.abort())
     return gone.signal
   }
   request(): Request {
@@ -75,14 +96,23 @@ export class NodeIncoming implements Incoming {
     return this.#made(has ? { body: Readable.toWeb(this.#from) as ReadableStream, ...STREAMED } : {})
   }
   #made(more: RequestInit): Request {
-    const headers = new Headers()
-    for (const [name, value] of Object.entries(this.#from.headers)) {
-      if (name.startsWith(':') || value === undefined) continue
-      for (const one of [value].flat()) headers.append(name, one)
-    }
     const scheme = 'encrypted' in this.#from.socket ? 'https' : 'http'
-    const url = new URL(this.target, `${scheme}://${this.header('host') ?? NOWHERE}`)
-    return new Request(url, { method: this.method, headers, signal: this.signal(), ...more })
+    const host = this.header('host') ?? NOWHERE
+    if (NOT_IN_HOST.test(host)) throw new Denied(400, 'bad-request', 'the Host header is not valid')
+    const headers = Object.entries(this.#from.headers).flatMap(([name, value = []]) =>
+      name.startsWith(':') ? [] : [value].flat().map((one): [string, string] => [name, one]),
+    )
+    const init = { method: this.method, headers, signal: this.signal(), ...more }
+    return requestOf(`${scheme}://${host}${this.target}`, init)
+  }
+}
+
+/** Throws Denied. */
+export function requestOf(url: string, init: RequestInit): Request {
+  try {
+    return new Request(url, init)
+  } catch {
+    throw new Denied(400, 'bad-request', 'the host, the method or a header of this request is not valid')
   }
 }
 
@@ -91,15 +121,19 @@ export class WebIncoming implements Incoming {
   readonly method: string
   readonly target: string
   readonly address: string | undefined
+  readonly isLocal: boolean
 
-  constructor(request: Request, address?: string) {
+  /** `context` is what the framework passes beside the request. */
+  constructor(request: Request, context: unknown) {
     this.#request = request
     this.method = request.method
     const { url } = request
     this.target = url.slice(url.indexOf('/', url.indexOf('//') + 2))
-    this.address = address
+    this.address = peerAddress(request, context)
+    this.isLocal = (context as FrameworkContext | undefined)?.isLocal === true
   }
   get body(): AsyncIterable<Uint8Array> | undefined {
+    if (this.#request.bodyUsed) throw consumed()
     return (this.#request.body ?? undefined) as AsyncIterable<Uint8Array> | undefined
   }
   read(most: number): Promise<Buffer> {
@@ -117,6 +151,25 @@ export class WebIncoming implements Incoming {
     const { url, method, headers } = this.#request
     return new Request(url, { method, headers })
   }
+}
+
+interface BunServer {
+  requestIP?(request: Request): { readonly address: string } | null
+}
+/** Hono on Node.js passes the connection, Deno the address, and Bun its server. */
+interface FrameworkContext extends BunServer {
+  readonly incoming?: IncomingMessage
+  readonly remoteAddr?: { readonly hostname?: string }
+  readonly server?: BunServer
+  readonly isLocal?: boolean
+}
+/** The request of Node.js behind a Request, if the framework passes it on. */
+export const nodeRequestIn = (context: unknown): IncomingMessage | undefined =>
+  (context as FrameworkContext | undefined)?.incoming
+function peerAddress(request: Request, context: unknown): string | undefined {
+  const given = Object(context) as FrameworkContext
+  const { incoming, remoteAddr, server = given } = given
+  return incoming?.socket?.remoteAddress ?? remoteAddr?.hostname ?? server.requestIP?.(request)?.address
 }
 
 /** One of several that a request, or a WebSocket, carries: with the headers of that, and some of its own. */
@@ -140,10 +193,13 @@ export class InnerIncoming implements Incoming {
     this.#signal = signal
     this.method = body === undefined ? 'GET' : 'POST'
     this.target = target
-    this.body = body === undefined ? undefined : once(body)
+    this.body = body === undefined ? undefined : once(Buffer.from(body))
   }
   get address(): string | undefined {
     return this.#outer.address
+  }
+  get isLocal(): boolean | undefined {
+    return this.#outer.isLocal
   }
   read(most: number): Promise<Buffer> {
     return gathered(this.body, most)
@@ -156,22 +212,10 @@ export class InnerIncoming implements Incoming {
   }
   request(): Request {
     const { url, headers } = this.#outer.request()
-    for (const [name, value] of Object.entries(this.#headers)) headers.set(name, value)
-    return new Request(new URL(this.target, url), { method: this.method, headers })
+    const all = { ...Object.fromEntries(headers), ...this.#headers }
+    return requestOf(`${new URL(url).origin}${this.target}`, { method: this.method, headers: all })
   }
 }
-async function* once(text: string): AsyncGenerator<Uint8Array> {
-  yield new TextEncoder().encode(text)
-}
-
-/** Of a proxy at this address others are behind. */
-const PRIVATE =
-  /^(::1$|::ffff:)?(127\.|10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.)|^(::1|f[cd][0-9a-f]{2}:|fe80:)/i
-/** Who a caller is that has no name: the last address that no proxy of one's own has. */
-export function addressOf(incoming: Incoming): string | undefined {
-  const { address } = incoming
-  const passed = incoming.header('x-forwarded-for')
-  if (passed === undefined || address === undefined || !PRIVATE.test(address)) return address
-  const all = passed.split(',').map(one => one.trim())
-  return all.findLast(one => one !== '' && !PRIVATE.test(one)) ?? address
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes
 }

@@ -22,14 +22,19 @@ export class Keys {
 
   /**
    * Undefined where nobody but this gateway remembers calls. `again`: what a repeat says of itself: how many ms ago it
-   * was made first, or `1` if it does not know.
+   * was made first, or `1` if it does not know. `digest` is a hash of the body.
    */
-  of(ref: ActorRef, call: readonly unknown[], again: string | undefined): CallKey | undefined {
+  of(
+    ref: ActorRef,
+    call: readonly unknown[],
+    again: string | undefined,
+    digest: string | undefined,
+  ): CallKey | undefined {
     const { sites, platform } = this.#core
     if (!(ref instanceof RoutedRef) || !ref.remembers || sites.keyedFor === 0) return undefined
     const key = createHash('sha256').update(toJson(call)).digest('base64url').slice(0, 24)
-    if (again === undefined) return { key, age: undefined }
+    if (again === undefined) return { key, digest, age: undefined }
     const age = Number(again) > 1 ? Number(again) + WAY : Infinity
-    return { key, age: age <= Math.min(sites.keyedFor, platform.now() - this.#since) ? age : Infinity }
+    return { key, digest, age: age <= Math.min(sites.keyedFor, platform.now() - this.#since) ? age : Infinity }
   }
 }

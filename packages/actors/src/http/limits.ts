@@ -1,7 +1,8 @@
 // How much callers may ask for: a rate for each of them, and how much may wait for all.
 //
-// Invariants: nobody is counted who has not called for a minute. A caller is known by who it is, else by its address;
-// where neither is known, only what holds for all counts.
+// Invariants: nobody is counted who has not called for a minute. A caller is known by who it is, else by its address.
+// Callers of whom neither is known share one allowance of new keys, and else only the limits for all count.
+import { hash } from 'node:crypto'
 import { Denied } from './problem.ts'
 
 /** The limits of a gateway. A request over a limit gets the status 429 or 503. */
@@ -15,12 +16,28 @@ export interface Limits {
   rate?: number
   /** Keys that one caller may name in a minute, as each can bring an actor to life. @default 300 */
   keys?: number
+  /**
+   * Actors in one group, beyond which callers cannot start more: a key without an actor gets the status 503. No actor
+   * is ended for it.
+   * @default 100,000
+   */
+  actors?: number
   /** Feeds of one caller, and of all. @default `[32, 10_000]` */
   feeds?: readonly [each: number, all: number]
   /** Calls that may wait for their reply. @default 10,000 */
   waiting?: number
+  /** Calls with an Idempotency-Key in 5 minutes. Each takes up to 32 bytes for that time. @default 5,000,000 */
+  idempotencyKeys?: number
 }
-const DEFAULTS: Required<Limits> = { body: 2 ** 20, rate: 100, keys: 300, feeds: [32, 10_000], waiting: 10_000 }
+const DEFAULTS: Required<Limits> = {
+  body: 2 ** 20,
+  rate: 100,
+  keys: 300,
+  actors: 100_000,
+  feeds: [32, 10_000],
+  waiting: 10_000,
+  idempotencyKeys: 5_000_000,
+}
 
 interface Caller {
   /** Calls that it may make at once. */
@@ -39,6 +56,7 @@ const MOST = 100_000
 export class Counts {
   readonly limits: Required<Limits>
   readonly #callers = new Map<string, Caller>()
+  readonly #unknown: Caller = { left: 0, at: 0, keys: undefined, since: 0, feeds: 0 }
   /** Calls that wait for their reply. */
   waiting = 0
   #feeds = 0
@@ -50,7 +68,7 @@ export class Counts {
 
   /** Throws Denied where a caller asks for too much. */
   call(who: string | undefined, key: string | undefined): void {
-    const { rate, keys, waiting } = this.limits
+    const { rate, waiting } = this.limits
     if (this.waiting >= waiting)
       throw new Denied(503, 'too-many-calls', `${waiting} calls wait for their reply already`, { retryAfter: 1 })
     if (who === undefined || (rate === Infinity && key === undefined)) return
@@ -60,7 +78,15 @@ export class Counts {
     caller.at = now
     if (caller.left < 1) throw tooMany(`${rate} calls a second are the limit`, Math.ceil(1 / rate))
     caller.left--
-    if (key === undefined) return
+    if (key !== undefined) this.#countKey(caller, key, now)
+  }
+  /** A caller without identity or address names a key that may start an actor. Throws Denied. */
+  newKeyOfUnknownCaller(key: string): void {
+    this.#countKey(this.#unknown, key, performance.now())
+  }
+  #countKey(caller: Caller, named: string, now: number): void {
+    const { keys } = this.limits
+    const key = shortKey(named)
     if (caller.keys === undefined || now - caller.since > MINUTE) {
       caller.keys = new Set()
       caller.since = now
@@ -101,10 +127,17 @@ export class Counts {
   }
   #sweep(now: number): void {
     this.#sweptAt = now
+    // a full table makes room for many, or each new caller would cost a sweep
+    const keep = this.#callers.size >= MOST ? 0.9 * MOST : MOST
     for (const [who, { at, feeds }] of this.#callers) {
-      if (feeds === 0 && (now - at > MINUTE || this.#callers.size >= MOST)) this.#callers.delete(who)
+      if (feeds === 0 && (now - at > MINUTE || this.#callers.size > keep)) this.#callers.delete(who)
     }
   }
 }
 const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
+
+const MAX_PLAIN_KEY_LENGTH = 64
+/** What is remembered of a key. */
+export const shortKey = (key: string): string =>
+  key.length > MAX_PLAIN_KEY_LENGTH ? hash('sha256', key, 'base64url') : key

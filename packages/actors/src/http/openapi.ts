@@ -1,57 +1,37 @@
 // What others see of a gateway, as OpenAPI 3.1: each handler that a door names, with what it takes and gives.
 //
-// Invariants: JSON Schema comes out of the schemas themselves (Standard JSON Schema: zod, arktype), or out of their
-// maker's own package (valibot). What has none is any value. The same doors give the same text, so that its hash tells
-// pages whether something has changed.
-import { createRequire } from 'node:module'
+// Invariants: a request that fits the document is one that the gateway reads as it was meant. The same doors give the
+// same text, so that its hash tells pages whether something has changed.
 import { rawIn, type Schema } from '../api/takes.ts'
 import type { OpenDoor, Shown } from './door.ts'
-
-type Json = Readonly<Record<string, unknown>>
-/** How it is asked for: what cannot be said becomes "anything", and is no error. */
-const HOW = { target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } }
-
-function schemaOf(schema: Schema | undefined, side: 'input' | 'output'): Json {
-  const standard = schema?.['~standard'] as
-    | { readonly vendor: string; readonly jsonSchema?: Record<string, (how: object) => Json> }
-    | undefined
-  try {
-    const made = standard?.jsonSchema?.[side]?.(HOW) ?? (standard?.vendor === 'valibot' ? ofValibot(schema!, side) : {})
-    const { $schema: _, ...rest } = made
-    return rest
-  } catch {
-    return {} // it has no form there
-  }
-}
-function ofValibot(schema: Schema, side: 'input' | 'output'): Json {
-  const load = createRequire(import.meta.url)
-  const { toJsonSchema } = load('@valibot/to-json-schema') as {
-    toJsonSchema(schema: Schema, how: object): Json
-  }
-  return toJsonSchema(schema, { typeMode: side, errorMode: 'ignore' })
-}
+import { type Json, JsonSchemas } from './json-schemas.ts'
 
 const problem = { $ref: '#/components/responses/Problem' }
 const json = (schema: Json): Json => ({ 'application/json': { schema } })
+const BYTES = { 'application/octet-stream': {} }
 const stream = { 'text/event-stream': { schema: { type: 'string' } } }
 
 /** `base`: where the gateway is mounted. */
 export function openapi(doors: ReadonlyMap<string, OpenDoor>, base: string): object {
   const paths: Record<string, Json> = {}
+  const schemas = new JsonSchemas()
   for (const [name, door] of doors) {
     const path = `${base}/${name}${door.isKeyed ? '/{key}' : ''}`
     const key = { name: 'key', in: 'path', required: true, schema: { type: 'string' } }
     const parameters = door.isKeyed ? { parameters: [key] } : {}
     for (const shown of door.handlers.values()) {
-      const post = posted(name, shown)
-      paths[`${path}/${shown.name}`] = { ...parameters, ...(shown.isRead && { get: got(name, shown) }), post }
+      const id = `${name}.${shown.name}`
+      const responses = replies(id, shown, schemas)
+      const post = { operationId: id, ...requestBody(id, shown, schemas), responses }
+      paths[`${path}/${shown.name}`] = { ...parameters, ...(shown.isRead && { get: got(id, shown, responses) }), post }
     }
     for (const event of door.events.keys()) paths[`${path}/${event}`] = { ...parameters, get: followed(name, event) }
   }
   const info = { title: 'Actors', version: '1' }
   const detail = { type: 'object', required: ['status', 'code', 'detail', 'ran'], properties: PROBLEM }
   const Problem = { description: 'It has failed.', content: { 'application/problem+json': { schema: detail } } }
-  return { openapi: '3.1.0', info, paths, components: { responses: { Problem } } }
+  const named = schemas.components.size > 0 && { schemas: Object.fromEntries(schemas.components) }
+  return { openapi: '3.1.0', info, paths, components: { ...named, responses: { Problem } } }
 }
 const PROBLEM = {
   status: { type: 'integer' },
@@ -59,31 +39,63 @@ const PROBLEM = {
   detail: { type: 'string' },
   ran: { enum: ['no', 'yes', 'unknown'] },
   data: {},
+  refused: { const: true },
+  retryAfter: { type: 'number' },
+  issues: {
+    type: 'array',
+    items: {
+      type: 'object',
+      required: ['message', 'path'],
+      properties: { message: { type: 'string' }, path: { type: 'string' } },
+    },
+  },
 }
 
-function posted(door: string, shown: Shown): Json {
-  const { schemas, name } = shown
-  const content = contentOf(schemas)
-  const body = content === undefined ? {} : { requestBody: { required: true, content } }
-  return { operationId: `${door}.${name}`, ...body, responses: replies(shown) }
+function requestBody(id: string, { schemas: takes }: Shown, schemas: JsonSchemas): Json {
+  if (takes === undefined) return { requestBody: { description: 'The arguments.', content: json({ type: 'array' }) } }
+  if (takes.length === 0) return {}
+  if (rawIn(takes[0]) !== undefined) return { requestBody: { required: true, content: BYTES } }
+  const items = takes.map((schema, at) => schemas.of(schema, 'input', `${id}.argument${at + 1}`))
+  const minItems = takes.findLastIndex(schema => !isOptional(schema)) + 1
+  // an array in the body is the list of arguments, so an argument that may be an array has to stand in one
+  const isBare = items.length === 1 && schemas.excludesArrays(items[0]!)
+  const schema = isBare ? items[0]! : argumentList(items, minItems)
+  return { requestBody: { required: minItems > 0, content: json(schema) } }
 }
-function contentOf(schemas: readonly Schema[] | undefined): Json | undefined {
-  if (schemas === undefined) return json({})
-  const [first] = schemas
-  if (first === undefined) return undefined
-  if (rawIn(first) !== undefined) return { 'application/octet-stream': {} }
-  const items = schemas.map(schema => schemaOf(schema, 'input'))
-  if (items.length === 1) return json(items[0]!)
-  return json({ type: 'array', prefixItems: items, maxItems: items.length })
+/** One list for each length, as generators take every item of `prefixItems` for a required one. */
+function argumentList(items: readonly Json[], minItems: number): Json {
+  const listOf = (length: number): Json => ({
+    type: 'array',
+    prefixItems: items.slice(0, length),
+    minItems: length,
+    maxItems: length,
+  })
+  const shortest = Math.max(1, minItems)
+  if (shortest === items.length) return listOf(shortest)
+  const lists = Array.from({ length: items.length - shortest + 1 }, (_, more) => listOf(shortest + more))
+  return { type: 'array', prefixItems: items, anyOf: lists }
 }
-function got(door: string, shown: Shown): Json {
-  const args = { name: 'args', in: 'query', description: 'The arguments, as JSON.', schema: { type: 'string' } }
-  const parameters = shown.schemas?.length === 0 ? {} : { parameters: [args] }
-  return { operationId: `${door}.${shown.name}.get`, ...parameters, responses: replies(shown) }
+function isOptional(schema: Schema): boolean {
+  try {
+    const result = schema['~standard'].validate(undefined)
+    if (!(result instanceof Promise)) return result.issues === undefined
+    result.catch(() => {})
+  } catch {
+    // it was not written for that
+  }
+  return false
 }
-function replies({ gives }: Shown): Json {
-  const reply = { description: 'The reply.', content: json(schemaOf(gives, 'output')) }
-  return { 200: reply, 204: { description: 'There is no reply.' }, default: problem }
+function got(id: string, { schemas }: Shown, responses: Json): Json {
+  const description = 'The arguments, as a JSON array.'
+  const required = schemas?.some(schema => !isOptional(schema)) === true
+  const args = { name: 'args', in: 'query', description, required, schema: { type: 'string' } }
+  return { operationId: `${id}.get`, ...(schemas?.length !== 0 && { parameters: [args] }), responses }
+}
+function replies(id: string, { gives }: Shown, schemas: JsonSchemas): Json {
+  const content = rawIn(gives) === undefined ? json(schemas.of(gives, 'output', `${id}.reply`)) : BYTES
+  const reply = { description: 'The reply.', content }
+  const mayBeEmpty = gives === undefined || isOptional(gives)
+  return { 200: reply, ...(mayBeEmpty && { 204: { description: 'There is no reply.' } }), default: problem }
 }
 function followed(door: string, event: string): Json {
   const past = { name: 'past', in: 'query', schema: { type: 'integer', minimum: 0 } }

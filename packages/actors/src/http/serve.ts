@@ -10,6 +10,8 @@ import { InvalidCall } from '../core/errors.ts'
 import { Ending } from './ending.ts'
 import { type Gateway, OpenGateway } from './gateway.ts'
 import { NodeIncoming } from './incoming.ts'
+import { Denied } from './problem.ts'
+import { isWebSocket, refuseUpgrade } from './upgrades.ts'
 
 /** What takes a Request and gives a Response: a gateway, or an application of Hono and others. */
 export interface Fetching {
@@ -49,12 +51,15 @@ export async function serve(api: Fetching, port: number = 3000, host?: string): 
   if (base === '' && api !== gateway)
     throw new InvalidCall(`serve: a gateway beside other pages needs a base, such as '/api'`)
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
-    if (base !== undefined && request.url!.startsWith(`${base}/`)) gateway!.node(request, response)
+    if (base === '' || (base !== undefined && request.url!.startsWith(`${base}/`))) gateway!.node(request, response)
     else void pass(api, request, response)
   }
   gateway?.open()
-  const server = createServer({ connectionsCheckingInterval: CHECK }, (request, response) => {
-    if (host === undefined && !isHere(request)) return write(elsewhere(request), response)
+  // an offer of h2c then stays a plain request, and its connection is kept alive
+  const shouldUpgradeCallback = (request: IncomingMessage): boolean => gateway !== undefined && isWebSocket(request)
+  const isMisdirected = (request: IncomingMessage): boolean => host === undefined && !isHere(request)
+  const server = createServer({ connectionsCheckingInterval: CHECK, shouldUpgradeCallback }, (request, response) => {
+    if (isMisdirected(request)) return write(elsewhere(request), response)
     if (request.socket.timeout === HEADERS_WITHIN) request.socket.setTimeout(0)
     handle(request, response)
   })
@@ -69,19 +74,19 @@ export async function serve(api: Fetching, port: number = 3000, host?: string): 
     const { upgrade } = gateway // from now on it says that it takes WebSockets
     server.on('upgrade', (request, socket, head) => {
       ending.waitFor(socket)
-      upgrade(request, socket, head)
+      if (isMisdirected(request)) refuseUpgrade(socket, 421)
+      else upgrade(request, socket, head)
     })
   }
   await new Promise<void>((listening, failed) => {
-    server.once('error', failed)
+    server.on('error', failed) // it stays, as a connection that cannot be accepted must not end the process
     server.listen({ port, host: host ?? LOCAL }, () => listening())
   })
   gateway?.servers.add(server)
   const { port: own } = server.address() as AddressInfo
   const name = host ?? LOCAL
   const close = async (): Promise<void> => {
-    gateway?.close()
-    await ending.begin()
+    await Promise.all([gateway?.close(), ending.begin()])
     gateway?.servers.delete(server)
   }
   let closing: Promise<void> | undefined
@@ -106,6 +111,7 @@ async function pass(api: Fetching, request: IncomingMessage, response: ServerRes
     delete plain['set-cookie']
     write({ status, headers: plain, body: (body ?? undefined) as Answer['body'] }, response)
   } catch (error) {
-    response.destroy(error as Error)
+    if (error instanceof Denied) write({ status: error.status, headers: {} }, response)
+    else response.destroy(error as Error)
   }
 }

@@ -1,7 +1,12 @@
 // The handshake of a WebSocket: which upgrade requests the gateway takes, refuses, or leaves to other listeners. The
 // package `ws` speaks the protocol, and sockets.ts serves the connection.
-import type { IncomingMessage } from 'node:http'
+//
+// Invariants: Node.js takes its own listeners off the socket of an upgrade, so an error there would end the process.
+// Each socket that is not left to another listener gets an error listener first, and is closed in the end. An offer of
+// another protocol, such as h2c, is ignored, and its request is answered by HTTP/1.1.
+import { type IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http'
 import { createRequire } from 'node:module'
+import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type * as Library from 'ws'
 import type { Admission } from './admission.ts'
@@ -9,16 +14,25 @@ import { ALL_FEEDS, type FeedRoutes } from './feed-routes.ts'
 import { NodeIncoming } from './incoming.ts'
 
 const PROTOCOL = 'troupe'
+/** How long a refused caller has to read the response. */
+const LINGER_MS = 1_000
+
+export interface UpgradeDeps {
+  readonly admission: Admission
+  readonly feeds: FeedRoutes
+  readonly maxMessageBytes: number
+  /** Whether a path below the base names something of this gateway. */
+  serves(path: string): boolean
+  isClosing(request: IncomingMessage): boolean
+}
 
 export class Upgrades {
-  readonly #admission: Admission
-  readonly #feeds: FeedRoutes
+  readonly #deps: UpgradeDeps
   readonly #server: Library.WebSocketServer | undefined
 
-  constructor(admission: Admission, feeds: FeedRoutes, maxPayload: number) {
-    this.#admission = admission
-    this.#feeds = feeds
-    this.#server = load(maxPayload)
+  constructor(deps: UpgradeDeps) {
+    this.#deps = deps
+    this.#server = load(deps.maxMessageBytes)
   }
   /** Whether clients can open a WebSocket. */
   get isReady(): boolean {
@@ -26,29 +40,88 @@ export class Upgrades {
   }
 
   handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    const { admission, feeds } = this.#deps
     const incoming = new NodeIncoming(request)
-    let isOwn = false
-    try {
-      isOwn = this.#admission.pathOf(incoming)[0] === ALL_FEEDS
-      if (isOwn) this.#admission.checkOrigin(incoming)
-    } catch {
-      return refuse(socket, '403 Forbidden')
+    const path = this.#pathOf(incoming)
+    const { server } = request.socket as unknown as { server?: Server }
+    const isAlone = (server?.listenerCount('upgrade') ?? 1) <= 1
+    if (!isWebSocket(request)) {
+      if (!isAlone && (path === undefined || !this.#deps.serves(path))) return
+      return server === undefined ? refuseUpgrade(socket, 400) : ignoreOffer(server, request, socket, head)
     }
-    const { server } = request.socket as unknown as { server?: { listenerCount(event: string): number } }
-    if (!isOwn) return (server?.listenerCount('upgrade') ?? 1) > 1 ? undefined : refuse(socket, '404 Not Found')
-    if (this.#server === undefined) return refuse(socket, '501 Not Implemented')
-    this.#server.handleUpgrade(request, socket, head, link => this.#feeds.socket(link, incoming))
+    if (path !== ALL_FEEDS) return isAlone ? refuseUpgrade(socket, 404) : undefined
+    try {
+      admission.checkOrigin(incoming)
+    } catch {
+      return refuseUpgrade(socket, 403)
+    }
+    if (this.#deps.isClosing(request)) return refuseUpgrade(socket, 503)
+    if (this.#server === undefined) return refuseUpgrade(socket, 501)
+    socket.on('error', () => socket.destroy())
+    this.#server.handleUpgrade(request, socket, head, link => feeds.socket(link, incoming))
   }
+
+  /** Undefined if the request is not below the base. */
+  #pathOf(incoming: NodeIncoming): string | undefined {
+    try {
+      return this.#deps.admission.pathOf(incoming)[0]
+    } catch {
+      return undefined
+    }
+  }
+}
+
+export const isWebSocket = (request: IncomingMessage): boolean => request.headers.upgrade?.toLowerCase() === 'websocket'
+
+export function refuseUpgrade(socket: Duplex, status: number): void {
+  socket.on('error', () => socket.destroy())
+  socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
+  closeSoon(socket)
+}
+function closeSoon(socket: Duplex): void {
+  const timer = setTimeout(() => socket.destroy(), LINGER_MS).unref()
+  socket.once('close', () => clearTimeout(timer)).resume()
+}
+
+/** From this version on, Node.js parses the body of an upgrade request. Earlier ones leave it on the socket. */
+const PARSES_UPGRADE_BODY = Number.parseInt(process.versions.node) >= 26
+
+/** Gives the request to the server's request listeners, which would have got it without an upgrade listener. */
+function ignoreOffer(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  if (!PARSES_UPGRADE_BODY) {
+    const { method, url, httpVersion, rawHeaders } = request
+    let text = `${method} ${url} HTTP/${httpVersion}\r\n`
+    for (let at = 0; at < rawHeaders.length; at += 2) {
+      if (rawHeaders[at]!.toLowerCase() !== 'upgrade') text += `${rawHeaders[at]}: ${rawHeaders[at + 1]}\r\n`
+    }
+    socket.unshift(Buffer.concat([Buffer.from(`${text}\r\n`, 'latin1'), head]))
+    return void server.emit('encrypted' in socket ? 'secureConnection' : 'connection', socket)
+  }
+  const connection = request.socket as Socket & { _httpMessage?: unknown }
+  for (const stream of new Set([socket, connection])) stream.on('error', () => stream.destroy())
+  // an earlier request on this connection is still being answered
+  if (connection._httpMessage) return void connection.destroy()
+  const response = new ServerResponse(request)
+  response.shouldKeepAlive = false
+  response.assignSocket(connection)
+  connection.on('drain', () => response.emit('drain'))
+  connection.once('end', () => connection.end())
+  connection.once('close', () => request.complete || request.destroy())
+  response.once('finish', () => {
+    connection.end()
+    request.resume()
+    closeSoon(connection)
+  })
+  if (request.headers.expect === '100-continue') response.writeContinue()
+  server.emit('request', request, response)
 }
 
 function load(maxPayload: number): Library.WebSocketServer | undefined {
   try {
-    const { WebSocketServer: Server } = createRequire(import.meta.url)('ws') as typeof Library
+    // the first versions of 8 export it only by this name
+    const { Server } = createRequire(import.meta.url)('ws') as { Server: typeof Library.WebSocketServer }
     return new Server({ noServer: true, maxPayload, handleProtocols: all => (all.has(PROTOCOL) ? PROTOCOL : false) })
   } catch {
     return undefined // it is not installed: feeds are event streams
   }
-}
-function refuse(socket: Duplex, status: string): void {
-  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`)
 }

@@ -13,9 +13,9 @@ import { InvalidCall, SystemClosed, words } from '../core/errors.ts'
 import { receiver } from '../extension/host.ts'
 import { type Answer, isStream } from '../http/answer.ts'
 import { tooLarge } from '../http/body.ts'
-import type { Turned } from '../http/entrance.ts'
+import { Turned } from '../http/entrance.ts'
 import type { Gateway, OpenGateway } from '../http/gateway.ts'
-import type { Incoming } from '../http/incoming.ts'
+import { type Incoming, requestOf } from '../http/incoming.ts'
 import { gatewaysOf } from '../system/gateways.ts'
 import { ANY, type AskedHead, doorSubject, enclosed, opened } from './envelope.ts'
 import type { NatsSettings } from './options.ts'
@@ -90,7 +90,7 @@ class Doors {
   async open(names: readonly string[]): Promise<void> {
     const offered = enclosed({ status: 200, type: 'application/json' }, JSON.stringify(names))
     this.#subscriptions = [
-      this.#subscribe(ANY, message => void message.respond(offered)),
+      this.#subscribe(ANY, message => respond(message, offered)),
       ...names.map(name => this.#subscribe(name, message => this.#take(name, message))),
     ]
     await this.#nc.flush()
@@ -116,27 +116,28 @@ class Doors {
   }
 
   #take(door: string, message: Msg): void {
-    const running = this.#answer(door, message).then(answer => {
-      if (!this.#nc.isClosed()) message.respond(answer)
-    })
+    const running = this.#answer(door, message)
+      .catch(() => problem(500, 'fault', 'this has failed', 'unknown'))
+      .then(answer => respond(message, answer))
     this.#running.add(running)
     void running.finally(() => this.#running.delete(running))
   }
   async #answer(door: string, { subject, data }: Msg): Promise<Uint8Array> {
-    let asked: ReturnType<typeof opened<AskedHead>>
+    let incoming: NatsIncoming
     try {
-      asked = opened(data)
+      const { head, body } = opened<AskedHead>(data)
+      checkHead(head)
+      if (head.path === undefined) return enclosed({ status: 204 })
+      const [cluster, node] = subject.split('.').slice(-2).map(nameOf) as [string, string]
+      incoming = new NatsIncoming(cluster, node, `${this.#api['~base']}/${door}${head.path}`, head, body)
     } catch (error) {
       return problem(400, 'bad-request', `the request cannot be read: ${words(error)}`, 'no')
     }
-    const { head, body } = asked
-    if (head.path === undefined) return enclosed({ status: 204 })
-    const [cluster, node] = subject.split('.').slice(-2).map(nameOf) as [string, string]
-    const target = `${this.#api['~base']}/${door}${head.path}`
     try {
-      return await this.#whole(await this.#api.answer(new NatsIncoming(cluster, node, target, head, body)))
+      return await this.#whole(await this.#api.answer(incoming))
     } catch (error) {
-      const { response } = error as Turned // `identify` does not let it in; a page would be sent elsewhere
+      if (!(error instanceof Turned)) throw error
+      const { response } = error // `identify` does not let it in; a page would be sent elsewhere
       const isUnknown = response.status === 401
       const text = (await response.text()) || 'the gateway does not let this cluster in'
       return problem(isUnknown ? 401 : 403, isUnknown ? 'unauthorized' : 'forbidden', text, 'no')
@@ -166,6 +167,21 @@ class Doors {
     await within(ENDS_WITHIN, Promise.all(this.#running))
     await within(HEARS_WITHIN, this.#nc.flush())
     await this.#nc.close()
+  }
+}
+
+/** A path without its slash would lengthen the name of the door, and reach one that NATS has not permitted. */
+function checkHead({ path, type, wait }: AskedHead): void {
+  if (path !== undefined && (typeof path !== 'string' || !path.startsWith('/')))
+    throw new TypeError('path must begin with a slash')
+  if (type !== undefined && typeof type !== 'string') throw new TypeError('type must be a string')
+  if (wait !== undefined && typeof wait !== 'number') throw new TypeError('wait must be a number')
+}
+function respond(message: Msg, answer: Uint8Array): void {
+  try {
+    message.respond(answer)
+  } catch {
+    // the connection has closed, or the caller has named a subject that takes no answer
   }
 }
 
@@ -200,7 +216,7 @@ class NatsIncoming implements Incoming {
     return new AbortController().signal
   }
   request(): Request {
-    return new Request(`nats://${this.#cluster}${this.target}`, { method: this.method, headers: this.#headers })
+    return requestOf(`nats://${this.#cluster}${this.target}`, { method: this.method, headers: this.#headers })
   }
 }
 

@@ -25,6 +25,8 @@ export type Command =
        * no key comes up twice (replica-driver.ts).
        */
       key?: string,
+      /** A hash of the arguments, kept with the key's answer. Earlier releases ignore it. */
+      digest?: string | undefined,
     ]
   /** A tell that may come again: of those `from` somebody numbers only grow. */
   | readonly ['once', from: string, number: number, method: string, args: readonly unknown[]]

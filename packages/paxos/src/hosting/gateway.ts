@@ -85,8 +85,9 @@ export const gateway = behavior(import.meta, {
       // ahead of the state, which may be made of it
       if (key === BEGIN && args[1] !== undefined)
         enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELLS)
-      const call = ['call', method, args, ctx.sender, asked] as const
-      const command: Command = key === BEGIN ? ['begin', args[0]] : once === undefined ? call : [...call, once.key]
+      const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
+      const command: Command =
+        key === BEGIN ? ['begin', args[0]] : once === undefined ? call : [...call, once.key, once.digest]
       const sealed = seal(ctx, command)
       const reply = ctx.later<unknown>()
       if (isRead) {
@@ -329,9 +330,9 @@ function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
     call.open = (call.open ?? 0) + 1
     run.push(call.command)
     if (call.key === undefined) continue
-    const { key, age } = call.key
+    const { key, age, digest } = call.key
     keys ??= []
-    keys.push([number, key, age && age + clock(ctx) - call.since])
+    keys.push([number, key, age && age + clock(ctx) - call.since, digest])
   }
   end()
   return held
@@ -410,10 +411,11 @@ function takeRead(ctx: GatewayContext, number: number, outcome: Outcome<Sealed>)
   return false
 }
 /** `age`: of a reader who wants to know it. */
-function give(ctx: GatewayContext, waiting: Waiting, sealed: Sealed, age?: number): void {
+function give(ctx: GatewayContext, waiting: Waiting & Partial<Pending>, sealed: Sealed, age?: number): void {
   const answer = unseal(ctx, sealed) as Answer
   ctx.state.flood.answered++
-  if ('late' in answer) {
+  if (waiting.key?.isTell === true && !('error' in answer)) waiting.reply?.resolve(undefined)
+  else if ('late' in answer) {
     ctx.state.late.set(answer.late, waiting)
     ctx.state.leader?.tell.waits([answer.late])
   } else if ('error' in answer) waiting.reply?.reject(answer.error)

@@ -127,22 +127,27 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       }
       this.keyed.expire(at.time)
       const command = this.#actor.unseal(sealed) as Command
-      if (command[0] === 'call' && command.length > 5) return this.#once(command[5]!, command)
+      if (command[0] === 'call' && command.length > 5) return this.#once(command[5]!, command[6], command)
       answer = this.#apply(command, this.#at)
     } catch (error) {
       answer = { error: error as Error } // if another replica can read it, the checksums differ
     }
     return this.#sealed(answer)
   }
+  /** For a leader: the answer to a call with this key, if the call must not get into the log. */
+  answerTo(key: string, digest: string | undefined): Sealed | undefined {
+    const error = this.keyed.refusalOf(key, digest)
+    return error === undefined ? this.keyed.get(key) : this.#sealed({ error })
+  }
   /** What has not run can be called again under its key. */
-  #once(key: string, command: Command): Sealed {
+  #once(key: string, digest: string | undefined, command: Command): Sealed {
     const known = this.keyed.get(key)
     if (known !== undefined) return known
     const answer = this.#apply(command, this.#at)
     const sealed = this.#sealed(answer)
     if ('error' in answer && (answer.error as { ran?: string }).ran === 'no') return sealed
     const late = 'late' in answer ? answer.late : undefined
-    this.keyed.add(key, this.#at.time, sealed, late)
+    this.keyed.add(key, this.#at.time, sealed, late, digest)
     const given = this.late.get(late ?? 0) // in the same turn
     if (given !== undefined) this.keyed.settle(late!, () => this.#sealed(given))
     return sealed

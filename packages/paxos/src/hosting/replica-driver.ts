@@ -56,7 +56,7 @@ export type Told = readonly [
   session?: number,
 ]
 /** The key under which a command is to be applied once, and for how many ms it may have been known: see `CallKey`. */
-export type KeyOf = readonly [number: number, key: string, age: number | undefined]
+export type KeyOf = readonly [number: number, key: string, age: number | undefined, digest?: string | undefined]
 /** What clients ask of a replica. */
 export interface Entry {
   open(number: number): void
@@ -442,12 +442,12 @@ export class ReplicaDriver {
     session: number,
     answered: number,
     command: Sealed | undefined,
-    [number, key, age]: KeyOf,
+    [number, key, age, digest]: KeyOf,
   ): void {
     const { keyed } = this.machine
     const before = this.#asked.get(this.#keyed.get(key) ?? 0) as Asked | undefined
     const isOther = before !== undefined && (before.client.id !== client.id || before.number !== number)
-    const answer = keyed.get(key)
+    const answer = this.machine.answerTo(key, digest)
     const id = this.#request(client, 'call', number, session, key, answer)
     // what is under way, here or since an earlier leader, is known in a moment
     if (isOther || this.replica.isCatchingUp) return this.#reply(id, { kind: 'full' })

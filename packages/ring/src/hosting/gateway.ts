@@ -5,8 +5,30 @@
 // there is another one, and all behind it; of all other shards nothing comes here meanwhile. Its mailbox bounds what
 // waits, and an ask waits no longer than whoever has asked. Where nobody knows of the group for GIVEN_UP ms, it ends,
 // and says so to all that waits. In a system that closes it does not wait so long, and that is no fault.
-import { after, behavior, type Context, InvalidCall, type Ref, select, SystemClosed, TurnEnded } from '@troupe/actors'
-import { closing, direct, isGone, keyed, lasting, type Router, slotOf } from '@troupe/actors/hosting'
+import {
+  after,
+  behavior,
+  type Context,
+  InvalidCall,
+  type Later,
+  type Ref,
+  select,
+  SystemClosed,
+  TurnEnded,
+} from '@troupe/actors'
+import {
+  answersCensus,
+  CENSUS,
+  type CensusQuestion,
+  closing,
+  direct,
+  isGone,
+  keyed,
+  lasting,
+  type Router,
+  slotOf,
+} from '@troupe/actors/hosting'
+import { countActors, type ReportingShard } from './census.ts'
 import { closed } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 import { ANY, BY_SHARD, HOST, hostGateway, hostGatewayName, NoShard, ONCE } from './host-gateway.ts'
@@ -49,8 +71,9 @@ export const shardGateway = behavior(import.meta, {
     follow(ctx).catch(() => {}) // it has ended
   },
   handlers: {
-    route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> {
+    route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> | Later<number> {
       if (method === HOST) return askForHost(ctx, key)
+      if (method === CENSUS) return census(ctx, key, args[0] as CensusQuestion)
       if (method === BY_SHARD) {
         const [own, ...rest] = args as [string, ...unknown[]]
         return pass(ctx, key, router => ctx.forward(router, 'route', key, own, ...rest))
@@ -101,6 +124,7 @@ export const shardGateway = behavior(import.meta, {
   },
   supervision: { onFault: 'stop' },
 })
+answersCensus(shardGateway.name)
 
 type ToShard = (router: ShardRouter) => void
 type ToHost = (gateway: HostGateway) => void
@@ -150,6 +174,10 @@ function askForHost(ctx: Ctx, key: string): void {
   const router = routerOf(ctx, key)
   if (router === undefined) throw NoShard()
   ctx.forward(router as unknown as Ref<{ report(key: string): unknown }>, 'report', key)
+}
+function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
+  if (question === 'count') return countActors(ctx, ctx.state.table)
+  return pass(ctx, key, router => ctx.forward(router as unknown as ReportingShard, 'report', undefined, key))
 }
 function routerOf(ctx: Ctx, key: string): ShardRouter | undefined {
   const { routers } = ctx.state.table

@@ -85,7 +85,7 @@ interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknow
   ended(ctx: Ctx, key: string): void
   rest(ctx: Ctx, key: string): Promise<void>
   sweep(ctx: Ctx): void | Promise<void>
-  report(ctx: Ctx, key?: string): Report
+  report(ctx: Ctx, key?: string, has?: string): Report
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
   gathered(ctx: Ctx): void | Later<void>
@@ -147,11 +147,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
         else if (actor.used <= now - settings.idle) passivate(ctx, key, actor)
       }
     },
-    /**
-     * How it is; or which host a key has, where keys have their own: a handler more would be another protocol than that
-     * of earlier releases.
-     */
-    report: (ctx, key) => (key === undefined ? reported(ctx) : (hostOf(ctx, inner, settings, key) as never)),
+    report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
     /** Nobody else knows of it, or ever will. */
     abandoned: ctx => ctx.stop(),
     ...colocation,
@@ -173,6 +169,14 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
 // whoever asks asks its successor then
 expendable('shard', ['report', 'gathered'])
 
+/**
+ * How it is; or which host a key has, where keys have their own; or whether the key `has` has an actor. A handler more
+ * would be another protocol than that of earlier releases.
+ */
+function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
+  if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
+  return key === undefined ? reported(ctx) : hostOf(ctx, inner, settings, key)
+}
 /** Who asks has told others of it: from now on it outlives whoever has made it. */
 function reported(ctx: Ctx): Report {
   const { maker, live, passed } = ctx.state

@@ -35,6 +35,10 @@ export interface CallKey {
    * it, so it is answered if it is known, and not run.
    */
   readonly age: number | undefined
+  /** A hash of the arguments. A call that has the key of another one, with another digest, is refused. */
+  readonly digest?: string | undefined
+  /** The handler sees a tell. The ask is answered, without a value, once the call is certain to run. */
+  readonly isTell?: boolean
 }
 const remembering = new Set<string>()
 /**
@@ -165,9 +169,6 @@ export class RoutedRef extends ActorRef {
   /** Runs once under its key: if it has run, this gives the same answer. */
   askUnder(key: CallKey, name: string, args: readonly unknown[]): Promise<unknown> {
     return this.#ask(ROUTE, name, [this.key, ONCE, key, ...this.#called(name, args)])
-  }
-  tellUnder(key: CallKey, name: string, args: readonly unknown[]): void {
-    this.#tell(ONCE, [key, ...this.#called(name, args)])
   }
   #called(name: string, args: readonly unknown[]): unknown[] {
     const caller = this.limits?.caller

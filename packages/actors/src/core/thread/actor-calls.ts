@@ -295,6 +295,11 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (core.peers.isGone(place)) this.ended(watcher, lostWith(address, place))
     else this.sendActor(address, 'watch', [ref(address), ref(watcher)])
   }
+  /** Resolves when all that this thread has sent to the actor has been taken into its mailbox, or turned away. */
+  async flush(address: Address, until: number): Promise<void> {
+    // every release answers this call at once, and no actor has a use for watching itself
+    await this.askActor(address, 'unwatch', [ref(address), ref(address)], true, until)
+  }
   unwatch(address: Address, watcher: Address): void {
     this.#tell(address, 'unwatch', ref(watcher))
   }

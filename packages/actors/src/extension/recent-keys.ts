@@ -1,0 +1,109 @@
+// Remembers which keys were used in the last minutes, in 16 to 32 bytes a key: only a hash of each is kept.
+//
+// Invariants: a key is known for at least `ttlMs` after the time at which it was added, and for at most a tenth longer.
+// Two keys share a hash with a chance of 2^-53 a pair; then a new key is taken for a used one, never the reverse. The
+// same calls make the same content, so replicas agree.
+
+/** Keys are kept in buckets by their time, and a bucket is dropped as a whole. */
+const BUCKETS_PER_TTL = 10
+const INITIAL_SLOTS = 64
+
+/** Plain data: for each bucket its number and the hashes of its keys. */
+export type StoredRecentKeys = readonly (readonly [bucket: number, hashes: Uint8Array])[]
+
+export class RecentKeys {
+  readonly #bucketMs: number
+  readonly #buckets = new Map<number, HashSet>()
+  #size = 0
+
+  constructor(ttlMs: number) {
+    this.#bucketMs = ttlMs / BUCKETS_PER_TTL
+  }
+  get size(): number {
+    return this.#size
+  }
+  has(key: string): boolean {
+    if (this.#size === 0) return false
+    const hash = hashOf(key)
+    for (const hashes of this.#buckets.values()) if (hashes.has(hash)) return true
+    return false
+  }
+  add(key: string, time: number): void {
+    this.#add(Math.floor(time / this.#bucketMs), hashOf(key))
+  }
+  #add(bucket: number, hash: number): void {
+    let hashes = this.#buckets.get(bucket)
+    if (hashes === undefined) this.#buckets.set(bucket, (hashes = new HashSet()))
+    if (hashes.add(hash)) this.#size++
+  }
+  expire(now: number): void {
+    if (this.#size === 0) return
+    const oldest = Math.floor(now / this.#bucketMs) - BUCKETS_PER_TTL
+    for (const [bucket, { size }] of this.#buckets) {
+      if (bucket >= oldest) continue
+      this.#buckets.delete(bucket)
+      this.#size -= size
+    }
+  }
+
+  stored(): StoredRecentKeys {
+    return Array.from(this.#buckets, ([bucket, hashes]) => [bucket, hashes.toBytes()])
+  }
+  restore(stored: StoredRecentKeys): void {
+    this.#buckets.clear()
+    this.#size = 0
+    for (const [bucket, bytes] of stored) {
+      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+      for (let at = 0; at < bytes.length; at += 8) this.#add(bucket, view.getFloat64(at))
+    }
+  }
+}
+
+/** A set of positive integers with open addressing. A `Set` would put each of them on the heap. */
+class HashSet {
+  size = 0
+  /** 0 is a free slot. At least half of the slots are free. */
+  #slots = new Float64Array(INITIAL_SLOTS)
+
+  has(hash: number): boolean {
+    return this.#slots[this.#find(hash)] === hash
+  }
+  /** Returns whether it is new. */
+  add(hash: number): boolean {
+    if (this.has(hash)) return false
+    if (++this.size * 2 > this.#slots.length) {
+      const before = this.#slots
+      this.#slots = new Float64Array(before.length * 2)
+      for (const one of before) if (one !== 0) this.#slots[this.#find(one)] = one
+    }
+    this.#slots[this.#find(hash)] = hash
+    return true
+  }
+  #find(hash: number): number {
+    const slots = this.#slots
+    const mask = slots.length - 1
+    let at = hash & mask
+    while (slots[at] !== 0 && slots[at] !== hash) at = (at + 1) & mask
+    return at
+  }
+  toBytes(): Uint8Array {
+    const view = new DataView(new ArrayBuffer(this.size * 8))
+    let at = 0
+    for (const hash of this.#slots) if (hash !== 0) view.setFloat64(8 * at++, hash)
+    return new Uint8Array(view.buffer)
+  }
+}
+
+/** 53 bits, from two multiplicative hashes. Hashes are stored, so this function must not change. */
+function hashOf(key: string): number {
+  let low = 0x811c9dc5
+  let high = 0x2545f491
+  for (let at = 0; at < key.length; at++) {
+    const unit = key.charCodeAt(at)
+    low = Math.imul(low ^ unit, 0x85ebca6b)
+    high = Math.imul(high ^ unit, 0xc2b2ae35)
+    low ^= low >>> 13
+    high ^= high >>> 16
+  }
+  return (high >>> 11) * 2 ** 32 + (low >>> 0) || 1
+}

@@ -1,0 +1,88 @@
+// Bounds the actors that callers create in a group by naming keys.
+//
+// Invariants: no actor is ended for this. A group that is full refuses new keys, and serves those that it has. The
+// group counts its actors itself, so actors that have ended make room, and those of other gateways count. A group that
+// cannot count is bounded by the keys that this gateway has admitted in the last hour.
+import type { KeyedGroup, RoutedRef } from '../core/actors/keyed-ref.ts'
+import { countActors, hasActor, hasCensus } from '../extension/census.ts'
+import { shortKey } from './limits.ts'
+import { Denied } from './problem.ts'
+
+/** How long a count is used, and how long the group may take to answer. */
+const COUNT_MAX_AGE_MS = 1_000
+const CENSUS_TIMEOUT_MS = 2_000
+/** The share of the limit that a gateway admits before it begins to ask the group. */
+const UNCHECKED_SHARE = 0.1
+const UNCOUNTED_KEY_TTL_MS = 3_600_000
+/** A longer key counts as several actors, because it takes their memory. */
+const KEY_LENGTH_PER_ACTOR = 1_024
+
+interface Count {
+  readonly at: number
+  readonly actors: Promise<number>
+  /** Keys admitted since `at`. */
+  added: number
+}
+interface Tally {
+  /** When each key was admitted, the oldest first. These need no further check. */
+  readonly admitted: Map<string, number>
+  count: Count | undefined
+}
+
+export class ActorQuota {
+  readonly #max: number
+  readonly #groups = new Map<KeyedGroup, Tally>()
+
+  constructor(max: number) {
+    this.#max = max
+  }
+
+  knows(ref: RoutedRef): boolean {
+    return this.#groups.get(ref.group)?.admitted.has(shortKey(ref.key)) === true
+  }
+
+  /** For a key that `knows` does not know. Rejects with Denied if the key has no actor and the group is full. */
+  async admit(ref: RoutedRef): Promise<void> {
+    if (this.#max === Infinity) return
+    let tally = this.#groups.get(ref.group)
+    if (tally === undefined) this.#groups.set(ref.group, (tally = { admitted: new Map(), count: undefined }))
+    const { admitted } = tally
+    const now = ref.group.core.platform.now()
+    const max = this.#max / Math.ceil(Math.max(1, ref.key.length) / KEY_LENGTH_PER_ACTOR)
+    if (!hasCensus(ref)) {
+      for (const [key, at] of admitted) {
+        if (now - at < UNCOUNTED_KEY_TTL_MS) break
+        admitted.delete(key)
+      }
+      if (admitted.size >= max) throw this.#full()
+    } else if (admitted.size >= max * UNCHECKED_SHARE && !(await this.#hasRoom(ref, tally, max, now))) {
+      if (!(await hasActor(ref, CENSUS_TIMEOUT_MS))) throw this.#full()
+    }
+    if (admitted.size >= this.#max) admitted.delete(admitted.keys().next().value!)
+    admitted.set(shortKey(ref.key), now)
+  }
+
+  /** Takes the room if there is any, so that keys which arrive together do not all get the last place. */
+  async #hasRoom(ref: RoutedRef, tally: Tally, max: number, now: number): Promise<boolean> {
+    if (tally.count === undefined || now - tally.count.at > COUNT_MAX_AGE_MS) {
+      // the actors of keys that were just admitted may not have started yet
+      let starting = 0
+      if (tally.count === undefined)
+        for (const at of tally.admitted.values()) if (now - at < COUNT_MAX_AGE_MS) starting++
+      const actors = countActors(ref, CENSUS_TIMEOUT_MS).then(
+        counted => Math.max(counted, starting),
+        () => tally.admitted.size,
+      )
+      tally.count = { at: now, actors, added: 0 }
+    }
+    const { count } = tally
+    if ((await count.actors) + count.added >= max) return false
+    count.added++
+    return true
+  }
+
+  #full(): Denied {
+    const detail = `this key has no actor, and ${this.#max} actors are the limit of its group`
+    return new Denied(503, 'too-many-actors', detail, { retryAfter: 5 })
+  }
+}

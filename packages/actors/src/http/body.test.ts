@@ -1,0 +1,20 @@
+import { PassThrough } from 'node:stream'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { steady } from './body.ts'
+
+test('only the silence of the sender counts, and not the pauses of the reader', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const sender = new PassThrough()
+  const pieces = steady(sender)
+  sender.write('a')
+  expect(String((await pieces.next()).value)).toBe('a')
+  await vi.advanceTimersByTimeAsync(60_000)
+  const second = pieces.next()
+  await vi.advanceTimersByTimeAsync(9_000)
+  sender.write('b')
+  expect(String((await second).value)).toBe('b')
+  const third = pieces.next().catch((error: unknown) => error)
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(await third).toMatchObject({ code: 'request-timeout' })
+})

@@ -1,0 +1,66 @@
+// The options of `gateway`, and the check that they can work.
+import type { Identity } from '../api/identity.ts'
+import { InvalidCall, inWords } from '../core/errors.ts'
+import type { Limits } from './limits.ts'
+import { isOrigin } from './origins.ts'
+
+/** What `identify` learns about a caller besides the request. */
+export interface CallerInfo {
+  /**
+   * The IP address of the caller, also behind proxies; `cluster/node` for another cluster. Undefined if the framework
+   * reports none.
+   */
+  readonly address: string | undefined
+}
+
+/** The options of `gateway`. */
+export interface GatewayOptions {
+  /**
+   * Finds out who calls, `(request, { address }) => user(…)`, and returns nothing for an anonymous caller. To refuse
+   * the request, return a Response. It is called for each request, and again when a feed reconnects. If it throws, the
+   * request is refused.
+   * @default all callers are anonymous
+   */
+  identify?: (
+    request: Request,
+    caller: CallerInfo,
+  ) => Identity | Response | undefined | Promise<Identity | Response | undefined>
+  /** The path at which it is mounted, if the framework leaves that path in the URL: `'/api'`. @default the root */
+  base?: string
+  /** Other origins whose pages may call: `['https://app.example']`. @default none */
+  origins?: readonly string[]
+  /** How much callers may ask for. @default those of `Limits` */
+  limits?: Limits
+  /**
+   * How many proxies are in front of the server, each of which adds an address to `X-Forwarded-For`. With 0, the header
+   * is ignored.
+   * @default each hop with a private address is taken for a proxy
+   */
+  proxies?: number
+  /**
+   * Returns the address of a caller, for `identify` and the limits: `request => request.headers.get('fly-client-ip')!`.
+   * @default that of the connection, or the one that the proxies report
+   */
+  address?: (request: Request) => string
+}
+
+const OPTIONS = new Set(['identify', 'base', 'origins', 'limits', 'proxies', 'address'])
+
+/** Throws InvalidCall. */
+export function checkOptions(options: GatewayOptions, doorNames: readonly string[]): void {
+  const { base = '', origins = [], proxies = 0 } = options
+  const unknown = Object.keys(options).find(name => !OPTIONS.has(name))
+  if (unknown !== undefined) throw wrong(`there is no option '${unknown}'; there are ${[...OPTIONS].join(', ')}`)
+  if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
+    throw wrong(`base is ${inWords(base)}; it is a path such as '/api', without a slash at its end`)
+  for (const origin of origins) {
+    if (!isOrigin(origin)) throw wrong(`'${origin}' is not an origin; write 'https://app.example'`)
+  }
+  if (!Number.isInteger(proxies) || proxies < 0)
+    throw wrong(`proxies is ${inWords(proxies)}; it is the number of proxies in front of the server`)
+  const name = doorNames.find(one => !/^[\w-]+$/.test(one))
+  if (name !== undefined)
+    throw wrong(`a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`)
+}
+
+const wrong = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)

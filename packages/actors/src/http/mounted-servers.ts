@@ -1,0 +1,42 @@
+// Notices when a server of the program's own, in which a gateway is mounted, stops listening.
+//
+// `server.close()` waits for all connections, and a feed never ends by itself. Node.js has no event for the start of a
+// close, so the servers that have brought requests are polled.
+import type { IncomingMessage } from 'node:http'
+import type { Server } from 'node:net'
+
+const POLL_INTERVAL_MS = 500
+
+export class MountedServers {
+  readonly #onStopped: () => void
+  readonly #listening = new Set<Server>()
+  /** A server that gets its connections from elsewhere never listens, and is not closing for that. */
+  readonly #hasListened = new WeakSet<Server>()
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(onStopped: () => void) {
+    this.#onStopped = onStopped
+  }
+
+  /** Whether the request has come through a server that is closing. Watches that server from now on. */
+  isClosing(request: IncomingMessage): boolean {
+    const server = (request.socket as { server?: Server } | undefined)?.server
+    if (server === undefined) return false
+    if (!server.listening) return this.#hasListened.has(server)
+    if (!this.#listening.has(server)) {
+      this.#listening.add(server)
+      this.#hasListened.add(server)
+      this.#timer ??= setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref()
+    }
+    return false
+  }
+
+  #poll(): void {
+    const stopped = [...this.#listening].filter(server => !server.listening)
+    for (const server of stopped) this.#listening.delete(server)
+    if (stopped.length > 0) this.#onStopped()
+    if (this.#listening.size > 0) return
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+}

@@ -1,0 +1,24 @@
+// The oldest `ws` that the peer range allows, which is installed as `ws-oldest`.
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { callOverWebSocket } from './mounted.ts'
+
+const USE_OLDEST = `
+  import { registerHooks } from 'node:module'
+  registerHooks({ resolve: (name, context, next) => next(name === 'ws' ? 'ws-oldest' : name, context) })`
+
+test('WebSockets work with it', async () => {
+  const manifest = JSON.parse(readFileSync(join(import.meta.dirname, '../../package.json'), 'utf8')) as Record<
+    string,
+    Record<string, string>
+  >
+  expect(manifest['devDependencies']!['ws-oldest']).toBe(manifest['peerDependencies']!['ws']!.replace('^', 'npm:ws@'))
+  const execArgv = ['--import', `data:text/javascript,${encodeURIComponent(USE_OLDEST)}`]
+  const server = fork(join(import.meta.dirname, '../fixtures/doors-process.ts'), { execArgv })
+  onTestFinished(() => void server.kill())
+  const [url] = (await once(server, 'message')) as [string]
+  expect(await callOverWebSocket(url)).toBe(5)
+})

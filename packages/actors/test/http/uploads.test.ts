@@ -1,0 +1,80 @@
+// Files from HTML forms, and files that arrive slowly.
+import { createSystem } from '@troupe/actors'
+import { anyone, door, gateway } from '@troupe/actors/http'
+import { expect, onTestFinished, test } from 'vitest'
+import { archive } from '../fixtures/uploads.ts'
+
+async function open() {
+  const system = await createSystem({ threads: 0 })
+  onTestFinished(() => system.close())
+  const ref = await system.spawn(archive)
+  const api = gateway(system, { it: door(ref, { calls: ['put', 'stream', 'titled', 'titledStream'], allow: anyone }) })
+  const post = async (path: string, body: NonNullable<RequestInit['body']>, headers: Record<string, string> = {}) => {
+    const init = { method: 'POST', body, headers, duplex: 'half' } as const
+    const response = await api.fetch(new Request(`http://localhost/it/${path}`, init))
+    const reply = response.body === null ? undefined : ((await response.json()) as { code?: string })
+    return [response.status, reply?.code ?? reply]
+  }
+  return { ref, post }
+}
+function form(...parts: (readonly [name: string, value: string | File])[]): FormData {
+  const data = new FormData()
+  for (const [name, value] of parts) data.append(name, value)
+  return data
+}
+const file = (text: string) => ['file', new File([text], 'größe.txt')] as const
+/** The envelope as text, and its headers. */
+async function encoded(data: FormData): Promise<[string, Record<string, string>]> {
+  const response = new Response(data)
+  return [await response.text(), Object.fromEntries(response.headers)]
+}
+
+test.each(['put', 'stream'])('%s gets the file of a form, without the envelope', async handler => {
+  const { ref, post } = await open()
+  const text = 'line\r\n--not the boundary\r\n'
+  expect(await post(handler, form(['token', 'a'], file(text), ['button', 'b']))).toEqual([200, 1])
+  expect(await post(handler, form(file('x'.repeat(1_000))))).toEqual([200, 2])
+  expect(await ref.ask.files()).toEqual([text, 'x'.repeat(1_000)])
+})
+
+test.each(['titled', 'titledStream'])('%s gets the checked fields as its second argument', async handler => {
+  const { post } = await open()
+  const reply = { size: 3, title: 'Hello', file: 'größe.txt' }
+  expect(await post(handler, form(['title', 'Hello'], file('abc')))).toEqual([200, reply])
+  expect(await post(handler, form(file('abc')))).toEqual([422, 'invalid-arguments'])
+  expect(await post(handler, form(['title', 'Hello'], file('x'.repeat(1_001))))).toEqual([413, 'content-too-large'])
+})
+
+test.each(['put', 'stream'])('%s stores nothing of a form that is not one complete file', async handler => {
+  const { ref, post } = await open()
+  const [text, headers] = await encoded(form(file('abcdef')))
+  const statuses = [
+    await post(handler, form(['title', 'a'])),
+    await post(handler, text.replace('größe.txt', ''), headers),
+    await post(handler, form(file('a'), file('b'))),
+    await post(handler, text.slice(0, text.indexOf('def')), headers),
+    await post(handler, text, { 'content-type': 'multipart/form-data' }),
+    await post(handler, 'no envelope', headers),
+  ].map(([status]) => status)
+  for (const status of statuses) expect([400, 409, 422]).toContain(status)
+  expect(await ref.ask.files()).toEqual([])
+})
+
+test.each(['put', 'stream'])('%s: an Idempotency-Key stands for the file, not for its envelope', async handler => {
+  const { post } = await open()
+  const headers = { 'idempotency-key': 'a' }
+  expect(await post(handler, form(file('abc')), headers)).toEqual([200, 1])
+  expect(await post(handler, form(file('abc')), headers)).toEqual([200, 1])
+  expect(await post(handler, form(file('abd')), headers)).toEqual([422, 'idempotency-key-reused'])
+})
+
+test('a told file is acknowledged when all of it has arrived', async () => {
+  const { ref, post } = await open()
+  let sent = 0
+  const body = new ReadableStream<Uint8Array>({
+    pull: to => (sent++ < 50 ? to.enqueue(Buffer.from('ab')) : to.close()),
+  })
+  expect(await post('stream?tell', body)).toEqual([202, undefined])
+  expect(sent).toBe(51)
+  expect(await ref.ask.files()).toEqual(['ab'.repeat(50)])
+})
