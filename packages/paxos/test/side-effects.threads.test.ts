@@ -16,8 +16,13 @@ test('what it has told is kept until the other group has decided it', async () =
   const machine = { logged: [], outgoing, late: new Map(), watched: [], watching: 0, due: Infinity }
   const said: Command[] = []
   const ctx = { pipe: (work: Promise<number>) => void work.then(upTo => effects.arrived(upTo)) }
-  const effects = new SideEffects('g', ctx as never, machine as unknown as GroupMachine, Date.now, one =>
-    said.push(one),
+  const effects = new SideEffects(
+    'g',
+    undefined as never,
+    ctx as never,
+    machine as unknown as GroupMachine,
+    Date.now,
+    one => said.push(one),
   )
   const tell = (number: number): void => {
     outgoing.push({ number, wanted: { do: 'tell', to: ref, method: 'deposit', args: [1] } })

@@ -19,7 +19,7 @@ export { isHosted } from '../core/context/opening.ts'
 export { afterEventsStored } from './durable-events.ts'
 export { type Layer, layersOf } from '../api/wrapper.ts'
 export { clockOf, lasting, lifeOf, simulatedTime } from './lasting.ts'
-export { FLUSH, isWorking, stopIfIdle, stopsLast } from './lifetime.ts'
+export { FLUSH, isWorking, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
   announce,

@@ -5,6 +5,7 @@
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context } from '../core/context/context.ts'
+import type { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { hasWork } from '../core/supervision/idle.ts'
 import { receiver, type Sends } from './host.ts'
 
@@ -26,6 +27,16 @@ export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
 export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
   const { core, cell } = receiver(ctx)
   return core.calls.stopIfIdle((ref as unknown as ActorRef).address, cell)
+}
+
+/**
+ * `ctx.watch` for a host that watches on behalf of the actor that `self` leads to. The handler is called only after the
+ * messages have arrived that the ended actor had sent to `self`.
+ */
+export function watchAs(ctx: Sends, self: AnyRef, ref: AnyRef, then: string, ...args: unknown[]): void {
+  ;(ctx as unknown as Context).watch(ref as unknown as ActorRef, then, ...args)
+  const watch = receiver(ctx).cell!.extra!.watching!.get(ref.id)!
+  watch.onBehalfOf = self as unknown as RoutedRef
 }
 
 /**

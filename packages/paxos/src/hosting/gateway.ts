@@ -8,8 +8,9 @@
 // group knows session and number. A number is never left out: of a call that is given up the number goes on without it,
 // so it is not made later. A call is answered by the group, or fails with NoQuorum shortly before whoever asks would
 // give up without knowing why; with `ran: 'no'` only if it was never sent. A tell of another group is never given up.
-import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
+import { type ActorId, type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
 import {
+  announce,
   type CallKey,
   clock,
   expendable,
@@ -69,6 +70,15 @@ const TELLS = 30_000
 export const gateway = behavior(import.meta, {
   name: 'way to replicas',
   state: noCalls,
+  /** Nobody waits for a tell, so one that has not left is a dead letter. */
+  stopping(ctx) {
+    for (const { command, reply, open } of ctx.state.pending.values()) {
+      if (command === undefined || reply !== undefined || open !== undefined) continue
+      const [kind, method] = unseal(ctx, command) as Command
+      if (kind !== 'call') continue
+      announce(ctx, 'deadLetter', { to: ctx.state.group as ActorId, method, reason: 'stopped', count: 1 })
+    }
+  },
   handlers: {
     route(ctx, key: string, called: string, ...args: unknown[]): Later<unknown> {
       const { state } = ctx

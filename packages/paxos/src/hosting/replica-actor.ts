@@ -339,7 +339,7 @@ function begin(
     const { leader } = ctx.state.driver!.replica
     return leader === undefined || leader === spec.member ? undefined : (peers.get(leader) as Ref<Entry> | undefined)
   })
-  const effects = new SideEffects(name, ctx, machine, logTime, command => propose(ctx, command))
+  const effects = new SideEffects(name, self as AnyRef, ctx, machine, logTime, command => propose(ctx, command))
   const patient = onNode.with({ deadline: DISK })
   // packed votes are for threads of this process: another one may be of a release that does not know them
   const stores = isBesideDisk(ctx) ? packedEffect : (effect: StoreEffect<Sealed>) => effect

@@ -5,7 +5,7 @@
 // next leader where no command has said that it has arrived; by its number the receiver's thread knows what it has had,
 // and drops that. A timer calls only by way of the log.
 import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
-import { seal, type Sealed } from '@troupe/actors/hosting'
+import { seal, type Sealed, watchAs } from '@troupe/actors/hosting'
 import type { Command } from './command.ts'
 import type { GroupMachine, Outgoing } from './machine.ts'
 import type { Client } from './replica-driver.ts'
@@ -13,6 +13,7 @@ import { TellSender } from './tell-sender.ts'
 
 export class SideEffects {
   readonly #group: string
+  readonly #self: AnyRef
   readonly #ctx: Context
   readonly #machine: GroupMachine
   /** By the log's time, which may be far from this node's own: timers are set by it. */
@@ -36,12 +37,14 @@ export class SideEffects {
   /** `group`: a name that no other group has had, or will have. */
   constructor(
     group: string,
+    self: AnyRef,
     ctx: Context,
     machine: GroupMachine,
     now: () => number,
     propose: (command: Command) => void,
   ) {
     this.#group = group
+    this.#self = self
     this.#ctx = ctx
     this.#machine = machine
     this.#now = now
@@ -143,7 +146,7 @@ export class SideEffects {
     for (const ref of wanted) {
       if (this.#watched.has(ref.id)) continue
       this.#watched.set(ref.id, ref)
-      this.#ctx.watch(ref, 'ended', ref.id)
+      watchAs(this.#ctx, this.#self, ref, 'ended', ref.id)
     }
   }
 

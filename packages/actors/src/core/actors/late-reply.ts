@@ -5,7 +5,7 @@
 // that nobody waits for, thread is -1 and a reply goes nowhere.
 import type { Receiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
-import { Refusal, TroupeError } from '../errors.ts'
+import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
 import { reply } from './gate.ts'
 import { travel, type TravelKind } from '../values/copy.ts'
 import type { ActorThread } from './thread.ts'
@@ -27,6 +27,7 @@ export class LateReply {
 
   /** Gives the reply. Throws NotSendable when the value cannot travel. */
   resolve(value: unknown): void {
+    this.#checkHolder()
     reply(this.#owner, this.#core, LateReply.parts(this), { value })
     this.#owner?.gaveReply(this.#thread, this.#number)
   }
@@ -35,12 +36,21 @@ export class LateReply {
    * `rejected`.
    */
   reject(error: Error): void {
+    this.#checkHolder()
     const known =
       error instanceof TroupeError
         ? error
         : new Refusal('rejected', undefined, { message: error.message, cause: error })
     reply(this.#owner, this.#core, LateReply.parts(this), { error: this.#core.failures.own(known) })
     this.#owner?.gaveReply(this.#thread, this.#number)
+  }
+
+  /** That of a replicated actor is a number in its group's log, which means nothing elsewhere. Throws InvalidCall. */
+  #checkHolder(): void {
+    if (this.#thread >= 0 || this.#number <= 0 || this.#owner?.extra?.recorded !== undefined) return
+    throw new InvalidCall(
+      'this reply is from ctx.later() of a replicated actor, and only that actor can give it; tell it the result, and resolve the reply in its handler',
+    )
   }
 
   static parts(reply: LateReply): [number, number] {

@@ -6,7 +6,7 @@
 import type { Address } from './address.ts'
 import type { Asker, From } from './ask.ts'
 import { checkCaller, type Identity, speaker } from './caller.ts'
-import { handlerIn, hasCaller } from '../behaviors/built-in.ts'
+import { FLUSH, handlerIn, hasCaller } from '../behaviors/built-in.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
@@ -119,6 +119,7 @@ export class ActorRef {
     if (core !== owner.core) throw new NotSendable('', 'a ref of another system')
     const method = protocol.methods.get(name) ?? this.#learned(name)
     if (method === undefined) {
+      if (name === FLUSH && asked) return (from as Asker).reply(undefined, owner.address, name)
       core.deadLetter(address, name, 'unknown')
       if (asked) (from as Asker).fail(core.failures.unknownMethod(address, name))
       return

@@ -16,7 +16,10 @@ export const isRepeated = (method: string): boolean => method === FOLLOW || meth
  */
 export const ONCE = '~once'
 
-/** An ask that a router answers itself, once it has passed on all that came the same way before it. */
+/**
+ * An ask to the actor of a key that no actor handles. Its answer, or its failure, says that all messages have arrived
+ * that went the same way before it.
+ */
 export const FLUSH = '~flush'
 
 const AS = '~as '

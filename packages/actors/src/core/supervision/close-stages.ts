@@ -64,7 +64,8 @@ export class CloseStages {
   }
   /** The actor has a state on this thread. */
   track(cell: Cell): void {
-    if (cell.loaded!.behavior.stopping === undefined) return this.untrack(cell)
+    // Each thread makes gateways as it needs them, so their hooks save nothing.
+    if (cell.loaded!.behavior.stopping === undefined || cell.extra?.group !== undefined) return this.untrack(cell)
     this.#hooked.add(cell)
     this.#core.platform.publishHooks?.(this.#hooked.size)
   }

@@ -1,7 +1,7 @@
 // The end of a thread: its own, in order, or another one's, without.
 //
 // Invariants: on close every actor finishes its turn and stops after its children; a turn that does not end within
-// GRACE ms is revoked, so that a close always ends. When another thread is lost, asks fail with ThreadLost that it may
+// its grace is revoked, so that a close always ends. When another thread is lost, asks fail with ThreadLost that it may
 // have begun, and what waited here for a spawn from it is returned. What becomes of its actors is in
 // core/failover/takeover.ts.
 import type { Ask } from '../actors/ask.ts'

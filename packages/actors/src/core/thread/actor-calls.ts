@@ -181,10 +181,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
    * Messages for the actor of a key take a detour, by a gateway and a router. Resolves when those from a thread have
    * arrived. Returns undefined where there is nothing to wait for.
    */
-  #flushKey(thread: number, { extra }: Cell): Promise<unknown> | undefined {
+  #flushKey(thread: number, ref: RoutedRef | undefined): Promise<unknown> | undefined {
     const { core } = this
-    const key = extra?.as?.bound(undefined)
-    if (key === undefined || !extra!.leased || core.closing || !this.#isRelease9(thread)) return undefined
+    if (ref === undefined || core.closing || !this.#areAllRelease9) return undefined
+    const key = ref.bound(undefined)
     const flushed = thread === core.platform.thread ? key.askUnknown(FLUSH, []) : this.ask(thread, 'flushKey', [key])
     const { promise, resolve } = Promise.withResolvers<unknown>()
     // A thread that is blocked or lost must not keep the news back.
@@ -194,8 +194,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   }
   /** A watcher here learns of an end on that thread. */
   endedOn(thread: number, watcher: Cell, how: Ended): void {
-    const isWatching = watcher.extra?.watching?.has(how.actor) === true
-    const flushed = isWatching && how.why !== 'lost' ? this.#flushKey(thread, watcher) : undefined
+    const watch = how.why === 'lost' ? undefined : watcher.extra?.watching?.get(how.actor)
+    const flushed = watch && this.#flushKey(thread, watch.onBehalfOf ?? watcher.extra!.as)
     if (flushed === undefined) return ended(watcher, how)
     void flushed.then(() => {
       const hasLeft = watcher.status === 'leaving' || watcher.status === 'moved'
@@ -205,7 +205,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   }
   /** A promise is about to tell an actor of an end on that thread. Resolves when it may. */
   async afterMessagesFrom(thread: number, cell: Cell): Promise<void> {
-    if (isGoing(cell)) await this.#flushKey(thread, cell)
+    if (isGoing(cell)) await this.#flushKey(thread, cell.extra?.as)
     holdPipedResults(cell)
   }
 
@@ -228,8 +228,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   }
   /** A call follows an actor that moves, so it may pass by any node. */
   #reachesRelease9(address: Address): boolean {
-    const { routes, sites } = this.core
-    return routes.placeOf(address) < FIRST_FAR || sites.all.every(({ release }) => release >= RELEASE_9)
+    return this.core.routes.placeOf(address) < FIRST_FAR || this.#areAllRelease9
+  }
+  get #areAllRelease9(): boolean {
+    return this.core.sites.all.every(({ release }) => release >= RELEASE_9)
   }
   async openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]> {
     if (this.core.peers.hasLost(thread)) return []

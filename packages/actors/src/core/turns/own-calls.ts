@@ -6,6 +6,7 @@ import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from './cell.ts'
 import type { ActorId } from '../errors.ts'
+import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { TimerNode } from '../timers.ts'
 
@@ -107,6 +108,8 @@ export class Watch implements OwnCall {
   readonly #args: readonly unknown[]
   /** Known once the actor has ended. */
   how: Ended | undefined = undefined
+  /** Set by a host that watches for the actor of this ref. It does not move with the watch. */
+  onBehalfOf: RoutedRef | undefined = undefined
   cancelled = false
 
   constructor(cell: Cell, address: Address, method: number, args: readonly unknown[]) {
