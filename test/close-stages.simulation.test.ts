@@ -98,3 +98,46 @@ test('the hooks of keys tell replicated keys that are not open yet; one that han
   })
   expect(events).toEqual(['booked', 'booked', 'booked'])
 })
+
+const ledger = behavior(import.meta, {
+  name: 'ledger',
+  state: () => ({}),
+  handlers: {
+    async save(ctx, used: number) {
+      await sim.sleep(5)
+      ctx.log.info('saved', used)
+    },
+  },
+})
+const meter = behavior(import.meta, {
+  name: 'meter',
+  state: (to: Ref<typeof ledger>) => ({ to, used: 0 }),
+  stopping: ({ state }) => state.to.tell.save(state.used),
+  handlers: { use: ctx => void ctx.state.used++ },
+})
+
+test('under traffic that never ends, the close ends, and all that was answered is saved', async () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    let [answered, saved] = [0, 0]
+    const { ms } = await close(seed, async () => {
+      sim.on('log', ({ text, data }) => void (text === 'saved' && (saved += data as number)))
+      const meters = await sim.spawn(sharded(meter, { init: await sim.spawn(ledger), shards: 2 }))
+      const busy = await sim.spawn(replicated(account, { durable: false, replicas: 1 }))
+      const repeat = async (call: () => Promise<unknown>): Promise<void> => {
+        for (let left = 200; left > 0; left--) await Promise.all([call().catch(() => {}), sim.sleep(20)])
+      }
+      for (const key of ['ann', 'bob', 'eve'])
+        void repeat(() =>
+          meters
+            .at(key)
+            .ask.use()
+            .then(() => answered++),
+        )
+      void repeat(() => busy.ask.book())
+      await sim.sleep(200)
+    })
+    expect(ms, `seed ${seed}`).toBeLessThan(3_000)
+    expect(answered, `seed ${seed}`).toBeGreaterThan(0)
+    expect(saved, `seed ${seed}`).toBe(answered)
+  }
+})

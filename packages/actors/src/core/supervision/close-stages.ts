@@ -5,10 +5,9 @@
 // Invariants: while hooks run, all other actors still serve, so a hook can save through them. From `begin` on a
 // `stopping` hook has no limit of its own: only `cutOff` ends it, and names its actor. `#hooked` holds each actor of
 // this thread whose hook has not ended, and other threads can read how many those are even if this one is blocked.
-import { Address } from '../actors/address.ts'
-import type { From } from '../actors/ask.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
+import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
 import { GRACE, stopAll } from './shutdown.ts'
@@ -22,15 +21,14 @@ export type CloseRequest =
   | { readonly stage: 'flush'; readonly threads: readonly number[] }
   /** Answers once the messages of the stopped actors are handled, with whether there were any. */
   | { readonly stage: 'settle'; readonly senders: readonly string[] }
+  /** Answers once the gateways have passed on what they have taken in. */
+  | { readonly stage: 'passOn' }
   /** Answers once all actors have stopped that `stop` has asked to. */
   | { readonly stage: 'await' }
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** Answers with a number that grows while the close makes progress here. */
   | { readonly stage: 'progress' }
   | { readonly stage: 'cutOff' }
-
-/** The longest pause between two checks whether messages are handled. */
-const MAX_CHECK_INTERVAL_MS = 64
 
 export class CloseStages {
   readonly #core: SupervisionThread
@@ -39,16 +37,13 @@ export class CloseStages {
   #hookedAtBegin = new WeakSet<Cell>()
   /** The actors that `stop` has asked to stop, until they have. */
   readonly #stopping = new Map<Cell, Promise<void>>()
-  /** For each actor that was there at `begin`, the number of the last turn that it had open or waiting then. */
-  #backlog = new WeakMap<Cell, number>()
-  /** The actors that have not handled what hooks have sent them, with their count of turns at the last check. */
-  #receivers = new Map<Cell, number>()
+  /** The ranks that `stop` has been asked for. */
+  readonly #stoppedRanks = new Set<number>()
+  #messages: HookMessages | undefined = undefined
   #failures: CutOff[] = []
   /** The hooks that were cut off before they began. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** Counts the `settle` requests: a newer one ends the older one. */
-  #settling = 0
   /** Whether the close decides how long a hook may take. */
   isActive = false
 
@@ -75,6 +70,10 @@ export class CloseStages {
     this.#core.platform.publishHooks?.(this.#hooked.size)
     if (this.#hookedAtBegin.delete(cell) || this.#core.closing) this.#progress++
   }
+  /** Whether it is a key's actor whose like have stopped. It must not start: its hook would find its stores gone. */
+  refusesStart(cell: Cell): boolean {
+    return this.isActive && cell.extra?.as !== undefined && this.#stoppedRanks.has(rankOf(cell))
+  }
   skipsHook(cell: Cell): boolean {
     return this.#skipped.has(cell)
   }
@@ -94,7 +93,9 @@ export class CloseStages {
       case 'flush':
         return this.#flush(request.threads)
       case 'settle':
-        return this.#settle(new Set(request.senders))
+        return this.#messages?.handled(new Set(request.senders))
+      case 'passOn':
+        return this.#messages?.passedOn()
       case 'await':
         return Promise.all(this.#stopping.values()).then(() => {})
       case 'finish':
@@ -115,14 +116,12 @@ export class CloseStages {
 
   #begin(): Ranked[] {
     this.#activate()
-    this.#backlog = new WeakMap()
+    this.#stoppedRanks.clear()
     this.#hookedAtBegin = new WeakSet(this.#hooked)
+    this.#messages = new HookMessages(this.#core, () => this.#progress++)
     for (const cell of [...this.#core.directory]) {
-      const { mailbox, extra, turns, turn, parent } = cell
-      const waiting = (mailbox?.count ?? 0) + (extra?.aside?.count ?? 0)
-      if (waiting > 0 || turn !== undefined || extra !== undefined) this.#backlog.set(cell, turns + waiting)
       // A turn may be waiting for such a goroutine.
-      if (extra?.run !== undefined && parent === undefined) requestStop(cell, false)
+      if (cell.extra?.run !== undefined && cell.parent === undefined) requestStop(cell, false)
     }
     const senders = new Map<string, Ranked>()
     for (const cell of this.#hooked) {
@@ -134,6 +133,7 @@ export class CloseStages {
   }
 
   async #stop(rank: number, graceMs: number): Promise<void> {
+    this.#stoppedRanks.add(rank)
     const tops = new Set([...this.#hooked].filter(cell => !stopsLast(cell)).map(topOf))
     const chosen = [...tops].filter(top => rankOf(top) === rank)
     for (const top of chosen) {
@@ -154,47 +154,14 @@ export class CloseStages {
     await Promise.all(others.map(thread => handoffs.senders.flushed(thread)))
   }
 
-  async #settle(senders: ReadonlySet<string>): Promise<boolean> {
-    const round = ++this.#settling
-    let busyGateways = Infinity
-    for (let pause = 1; ; pause = Math.min(2 * pause, MAX_CHECK_INTERVAL_MS)) {
-      const cells = [...this.#core.directory]
-      const receivers = cells.filter(cell => this.#hasMessageFrom(cell, senders))
-      const gateways = cells.filter(cell => this.#isBusyGateway(cell)).length
-      const hasAdvanced = [...this.#receivers].some(([cell, turns]) => cell.turns !== turns)
-      if (hasAdvanced || gateways < busyGateways) this.#progress++
-      busyGateways = Math.min(busyGateways, gateways)
-      this.#receivers = new Map(receivers.map(cell => [cell, cell.turns]))
-      if (receivers.length + gateways === 0) return pause > 1
-      await this.#core.sleep(pause)
-      if (round !== this.#settling) return false
-    }
-  }
-  /** Whether a message that one of these behaviors has sent since `begin` waits or runs. */
-  #hasMessageFrom(cell: Cell, senders: ReadonlySet<string>): boolean {
-    const { mailbox, extra, turn, turns, status } = cell
-    if (status === 'stopping' || (mailbox === undefined && turn === undefined && extra === undefined)) return false
-    const last = this.#backlog.get(cell) ?? 0
-    const isSender = (from: From): boolean =>
-      senders.has((from instanceof Address ? from : from?.sender)?.protocol.name ?? '')
-    if ([turn, ...(extra?.beside ?? [])].some(open => open !== undefined && open.serial > last && isSender(open.from)))
-      return true
-    const isNew = (_argument: unknown, from: From, index: number): boolean => turns + index >= last && isSender(from)
-    return mailbox?.some(isNew) === true || extra?.aside?.some((_argument, from) => isSender(from)) === true
-  }
-  /** A gateway keeps a message until its group has it, and has a timer or a pipe for so long. */
-  #isBusyGateway(cell: Cell): boolean {
-    const { extra, turns } = cell
-    if (extra?.group === undefined || turns <= (this.#backlog.get(cell) ?? 0)) return false
-    return Boolean(extra.timers?.size || extra.pipes?.size)
-  }
-
   #finish(graceMs: number): Promise<void> {
     this.#activate()
-    this.#settling++
-    for (const cell of this.#receivers.keys()) this.#failures.push(describe(cell, 'unhandled'))
-    this.#receivers.clear()
+    this.#noteUnhandled()
     return stopAll(this.#core, Math.min(GRACE, graceMs))
+  }
+
+  #noteUnhandled(): void {
+    for (const cell of this.#messages?.giveUp() ?? []) this.#failures.push(describe(cell, 'unhandled'))
   }
 
   /** Ends the hooks that the close waits for. Returns their actors, and all others that have lost work. */
@@ -210,7 +177,7 @@ export class CloseStages {
       after!(undefined, undefined)
     }
     this.isActive = false
-    this.#settling++
+    this.#noteUnhandled()
     return [...this.#failures.splice(0), ...cutOff]
   }
 }

@@ -28,6 +28,8 @@ const MIN_LAST_STAGE_MS = 500
 /** How long a thread may take to name the hooks that it cuts off. */
 const CUT_OFF_TIMEOUT_MS = 1_000
 const PROGRESS_INTERVAL_MS = 100
+/** How often a hook's message may be forwarded while the close waits for it. */
+const MAX_SETTLED_HOPS = 8
 
 /** Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
@@ -97,13 +99,14 @@ class Close {
       await this.#settle(senders)
     }
   }
-  /** What one thread handles may lead to messages for another, so this repeats until no thread has any. */
+  /** A message may be forwarded to another actor or thread, so this repeats until no thread has any. */
   async #settle(senders: readonly string[]): Promise<void> {
-    for (let wasBusy = true; wasBusy;) {
+    for (let hop = 0; hop < MAX_SETTLED_HOPS && this.#remainingMs > 0; hop++) {
       await this.#stage({ stage: 'flush', threads: this.#responsive })
       const answers = await this.#stage<boolean>({ stage: 'settle', senders })
-      wasBusy = [...answers.values()].includes(true) && answers.size >= this.#responsive.length && this.#remainingMs > 0
+      if (answers.size < this.#responsive.length || ![...answers.values()].includes(true)) break
     }
+    await this.#stage({ stage: 'passOn' })
   }
 
   async awaitHooked(): Promise<void> {

@@ -43,7 +43,8 @@ function proceed(cell: Cell): void {
   const { status, extra } = cell
   if (status === 'waiting' && cell.state === NO_STATE && extra?.stopping) beginStopping(cell, 'stopped', undefined)
   if (status !== 'placed') return
-  if (extra?.stopping || (extra?.draining && !cell.mailbox?.count)) beginStopping(cell, 'stopped', undefined)
+  const isUnwanted = extra?.stopping || (extra?.draining && !cell.mailbox?.count)
+  if (isUnwanted || threadOf(cell).closeStages.refusesStart(cell)) beginStopping(cell, 'stopped', undefined)
   else start(cell, 'spawned')
 }
 
