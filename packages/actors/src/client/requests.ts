@@ -71,7 +71,7 @@ export class Requests {
   isDown = false
   /** Whether this client can use a WebSocket, and the gateway has not shown that it takes none. */
   sockets: boolean
-  /** Called when the response to a call shows another caller than the one before: after a login or a logout. */
+  /** Called when a response shows another caller than the one before: after a login or a logout. */
   onCallerChange = (): void => {}
 
   constructor(to: string | URL | Local, options: ClientOptions) {
@@ -111,6 +111,10 @@ export class Requests {
     })
     init.signal?.throwIfAborted() // fetch sees to that, a gateway of this process may not
     const { headers, status } = response
+    const before = this.#caller
+    this.#caller = headers.get('troupe-caller') ?? (status === 401 ? 'refused' : before)
+    const isNewStream = path === ALL_FEEDS && init.body // it belongs to the new caller already
+    if (before && before !== this.#caller && !isNewStream) this.onCallerChange()
     const offer = headers.get('troupe-offer')
     if (offer === null) {
       const error = this.#proxyError(response)
@@ -120,9 +124,6 @@ export class Requests {
     }
     this.isDown = status === 503
     this.offered(offer)
-    const before = this.#caller
-    this.#caller = headers.get('troupe-caller') ?? before
-    if (before && before !== this.#caller && path !== ALL_FEEDS) this.onCallerChange()
     const isPlain = Object.keys(own).every(name => name === 'authorization')
     this.sockets = isPlain && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
     const seen = headers.get(SESSION)
@@ -142,14 +143,13 @@ export class Requests {
   }
 
   /**
-   * Sends a request that changes nothing. Resolves when anybody answers, with whether the gateway has confirmed that
-   * the caller is the same as in its last answer. Rejects when nobody answers.
+   * Sends a request that changes nothing. Resolves when anybody answers, with whether a gateway has checked who
+   * calls. Rejects when nobody answers.
    */
   async probe(signal: AbortSignal): Promise<boolean> {
-    const before = this.#caller
     try {
       await this.send(ALL_FEEDS, { headers: {}, signal })
-      return this.#caller === before
+      return true
     } catch (error) {
       if ((error as CallError).status) return false
       throw error

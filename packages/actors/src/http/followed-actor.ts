@@ -154,7 +154,8 @@ export class FollowedActor {
     if (out.length > 0 || testedUpTo !== undefined) {
       this.dismissals++
       const dismissed = new Set(out)
-      this.pages.dismiss(number => dismissed.has(number) || number > (testedUpTo ?? Infinity))
+      this.pages.dismiss(number => dismissed.has(number))
+      this.pages.interruptAbove(testedUpTo ?? Infinity)
     }
     if (changed || missed) this.live.changed()
   }

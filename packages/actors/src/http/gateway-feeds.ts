@@ -25,8 +25,6 @@ const RENEW = 300_000
 const AGAIN = 1_000
 /** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
 const CLOSE_TIMEOUT_MS = 10_000
-/** How often `enter` is asked for one feed while the actor keeps dismissing callers. */
-const MAX_ENTER_TRIES = 3
 
 /** A read whose reply is a stream: it is no live answer, and goes out as it is. */
 export class Streamed extends Error {
@@ -126,31 +124,26 @@ export class GatewayFeeds {
       ends.push(actor.hold(say), () => this.#open.delete(open))
       ends.push(outlet.onEnd(stop))
       await actor.ready
-      for (let tries = 1; !isStopped; tries++) {
-        const { dismissals } = actor
-        const start = await this.#prepare(actor, visit, incoming, args)
-        if (isStopped) break
+      const { dismissals } = actor
+      const start = isStopped ? undefined : await this.#prepare(actor, visit, incoming, args)
+      if (!isStopped && who !== undefined) {
+        ends.push(actor.pages.add(outlet, who, () => say({ event: 'again', data: '0' })))
         // the actor did not know this page yet, so a dismissal since `enter` has not tested it
-        if (actor.dismissals !== dismissals && visit.door.enter !== undefined) {
-          if (tries < MAX_ENTER_TRIES) continue
-          throw new Denied(503, 'updating', 'who may follow this actor keeps changing', { retryAfter: 1 })
-        }
-        if (who !== undefined) ends.push(actor.pages.add(outlet, who, () => say({ event: 'again', data: '0' })))
-        ends.push(start(say))
-        if (!isStopped) return stop
+        if (actor.dismissals !== dismissals) await enter(visit)
       }
+      if (!isStopped) ends.push(start!(say))
     } catch (error) {
       const hasEnded = isStopped
       stop()
       if (!hasEnded || error instanceof Streamed) throw error
     }
-    stop()
+    if (isStopped) stop() // what it has begun since then
     return stop
   }
   /** Asks the door's `enter`, and gets the first answer of a read. */
   async #prepare(actor: FollowedActor, visit: Visit, incoming: Incoming, args: readonly unknown[]): Promise<Start> {
-    const { door, ref, who, shown, event } = visit
-    if (door.enter !== undefined) await enter(ref, door.enter, who)
+    const { ref, who, shown, event } = visit
+    await enter(visit)
     if (event !== undefined) {
       const after = afterOf(visit, incoming)
       return send => actor.events(event, after, send)
@@ -194,7 +187,8 @@ export class GatewayFeeds {
   }
 }
 
-async function enter(ref: ActorRef, name: string, caller: Identity | undefined): Promise<void> {
+async function enter({ door: { enter: name }, ref, who: caller }: Visit): Promise<void> {
+  if (name === undefined) return
   const shown = { name, isRead: false, schemas: [], gives: undefined, limit: undefined }
   await asked(ref, shown, [], { caller })
 }

@@ -61,7 +61,14 @@ export class Pages {
 
   /** Removes the pages whose numbers pass the test, and ends their feeds. */
   dismiss(test: (number: number) => boolean): void {
-    for (const page of [...this.#pages.values()].flatMap(own => [...own])) if (test(page.number)) this.#remove(page)
+    for (const page of this.#all()) if (test(page.number)) this.#remove(page)
+  }
+  /** Ends the feeds of the pages with higher numbers. The pages stay, so the next dismissal knows them. */
+  interruptAbove(number: number): void {
+    for (const page of this.#all()) if (page.number > number) for (const end of [...page.feeds]) end()
+  }
+  #all(): Page[] {
+    return [...this.#pages.values()].flatMap(own => [...own])
   }
   #remove(page: Page): void {
     const own = this.#pages.get(page.who)
