@@ -15,7 +15,7 @@ async function open(threads = 0) {
   system.on('fault', fault => void faults.push(fault))
   const ref = await system.spawn(agent)
   const api = gateway(system, {
-    agent: door(ref, { calls: ['answer', 'careless', 'shared', 'calls'], allow: anyone, unchecked: true }),
+    agent: door(ref, { calls: ['answer', 'careless', 'hesitate', 'shared', 'calls'], allow: anyone, unchecked: true }),
   })
   const server = await serve(api, 0)
   onTestFinished(async () => {
@@ -24,7 +24,7 @@ async function open(threads = 0) {
     await system.close()
   })
   const ended = (count: number) => log.until(all => all.filter(text => text === 'ended').length === count)
-  return { api, url: server.url, remote: client<typeof api>(server.url).agent, ended, faults }
+  return { system, ref, log, api, url: server.url, remote: client<typeof api>(server.url).agent, ended, faults }
 }
 async function readAll(values: AsyncIterable<number>): Promise<unknown[]> {
   const all: unknown[] = []
@@ -51,6 +51,19 @@ test.for([0, 1])('a caller that leaves ends the producer, and is no fault, with 
   await ended(4)
   expect(await remote.ask.calls()).toBe(1)
   expect(faults).toEqual([])
+})
+
+test('a caller that leaves before the handler has replied ends the producer, too', async () => {
+  const { system, ref, log, api, ended } = await open()
+  const gate = system.channel<void>()
+  await ref.ask.setGate(gate.receiver)
+  const abort = new AbortController()
+  const call = client(api).agent.with({ signal: abort.signal, deadline: 30_000 }).ask.hesitate()
+  await log.until(all => all.includes('hesitating'))
+  abort.abort()
+  await gate.send()
+  await expect(call).rejects.toMatchObject({ code: 'aborted' })
+  await ended(1)
 })
 
 test('a refusal arrives behind the values, and any other error stays inside', async () => {
