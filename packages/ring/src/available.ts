@@ -28,9 +28,9 @@ import {
   surroundings,
   whenExpelled,
 } from '@troupe/actors/hosting'
-import { SESSION, STATED } from './available/copied-actor.ts'
 import type { Owner } from './available/copy-group.ts'
 import { copyHost, OWNERS, REPLACE } from './available/copy-host.ts'
+import { SESSION, STATED } from './available/envelope.ts'
 import { copyWay } from './available/gateway.ts'
 import { executor } from './available/legacy.ts'
 import { SessionTokens } from './available/session-token.ts'

@@ -23,20 +23,23 @@ const page = behavior(import.meta, {
 })
 
 test('a new node catches up with a shard that is many times what its link takes at a time', async () => {
-  await withCopies(page, { latency: 40 }, async ({ cluster, groups: [here], open, sleep }) => {
+  await withCopies(page, { latency: 40 }, async ({ cluster, groups: [here], open, sleep, isolate }) => {
     for (const name of ['b', 'c']) await cluster.leave(name)
-    for (let key = 0; key < 200; key++) await here.at(`page ${key}`).ask.put(30_000)
+    for (let key = 0; key < 200; key++) await here.at(`page ${key}`).ask.put(120_000)
     for (let times = 0; times < 20; times++) await here.at('book').ask.append(100)
     await cluster.join('d')
     const late = await open('d')
     const behind = async () => (await ownersOf(here).inspect()).find(({ node }) => node === 'd')?.behind
+    const heal = isolate('d') // in the middle of it
+    await sleep(2_000)
+    heal()
     // the group goes on meanwhile
     for (let n = 1; n <= 100 && (await behind()) !== 0; n++) {
       await here.at('busy').ask.put(n)
       await sleep(200)
     }
     expect(await behind()).toBe(0)
-    expect([await late.at('page 199').ask.size(), await late.at('book').ask.size()]).toEqual([30_000, 2_000])
+    expect([await late.at('page 199').ask.size(), await late.at('book').ask.size()]).toEqual([120_000, 2_000])
   })
 })
 

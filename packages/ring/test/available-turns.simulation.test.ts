@@ -1,5 +1,5 @@
 // available() with the other parts of `ctx`: changes outside of a turn, replies that are deferred, and idle ends.
-import { behavior, type Later, node, type Ref, Refusal } from '@troupe/actors'
+import { behavior, identity, type Later, node, type Ref, Refusal } from '@troupe/actors'
 import { session, stated, TooFewCopies } from '@troupe/ring'
 import { counter, mergeable, plain, register, set } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
@@ -7,6 +7,7 @@ import { withCopies } from './fixtures/three-copies.ts'
 
 let sleep: (ms: number) => Promise<void>
 let starts = 0
+const voter = identity<string>('voter')
 
 const echo = behavior(import.meta, {
   name: 'echo',
@@ -71,10 +72,14 @@ const poll = behavior(import.meta, {
       reply.reject(new Refusal('closed', undefined))
       return reply
     },
+    async nextVote(ctx): Promise<unknown[]> {
+      while (ctx.state.votes.value === 0) await sleep(10)
+      return [ctx.state.votes.value, ctx.caller !== undefined]
+    },
     quit: ctx => ctx.stop(),
     read: ctx => plain(ctx.state),
   },
-  options: { read: { readonly: true }, voteTooLate: { deadline: 100 } },
+  options: { read: { readonly: true }, voteTooLate: { deadline: 100 }, nextVote: { interleave: true } },
 })
 
 test('a change outside of a turn reaches all copies at once', async () => {
@@ -124,6 +129,20 @@ test('a deferred reply has its value, belongs to the session, and waits for `wri
       expect(shown.map(({ votes }) => votes)).toEqual([1, 1, 1])
     }
     await expect(session(here.at('k')).ask.refuseLater()).rejects.toMatchObject({ code: 'closed' })
+  })
+})
+
+test('a handler keeps its `interleave` and its `deadline` in a session, and with stated()', async () => {
+  await withCopies(poll, {}, async copies => {
+    ;({ sleep } = copies)
+    for (const [at, group] of copies.groups.entries()) {
+      const one = group.at(`k${at}`)
+      const waiting = [session(one.with({ caller: voter('ann') })).ask.nextVote(), stated(one).nextVote()]
+      await sleep(100)
+      await one.ask.vote()
+      expect(await Promise.all(waiting)).toMatchObject([[1, true], { value: [1, false] }])
+      await expect(session(one).ask.voteTooLate()).rejects.toThrow('longer than 100 ms')
+    }
   })
 })
 

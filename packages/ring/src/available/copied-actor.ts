@@ -13,11 +13,13 @@ import type { Copy } from '../copies/copy.ts'
 import { Search } from '../copies/search.ts'
 import type { UntypedRef } from '../hosting/keyed-actor.ts'
 import type { Seen } from '../mergeable/seen.ts'
+import { type Envelopes, type HandlerRules, type Invocation, SESSION, STATED } from './envelope.ts'
 import { KeyTurn, type ReplyFormat, tooFew, type TurnHost } from './key-turn.ts'
 import { isTooLong, seenIn, tokenOf } from './session-token.ts'
 
 /** What these actors need of whoever hosts them, which is their parent. */
 export interface CopyHost extends TurnHost {
+  readonly envelopes: Envelopes
   /** So many copies are asked what they have before a handler runs. */
   readonly read: number
   shardOf(key: string): number
@@ -27,18 +29,12 @@ export interface CopyHost extends TurnHost {
 type Handler = (ctx: Context, ...args: unknown[]) => unknown
 interface Parts {
   readonly handlers: Readonly<Record<string, Handler>>
-  readonly options?: Readonly<Record<string, { readonly readonly?: boolean }>>
+  readonly options?: Readonly<Record<string, HandlerRules>>
   readonly started?: (ctx: Context, why: string) => unknown
   readonly stopping?: (ctx: Context, why: string) => unknown
   readonly mailbox?: object
   readonly supervision?: object
 }
-
-/**
- * In place of a method, whose name comes first in what follows: the answer says what it is worth; or it belongs to a
- * session, whose token comes before that.
- */
-export const [STATED, SESSION] = ['~stated', '~session'] as const
 
 /** This side does not have what the session has seen. `lost`: nobody has it any more. */
 export const Behind = refusal<{ lost: boolean }>('behind')
@@ -65,9 +61,18 @@ export const copiedActor = composed<undefined, Behavior<[], unknown, Record<stri
       }
       return hostOf(ctx)!.read > 1 ? upToDate(ctx).then(run) : run()
     }
+    const builtIn: Record<string, Handler> = {
+      [STATED]: (ctx, method, ...args) =>
+        call(ctx, method as string, args, (value, copies, { age }) => ({ value, age, copies })),
+      [SESSION]: (ctx, token, method, ...args) =>
+        inSession(ctx, token, [method, ...args], format => call(ctx, method as string, args, format)),
+    }
     const own = Object.keys(handlers).map((method): [string, Handler] => [
       method,
-      (ctx, ...args) => call(ctx, method, args, plainly),
+      (ctx, ...args) => {
+        const meant = hostOf(ctx)!.envelopes.unwrap(method, args)
+        return meant === undefined ? call(ctx, method, args, plainly) : builtIn[meant[0]]!(ctx, ...meant[1])
+      },
     ])
     return {
       state: () => undefined,
@@ -85,22 +90,7 @@ export const copiedActor = composed<undefined, Behavior<[], unknown, Record<stri
           if (hostOf(ctx) !== undefined) return hook(ctx, () => stopping(ctx, why))
         },
       }),
-      handlers: {
-        ...Object.fromEntries(own),
-        [STATED]: (ctx, method, ...args) =>
-          call(ctx, method as string, args, (value, copies, { age }) => ({ value, age, copies })),
-        [SESSION](ctx, token, method, ...args) {
-          const host = hostOf(ctx)!
-          const key = ctx.key ?? ''
-          const [shard, copy] = [host.shardOf(key), host.copyOf(key)]
-          if (isTooLong(token)) throw behind(ctx.self.id, true, 'more than a token can hold: begin a new one')
-          const seen = seenIn(token, shard)
-          if (!copy.has(seen)) return whenSeen(ctx, copy, seen, [token, method, ...args])
-          const format: ReplyFormat = (value, _, { sessionEvents }) => ({ value, seen: tokenOf(shard, sessionEvents) })
-          const run = (): unknown => call(ctx, method as string, args, format)
-          return copy.shortenTokens(key) ? milestoneSpread(copy).then(run) : run()
-        },
-      },
+      handlers: { ...Object.fromEntries(own), ...builtIn },
       ...(options && { options }),
       ...(mailbox && { mailbox }),
       ...(supervision && { supervision }),
@@ -115,6 +105,7 @@ function hostOf(ctx: Context): CopyHost | undefined {
 const plainly: ReplyFormat = value => value
 
 function checkReach(ctx: Context, host: CopyHost): void {
+  if (host.least === 1) return // this node is always in reach
   const there = host.withinReach(ctx.key ?? '')
   if (there < host.least) throw tooFew(ctx.self.id, there, host.least, 'no')
 }
@@ -123,12 +114,28 @@ function hook(ctx: Context, run: () => unknown): void | Promise<void> {
   return new KeyTurn(ctx, hostOf(ctx)!, plainly).run(run) as void | Promise<void>
 }
 
+/** `call`: the method and its arguments, which `run` carries out. */
+function inSession(
+  ctx: Context,
+  token: unknown,
+  call: readonly unknown[],
+  run: (format: ReplyFormat) => unknown,
+): unknown {
+  const host = hostOf(ctx)!
+  const key = ctx.key ?? ''
+  const [shard, copy] = [host.shardOf(key), host.copyOf(key)]
+  if (isTooLong(token)) throw behind(ctx.self.id, true, 'more than a token can hold: begin a new one')
+  const seen = seenIn(token, shard)
+  if (!copy.has(seen)) return whenSeen(ctx, copy, seen, host.envelopes.wrap(SESSION, SESSION, [token, ...call]))
+  const format: ReplyFormat = (value, _, { sessionEvents }) => ({ value, seen: tokenOf(shard, sessionEvents) })
+  return copy.shortenTokens(key) ? milestoneSpread(copy).then(() => run(format)) : run(format)
+}
 /** The same call again, once this copy has what the session has seen: others have their turns meanwhile. */
-function whenSeen(ctx: Context, copy: Copy<object>, seen: Seen, call: readonly unknown[]): unknown {
+function whenSeen(ctx: Context, copy: Copy<object>, seen: Seen, [method, args]: Invocation): unknown {
   const reply = ctx.later<unknown>()
   const again = (ctx.self as unknown as UntypedRef).with({ deadline: patience(ctx), caller: ctx.caller }).ask
   hasSeen(ctx.self.id, copy, seen)
-    .then(() => again[SESSION]!(...call))
+    .then(() => again[method]!(...args))
     .then(
       value => reply.resolve(value),
       (error: Error) => reply.reject(error),

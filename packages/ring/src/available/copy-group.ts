@@ -38,6 +38,7 @@ import type { ValueRules } from '../mergeable/values.ts'
 import { AnswerStream } from './answer-stream.ts'
 import type { CopyHost } from './copied-actor.ts'
 import { CopyStore } from './copy-store.ts'
+import { Envelopes, type HandlerRules } from './envelope.ts'
 import { KeyActors } from './key-actors.ts'
 import { giveTo, type Heir, inherits, type ShardLegacy } from './legacy.ts'
 import { LayeredState } from './layered-state.ts'
@@ -98,6 +99,7 @@ export class CopyGroup implements CopyHost {
   readonly node: string
   readonly actors: KeyActors
   readonly router: Router
+  readonly envelopes: Envelopes
   readonly #ctx: GroupContext
   /** For all that may happen while the host ends, when its context is over. */
   readonly #scope: LastingScope
@@ -157,7 +159,9 @@ export class CopyGroup implements CopyHost {
     this.node = nameOf(name)
     this.actors = new KeyActors(ctx, this.#scope, inner, settings)
     this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
+    this.envelopes = new Envelopes(`~${ctx.random()}`, (inner as { options?: Record<string, HandlerRules> }).options)
     const host: RouterHost = {
+      envelopes: this.envelopes,
       node: this.node,
       settings,
       reach: shard => this.#reach(shard),

@@ -6,7 +6,7 @@
 import { after, behavior, type Context, InvalidCall, type Ref, select } from '@troupe/actors'
 import { closing, direct, isGone, keepsSessions, type Router, sites } from '@troupe/actors/hosting'
 import { closed } from '../hosting/closed.ts'
-import { SESSION } from './copied-actor.ts'
+import { SESSION } from './envelope.ts'
 import { HOST, hostOn } from './settings.ts'
 
 interface State {

@@ -9,7 +9,7 @@ import { clock, handlerOf, lasting, type LastingScope, patience, slotOf } from '
 import type { Copy } from '../copies/copy.ts'
 import type { Reach } from '../copies/spread.ts'
 import { copyOf, covers, type Seen } from '../mergeable/seen.ts'
-import { SESSION, STATED } from './copied-actor.ts'
+import { type Envelopes, type HandlerRules, SESSION, STATED } from './envelope.ts'
 import type { KeyActors } from './key-actors.ts'
 import type { CopySettings } from './settings.ts'
 
@@ -21,6 +21,7 @@ export interface RoutedCalls {
 export interface RouterHost {
   readonly node: string
   readonly settings: CopySettings
+  readonly envelopes: Envelopes
   reach(shard: number): Reach
   copyOf(shard: number): Copy<object> | undefined
   /** Undefined for a node that cannot be reached. */
@@ -30,6 +31,8 @@ export interface RouterHost {
 interface Call {
   readonly key: string
   readonly method: string
+  /** The same without what says that a caller comes first. */
+  readonly called: string
   readonly args: readonly unknown[]
   readonly reply: Later<unknown>
   readonly until: number
@@ -98,8 +101,8 @@ export class Router {
     const shard = slotOf(key, this.#host.settings.shards)
     return this.#ways.get(shard) ?? this.#choose(shard)
   }
-  #rules(method: string): { readonly readonly?: boolean; readonly idempotent?: boolean } | undefined {
-    return (this.#inner as { options?: Record<string, { readonly?: boolean; idempotent?: boolean }> }).options?.[method]
+  #rules(method: string): HandlerRules | undefined {
+    return (this.#inner as { options?: Record<string, HandlerRules> }).options?.[method]
   }
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
@@ -108,14 +111,14 @@ export class Router {
     const handler = called === STATED ? (own[0] as string) : called === SESSION ? (own[1] as string) : called
     const to = hops >= HOPS ? this.#host.node : this.#where(key, handler)
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
-    if (peer === undefined) return this.#actors.forward(ctx, key, method, args)
+    if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, called, args))
     const { readonly, idempotent } = this.#rules(handler) ?? {}
     const ms = patience(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
       return ctx.forward(peer, 'run', hops + 1, key, method, ...args)
     // it may run twice: so it need not wait for a node that is lost meanwhile
     const reply = ctx.later<unknown>()
-    const call: Call = { key, method, args, reply, until: clock(ctx) + ms, to, tries: 0 }
+    const call: Call = { key, method, called, args, reply, until: clock(ctx) + ms, to, tries: 0 }
     this.#calls.add(call)
     this.#ask(
       call,
@@ -138,7 +141,10 @@ export class Router {
           .with({ deadline: ms })
           .ask.run(HOPS, key, method, ...args),
       )
-    else this.#actors.send(key, actor => this.#ask(call, lasting(actor).with({ deadline: ms }).ask[method]!(...args)))
+    else {
+      const [name, own] = this.#host.envelopes.wrap(method, call.called, args)
+      this.#actors.send(key, actor => this.#ask(call, lasting(actor).with({ deadline: ms }).ask[name]!(...own)))
+    }
   }
   /** The first answer counts; a failure only of the last try. */
   #ask(call: Call, asked: Promise<unknown>): void {

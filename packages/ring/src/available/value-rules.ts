@@ -4,7 +4,7 @@
 // share.
 import { type AnyRef, NotSendable } from '@troupe/actors'
 import { copyValue, isEqualValue, type LastingScope, seal } from '@troupe/actors/hosting'
-import type { ValueRules } from '../mergeable/values.ts'
+import { isSmallData, type ValueRules } from '../mergeable/values.ts'
 
 /** A message between nodes has 64 MiB at most, and a value is never split. */
 const MAX_VALUE_BYTES = 63 * 2 ** 20
@@ -23,6 +23,7 @@ export function valueRules(
     accept(value, key) {
       if (isSmallPrimitive(value)) return value
       const own = copyValue(scope, value, actorOf(key))
+      if (isSmallData(own)) return own
       let message: unknown = own
       for (let depth = 0; depth < ENVELOPE_DEPTH; depth++) message = [message]
       const { length } = seal(scope, message).bytes

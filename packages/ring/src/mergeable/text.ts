@@ -41,6 +41,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     super()
     this.#doc = new (load().Doc)()
     this.#doc.on('update', (update: Uint8Array, by: unknown) => {
+      // also what Yjs changes by itself, as when it deletes needless formatting after an update
       if (by !== THEIRS && this[PEN].tells) this.#touched.push(update)
     })
   }
@@ -98,7 +99,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   apply(given: Uint8Array): void {
     if (typeof given !== 'object' || given === null) throw new TypeError('an update of a text is a Uint8Array')
     const update = new Uint8Array(this[PEN].values.accept(given))
-    load().decodeUpdate(update) // one that is cut off would be applied in part
+    checkUpdate(update)
     this.#begin()
     this.#hasEmbeds = undefined
     load().applyUpdate(this.#doc, update, OURS)
@@ -144,18 +145,11 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     for (const update of (data ?? []) as readonly Uint8Array[]) {
       this.#hasEmbeds = undefined
       try {
-        this.#merge(update)
+        load().applyUpdate(this.#doc, update, THEIRS)
       } catch (error) {
         this[PEN].values.warn('an update of a text could not be merged', error)
       }
     }
-  }
-  #merge(update: Uint8Array): void {
-    this.#doc.transact(transaction => {
-      load().applyUpdate(this.#doc, update)
-      // after a remote transaction Yjs deletes needless formatting: a change of which no other replica would learn
-      transaction.local = true
-    }, THEIRS)
   }
   [SWEEP](): boolean {
     return false
@@ -167,6 +161,22 @@ export function text(): Text {
   return new Text()
 }
 kindOfField(KIND, text)
+
+/**
+ * Yjs trusts an update. It would apply half of one that is cut off; and after one with an empty piece, or with a piece
+ * that builds on itself, it could not encode the document any more.
+ */
+function checkUpdate(update: Uint8Array): void {
+  const { decodeUpdate, ID, Item } = load()
+  const { structs, ds } = decodeUpdate(update)
+  const isSound = (struct: (typeof structs)[number]): boolean => {
+    const { client, clock } = struct.id
+    const bases: unknown[] = struct instanceof Item ? [struct.origin, struct.rightOrigin, struct.parent] : []
+    return struct.length > 0 && !bases.some(id => id instanceof ID && id.client === client && id.clock >= clock)
+  }
+  if (!structs.every(isSound) || [...ds.clients.values()].flat().some(({ len }) => len === 0))
+    throw new TypeError('this update of a text is damaged')
+}
 
 /** A position as Yjs counts, and a length. */
 type Span = readonly [at: number, length: number]

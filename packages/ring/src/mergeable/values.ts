@@ -149,14 +149,39 @@ function isPlain(value: unknown): value is object {
   return prototype === Object.prototype || prototype === null || Array.isArray(value)
 }
 
-/** By a stored value, so that only its first read walks through it. */
+/** Properties of a value that is cheaper to walk through than to encode or to remember. */
+const SMALL_PROPERTIES = 64
+const SMALL_STRING_CHARS = 2 ** 16
+
+/** Whether a value is a few arrays and plain objects with short strings, and so far from any limit of a message. */
+export function isSmallData(value: unknown, mustBeFrozen = false): boolean {
+  return remainingAfter(value, SMALL_PROPERTIES, mustBeFrozen) >= 0
+}
+/** How many properties are left of a budget; below 0 if it does not last, or the value is no such data. */
+function remainingAfter(value: unknown, budget: number, mustBeFrozen: boolean): number {
+  if (typeof value === 'string') return value.length > SMALL_STRING_CHARS ? -1 : budget
+  if (typeof value !== 'object' || value === null) return typeof value === 'bigint' ? -1 : budget
+  if (!isPlain(value) || (mustBeFrozen && !Object.isFrozen(value))) return -1
+  if (Array.isArray(value) && value.length > budget) return -1
+  let left = budget
+  for (const key in value) {
+    left = left === 0 ? -1 : remainingAfter((value as Record<string, unknown>)[key], left - 1, mustBeFrozen)
+    if (left < 0 || key.length > SMALL_STRING_CHARS) return -1
+  }
+  return left
+}
+
+/** By a large stored value, so that only its first read walks through it. */
 const immutability = new WeakMap<object, boolean>()
 
 function isImmutable(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return true
-  let known = immutability.get(value)
-  if (known === undefined) immutability.set(value, (known = isFrozenThroughout(value)))
-  return known
+  const known = immutability.get(value)
+  if (known !== undefined) return known
+  if (isSmallData(value, true)) return true
+  const found = isFrozenThroughout(value)
+  immutability.set(value, found)
+  return found
 }
 function isFrozenThroughout(value: object): boolean {
   const objects = new Set([value]) // the loop also visits those that it adds, each once
