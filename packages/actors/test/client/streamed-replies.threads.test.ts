@@ -15,7 +15,11 @@ async function open(threads = 0) {
   system.on('fault', fault => void faults.push(fault))
   const ref = await system.spawn(agent)
   const api = gateway(system, {
-    agent: door(ref, { calls: ['answer', 'careless', 'hesitate', 'shared', 'calls'], allow: anyone, unchecked: true }),
+    agent: door(ref, {
+      calls: ['answer', 'careless', 'hesitate', 'team', 'shared', 'calls'],
+      allow: anyone,
+      unchecked: true,
+    }),
   })
   const server = await serve(api, 0)
   onTestFinished(async () => {
@@ -74,6 +78,13 @@ test('a refusal arrives behind the values, and any other error stays inside', as
   const failed = await readAll(await remote.ask.answer(2, 'throw'))
   expect(failed).toMatchObject([0, 1, { code: 'fault', status: 500 }])
   expect(String(failed[2])).not.toContain('secret')
+})
+
+test("one producer's fault fails the stream, ends the others, and lets their owner close it", async () => {
+  const { remote, log, faults } = await open(1)
+  expect(await readAll(await remote.ask.team())).toMatchObject([{ code: 'fault' }])
+  await log.until(all => all.includes('closed'))
+  expect(faults).toHaveLength(1)
 })
 
 test('a channel that was made in `started` outlives its readers', async () => {

@@ -148,7 +148,9 @@ export class Home {
 
   /** Tells those who wait for nobody: those who could meet have met, or are busy. */
   #giveUp(): void {
-    const { noSender, noReceiver, senders, receivers, buffer } = this
+    const { noReceiver, senders, receivers, buffer } = this
+    // a stream whose producer has died stays open, as other code may still send or close
+    const noSender = this.noSender ?? (this.state === 'open' ? this.chan.stream?.orphanError : undefined)
     if (noSender !== undefined && buffer.count === 0) this.#fail(receivers, senders, noSender)
     if (noReceiver !== undefined) this.#fail(senders, receivers, noReceiver)
   }

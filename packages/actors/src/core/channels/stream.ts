@@ -24,7 +24,7 @@ export interface StreamStatus {
   readonly version: number
   /** The callers that read it. Undefined until the first one has come. */
   readonly readers?: number
-  /** What receivers get in place of the end. */
+  /** What receivers get in place of the end, or of waiting for a value. */
   readonly failure?: PackedError
   /** Why a producer has died. It becomes the failure if a caller reads the channel. */
   readonly death?: PackedError
@@ -61,6 +61,11 @@ export class Stream {
     return failure && (core.copyFor(unpackError(failure), core) as Error)
   }
 
+  /** The failure, if it is a producer's death. */
+  get orphanError(): Error | undefined {
+    return this.status.death && this.failure
+  }
+
   /** Applies a change at the home, or sends it there. */
   report(change: Change): void {
     const chan = this.#chan
@@ -76,11 +81,10 @@ export class Stream {
       version: version + 1,
     }
     const { death } = status
-    const isOrphaned = death !== undefined && (status.readers ?? 0) > 0 && !chan.closed
-    if (isOrphaned) status = { failure: death, ...status }
+    if (death !== undefined && (status.readers ?? 0) > 0) status = { failure: death, ...status }
     this.update(status)
     this.publish()
-    if (isOrphaned && !chan.closed) chan.close()
+    if (death !== undefined) home.settle()
   }
   /** At the home: a send of another thread finds no room. If the reader has left, that thread must hear it again. */
   senderWaits(): void {

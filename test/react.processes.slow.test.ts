@@ -20,6 +20,7 @@ async function bundle(): Promise<string> {
 test('hooks follow their actors through a login, a restart of the server and a change of room', async () => {
   const system = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
+  system.on('log', () => {}) // one event has no form in JSON
   const rooms = await system.spawn(sharded(club))
   await rooms.at('a').ask.say('one', 'two', 'three')
   const html = renderToString(app())
