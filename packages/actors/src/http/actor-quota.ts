@@ -2,7 +2,7 @@
 //
 // Invariants: no actor is ended for this. A group that is full refuses new keys, and serves those that it has. The
 // group counts its actors itself, so actors that have ended make room, and those of other gateways count. A group that
-// cannot count is bounded by the keys that this gateway has admitted in the last hour.
+// cannot count is bounded by the keys that this gateway has seen in the last hour.
 import type { KeyedGroup, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { countActors, hasActor, hasCensus } from '../extension/census.ts'
 import { shortKey } from './limits.ts'
@@ -38,7 +38,12 @@ export class ActorQuota {
   }
 
   knows(ref: RoutedRef): boolean {
-    return this.#groups.get(ref.group)?.admitted.has(shortKey(ref.key)) === true
+    const admitted = this.#groups.get(ref.group)?.admitted
+    const key = shortKey(ref.key)
+    if (admitted?.has(key) !== true) return false
+    // where the group cannot say which keys it has, a key that is in use must not expire
+    if (!hasCensus(ref) && admitted.delete(key)) admitted.set(key, ref.group.core.platform.now())
+    return true
   }
 
   /** For a key that `knows` does not know. Rejects with Denied if the key has no actor and the group is full. */

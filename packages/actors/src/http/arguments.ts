@@ -1,24 +1,21 @@
 // What comes in with a call, as the arguments of a handler: read within its limit, decoded, and checked by the
 // handler's schemas.
 //
-// Invariants: nothing reaches an actor that its schemas have not let in. A file in pieces comes no faster than its
-// actor reads; one that breaks off ends with the reason.
+// Invariant: nothing reaches an actor that its schemas have not let in.
 import { isUtf8 } from 'node:buffer'
 import { createHash, hash } from 'node:crypto'
 import type { Problem } from '../client/door-types.ts'
 import { DEEPEST, fromJson } from '../client/value.ts'
 import type { Issue, Schema } from '../api/takes.ts'
 import { rawIn } from '../api/takes.ts'
-import type { Channel } from '../api/channel.ts'
+import type { System } from '../system/system.ts'
 import { bounded, joined, steady, unsupportedType } from './body.ts'
 import { type Form, readForm } from './form.ts'
 import type { Incoming } from './incoming.ts'
 import { fromMsgpack } from './msgpack.ts'
 import { Denied } from './problem.ts'
+import { Upload } from './upload.ts'
 
-/** Pieces of a file that may wait for its actor. */
-const PIECES = 4
-export const PIECES_OF_A_FILE = { capacity: PIECES } as const
 const FORM = 'multipart/form-data'
 /** In characters of base64: 96 bits. */
 const DIGEST_LENGTH = 16
@@ -28,22 +25,19 @@ export interface Input {
   /** A hash of what the caller has sent, if that was asked for. A file in pieces has one once it is complete. */
   readonly digest: { value: string | undefined }
   /** Checks the arguments, and starts a file in pieces on its way. Rejects with Denied. */
-  arguments(channel: () => Channel<unknown>): Promise<Arguments>
+  arguments(system: System): Promise<Arguments>
   /** For a call that does not run: reads the rest, so that `digest` is known. Rejects with Denied. */
   skip(): Promise<void>
 }
 interface Arguments {
   readonly args: readonly unknown[]
-  /** Resolves when the actor has taken a file in pieces, or the reason why it is not complete. */
-  readonly upload: Promise<void> | undefined
+  readonly upload: Upload | undefined
 }
 
 /** The arguments of a read, from the query of its URL. Rejects with Denied. */
-export async function argumentsOf(
-  _incoming: Incoming,
+export async function queryArguments(
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
-  _most: number,
 ): Promise<readonly unknown[]> {
   return await checked(inQuery(query), schemas)
 }
@@ -85,7 +79,7 @@ function completeInput(
 ): Input {
   return {
     digest: { value: digest },
-    arguments: async () => ({ args: await checked(args, schemas), upload: undefined }),
+    arguments: () => checked(args, schemas).then(values => ({ args: values, upload: undefined })),
     skip: async () => {},
   }
 }
@@ -97,10 +91,10 @@ function streamedInput(
 ): Input {
   return {
     digest,
-    async arguments(createChannel) {
+    async arguments(system) {
       const [, ...others] = rest.length === 0 ? [] : await checked([pieces, ...rest], schemas)
-      const channel = createChannel()
-      return { args: [channel.receiver, ...others], upload: pump(pieces, channel) }
+      const upload = new Upload(system, pieces)
+      return { args: [upload.receiver, ...others], upload }
     },
     async skip() {
       for await (const _ of pieces);
@@ -120,20 +114,6 @@ async function* hashed(
   }
   digest.value = sum.update(JSON.stringify(fields)).digest('base64url').slice(0, DIGEST_LENGTH)
 }
-/** Sends the pieces as fast as the actor takes them. If the file is not complete, the last one is the reason. */
-async function pump(pieces: AsyncIterable<Uint8Array>, channel: Channel<unknown>): Promise<void> {
-  try {
-    try {
-      for await (const piece of pieces) await channel.send(new Uint8Array(piece))
-    } catch (error) {
-      await channel.send(error instanceof Denied && error.status === 413 ? 'content-too-large' : 'interrupted')
-    }
-    channel.close()
-  } catch {
-    // the channel has ended with the system
-  }
-}
-
 function inQuery(query: URLSearchParams | undefined): readonly unknown[] {
   if (query === undefined) return []
   const args = query.get('args')

@@ -9,7 +9,7 @@ import { receiver } from '../extension/host.ts'
 import { inTrace } from '../extension/in-trace.ts'
 import type { System } from '../system/system.ts'
 import type { Answer } from './answer.ts'
-import { type Input, PIECES_OF_A_FILE, readInput } from './arguments.ts'
+import { type Input, readInput } from './arguments.ts'
 import { answerOf, askedInSession, patienceOf } from './call.ts'
 import type { Visit } from './entrance.ts'
 import { Idempotency, inDoubt, isRandomKey, KEY_REUSED, keyReused, type Outcome } from './idempotency.ts'
@@ -33,7 +33,6 @@ export class Calls {
   readonly #problem: (error: unknown) => Problem
   readonly #idempotency: Idempotency
   readonly #keys: Keys
-  readonly #channel = () => this.#system.channel<unknown>(PIECES_OF_A_FILE)
 
   /** `problem` returns what a caller may see of an error. */
   constructor(system: System, counts: Counts, problem: (error: unknown) => Problem) {
@@ -84,14 +83,17 @@ export class Calls {
 
   async #call(incoming: Incoming, visit: Visit, input: Input, key?: CallKey): Promise<Answer> {
     const { ref, shown, who, query } = visit
-    const { args, upload } = await input.arguments(this.#channel)
+    const { args, upload } = await input.arguments(this.#system)
     const trace = incoming.header('traceparent')
     const maxWait = Math.max(shown!.limit ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = patienceOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
     const done = this.#counts.waits()
     try {
       if (query?.has('tell') === true) {
-        await inTrace(this.#system, trace, () => deliver(this.#core, visit, { args, key, upload, timeoutMs: deadline }))
+        await inTrace(this.#system, trace, () =>
+          deliver(this.#core, visit, { args, key, upload: upload?.done, timeoutMs: deadline }),
+        )
+        upload?.abandonSoon()
         return { status: 202, headers: {} }
       }
       // a short wait ends by itself soon after the caller has gone, and a repeat may still want the answer
@@ -104,7 +106,11 @@ export class Calls {
       )
       const answer = answerOf(incoming, reply, error => toJson(this.#problem(error)))
       if (seen !== undefined && seen.length <= MAX_SESSION_LENGTH) answer.headers[SESSION_HEADER] = seen
+      upload?.abandonSoon()
       return answer
+    } catch (error) {
+      upload?.abandon()
+      throw error
     } finally {
       done()
     }

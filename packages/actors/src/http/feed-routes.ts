@@ -7,7 +7,7 @@ import { fromJson, toJson } from '../client/value.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { Admission, IdentifiedCaller } from './admission.ts'
 import type { Answer } from './answer.ts'
-import { argumentsOf } from './arguments.ts'
+import { queryArguments } from './arguments.ts'
 import type { Visit } from './entrance.ts'
 import { GatewayFeeds, Streamed } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
@@ -141,7 +141,7 @@ export class FeedRoutes {
     outlet: Outlet,
     send: (message: Message) => void,
   ): Promise<() => void> {
-    const args = visit.event === undefined ? await argumentsOf(incoming, visit.query, visit.shown?.schemas, 0) : []
+    const args = visit.event === undefined ? await queryArguments(visit.query, visit.shown?.schemas) : []
     return await this.#feeds.follow(visit, incoming, args, outlet, send)
   }
 

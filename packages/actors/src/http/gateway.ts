@@ -170,8 +170,8 @@ export class OpenGateway implements ObservedGateway {
   // ── one request ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /** For transports that cannot carry a Response of `identify`. Rejects with Turned alone. */
-  async answer(incoming: Incoming): Promise<Answer> {
-    return await this.#respond(incoming, false, error => Promise.reject(error))
+  answer(incoming: Incoming): Promise<Answer> {
+    return this.#respond(incoming, false, error => Promise.reject(error))
   }
   /** `request` shows which server of Node.js has brought it. */
   async #respondVia(request: IncomingMessage | undefined, incoming: Incoming): Promise<Answer> {

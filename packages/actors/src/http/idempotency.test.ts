@@ -24,11 +24,11 @@ function setUp(maxKeys = Infinity) {
 test('a key outlasts its answer, for 5 minutes', async () => {
   const { state, call } = setUp()
   expect(await call('first')).toBe(1)
-  for (let n = 0; n < 10_000; n++) await call(`${n}`)
+  for (let n = 0; n < 11_000; n++) await call(`${n}`)
   state.now = 299_999
-  expect([await call('first'), await call('0')]).toEqual(['in-doubt', 2])
+  expect([await call('first'), await call('1000')]).toEqual(['in-doubt', 1_002])
   state.now = 330_000
-  expect(await call('first')).toBe(10_002)
+  expect(await call('first')).toBe(11_002)
 })
 
 test('large answers do not push small ones out', async () => {

@@ -14,6 +14,9 @@ import { Denied } from './problem.ts'
 
 const KEY_TTL_MS = 300_000
 const MAX_ANSWERS = 10_000
+/** A Map finds its first entry slowly after many were deleted, so entries are removed in batches. */
+const TRIM_BATCH = 500
+const EXPIRE_INTERVAL_MS = 100
 const MAX_ANSWER_BYTES = 32 * 2 ** 20
 /** When the bytes run out, answers above this size are dropped first. All the small ones always fit. */
 const SMALL_ANSWER_BYTES = 2_048
@@ -62,6 +65,7 @@ export class Idempotency {
   /** The ids of the entries that were dropped before their time. */
   readonly #dropped = new RecentKeys(KEY_TTL_MS)
   #bytes = 0
+  #expiredAt = -Infinity
 
   constructor(maxKeys: number, now: () => number) {
     this.#maxKeys = maxKeys
@@ -122,6 +126,8 @@ export class Idempotency {
   }
 
   #expire(now: number): void {
+    if (now - this.#expiredAt < EXPIRE_INTERVAL_MS) return
+    this.#expiredAt = now
     this.#dropped.expire(now)
     for (const [id, { at }] of this.#entries) {
       if (now - at < KEY_TTL_MS) return
@@ -130,7 +136,11 @@ export class Idempotency {
   }
   #trim(): void {
     while (this.#bytes > MAX_ANSWER_BYTES) this.#drop(this.#large.values().next().value!)
-    while (this.#entries.size > MAX_ANSWERS) this.#drop(this.#entries.keys().next().value!)
+    if (this.#entries.size < MAX_ANSWERS + TRIM_BATCH) return
+    for (const id of this.#entries.keys()) {
+      if (this.#entries.size <= MAX_ANSWERS) return
+      this.#drop(id)
+    }
   }
   #drop(id: string): void {
     this.#dropped.add(id, this.#entries.get(id)!.at)

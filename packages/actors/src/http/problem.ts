@@ -63,6 +63,8 @@ const PASSING = new Map([
   ['node-refused', 'the node is not part of its cluster now'],
   ['aborted', 'the call was aborted'],
 ])
+/** Troupe makes these refusals itself, and their text is for whoever runs the program. */
+const OWN_REFUSALS = new Set(['no-quorum', 'not-begun', 'group-refused', 'updating'])
 
 /** `log`: is told of what nobody outside may know, with its number. */
 export function problemOf(error: unknown, log: (number: string, error: unknown) => void): Problem {
@@ -75,8 +77,9 @@ export function problemOf(error: unknown, log: (number: string, error: unknown) 
   if (error instanceof TroupeError && failedStart === undefined) {
     const { code, ran } = error
     const passing = PASSING.get(code)
-    if (passing !== undefined) return { status: 503, code, detail: passing, ran, retryAfter: 1 }
-    if (code === 'expired') return { status: 504, code, detail: 'the actor has not replied in time', ran }
+    const refused = error instanceof Refusal && !OWN_REFUSALS.has(code) ? error.message : undefined
+    if (passing !== undefined) return { status: 503, code, detail: refused ?? passing, ran, retryAfter: 1 }
+    if (code === 'expired') return { status: 504, code, detail: refused ?? 'the actor has not replied in time', ran }
     if (error instanceof Refusal && !wrapsError(error)) return refusal(error)
   }
   const number = randomBytes(4).toString('hex')

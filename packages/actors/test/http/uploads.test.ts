@@ -8,7 +8,9 @@ async function open() {
   const system = await createSystem({ threads: 0 })
   onTestFinished(() => system.close())
   const ref = await system.spawn(archive)
-  const api = gateway(system, { it: door(ref, { calls: ['put', 'stream', 'titled', 'titledStream'], allow: anyone }) })
+  const api = gateway(system, {
+    it: door(ref, { calls: ['put', 'stream', 'titled', 'titledStream', 'refuse'], allow: anyone }),
+  })
   const post = async (path: string, body: NonNullable<RequestInit['body']>, headers: Record<string, string> = {}) => {
     const init = { method: 'POST', body, headers, duplex: 'half' } as const
     const response = await api.fetch(new Request(`http://localhost/it/${path}`, init))
@@ -77,4 +79,15 @@ test('a told file is acknowledged when all of it has arrived', async () => {
   expect(await post('stream?tell', body)).toEqual([202, undefined])
   expect(sent).toBe(51)
   expect(await ref.ask.files()).toEqual(['ab'.repeat(50)])
+})
+
+test('a file that its handler refuses is given up', async () => {
+  const { post } = await open()
+  const cancelled = Promise.withResolvers<void>()
+  const body = new ReadableStream<Uint8Array>({
+    pull: to => to.enqueue(Buffer.from('ab')),
+    cancel: () => cancelled.resolve(),
+  })
+  expect(await post('refuse', body)).toEqual([403, 'forbidden'])
+  await cancelled.promise
 })
