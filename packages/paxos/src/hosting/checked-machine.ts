@@ -27,19 +27,24 @@ interface Turn {
 
 /** A state of so many values costs little beside a write, so each checksum covers it. */
 const SMALL_STATE_VALUES = 500
-/** For larger states: some 5 % of a thread, after a burst of some 100 ms. */
-const [HASHED_VALUES_PER_MS, HASHED_VALUES_BURST] = [500, 1_000_000]
+/** Larger states are hashed during 2 % of the time at most, after a burst of 50 ms. */
+const [HASHING_MS_PER_MS, HASHING_MS_BURST] = [0.02, 50]
+/** The least that a value is taken to cost, as a simulated clock stands still meanwhile. */
+const MIN_MS_PER_VALUE = 0.000_05
 /** Limits of the two queues. The first fills under a leader of an earlier release, the second during a divergence. */
 const [MAX_UNCHECKED_TURNS, MAX_EXPECTED_CHECKSUMS] = [20_000, 10_000]
 
 export class CheckedMachine implements Machine<Sealed, Sealed> {
   readonly #group: GroupMachine
   readonly #timed: Machine<Sealed, Sealed>
+  readonly #now: () => number
   divergence: Divergence | undefined = undefined
   /** The slot of the latest turn that may have changed the state. */
   lastTurn = 0
   /** Whether this replica leads and has caught up: then its results are the answers, and others compare with them. */
   isAuthor = false
+  /** What the last checksum of a large state has cost. */
+  hashingMs = 0
   /** The last slot that was applied, and the one that the last restored snapshot covers. */
   #slot = 0
   #restored = 0
@@ -59,10 +64,11 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** The handlers whose effect on the state a checksum has covered since the group was last idle. */
   readonly #covered = new Set<string>()
   #hasNewHandler = false
-  readonly #hashing = new Budget(HASHED_VALUES_PER_MS, HASHED_VALUES_BURST)
+  readonly #hashing = new Budget(HASHING_MS_PER_MS, HASHING_MS_BURST)
 
   /** `timed`: the same machine as `group`, through which calls go so that their cost is measured. */
-  constructor(group: GroupMachine, timed: Machine<Sealed, Sealed>) {
+  constructor(group: GroupMachine, timed: Machine<Sealed, Sealed>, now: () => number) {
+    this.#now = now
     this.#group = group
     this.#timed = timed
     group.onTurn = (handler, hash) => this.#noteTurn(handler, hash)
@@ -142,16 +148,21 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
    * The checksum of the turns since the last one. It covers the state if the budget allows that, if a handler is new,
    * or if `isFinal`: a changed handler mostly shows in its first call.
    */
-  record(now: number, isFinal = false): Checksum {
+  record(isFinal = false): Checksum {
     const to = this.lastTurn
     const from = this.#turns[0]?.slot ?? to + 1
     const handlers = [...this.#sums(from, to)]
     this.#dropTurns(to)
     this.#trusted = to
     const checksum = { from, to, handlers, version: this.#group.version }
-    if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(now))) return checksum
+    const since = this.#now()
+    if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(since))) return checksum
     const { hash, size } = this.#hashState()
-    this.#hashing.spend(Math.max(0, size - SMALL_STATE_VALUES), now)
+    if (size > SMALL_STATE_VALUES) {
+      const now = this.#now()
+      this.hashingMs = Math.max(now - since, size * MIN_MS_PER_VALUE)
+      this.#hashing.spend(this.hashingMs, now)
+    }
     for (const handler of this.#unhashed) this.#covered.add(handler)
     this.#hasNewHandler = false
     this.#unhashed.clear()

@@ -177,7 +177,7 @@ export class ReplicaDriver {
     this.#port = port
     this.machine = machine
     const timed = this.#costs.watch(machine, () => port.now())
-    const checked = (this.#checked = new CheckedMachine(machine, timed))
+    const checked = (this.#checked = new CheckedMachine(machine, timed, () => port.now()))
     const entries = stored?.votes.map(({ value }) => value) ?? []
     readChecksums(entries, machine, checked)
     this.replica = new Replica<Sealed, Sealed>(
@@ -375,7 +375,7 @@ export class ReplicaDriver {
   /** The replica ends or moves in order. Gives what is still to be written, with a last snapshot. */
   close(): readonly StoreEffect<Sealed>[] {
     this.#isClosed = true
-    this.#do(this.#guard.close(this.#port.now()))
+    this.#do(this.#guard.close())
     return this.#gathered.writes
   }
 
@@ -481,7 +481,7 @@ export class ReplicaDriver {
     })
   }
   #propose(calls: Call<Sealed>[]): void {
-    const checksum = this.#guard.takeChecksum(this.#port.now())
+    const checksum = this.#guard.takeChecksum()
     if (checksum !== undefined) calls.unshift(this.#ownCall(checksum))
     if (calls.length > 0) this.step({ on: 'propose', calls })
     this.#acknowledge()

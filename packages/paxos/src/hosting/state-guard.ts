@@ -63,7 +63,7 @@ export class StateGuard {
   constructor(deps: Deps) {
     const { spec, replica, machine, checked, log } = deps
     this.#deps = deps
-    this.#snapshots = new Snapshots(replica, reason =>
+    this.#snapshots = new Snapshots(replica, deps.now, reason =>
       log('warn', `${spec.group}: its state cannot be stored, so each start replays all its calls: ${reason}`),
     )
     this.repair = new StateRepair({ spec, replica, checked, snapshots: this.#snapshots, version: machine.version, log })
@@ -100,10 +100,10 @@ export class StateGuard {
   }
   /** A message as it is to be sent. Earlier releases ignore the checksum. */
   annotate(message: LogMessage<Sealed>): LogMessage<Sealed> | CheckedAccept {
-    const { spec, checked, now } = this.#deps
+    const { spec, checked } = this.#deps
     if (spec.isDurable || message.kind !== 'accept') return message
     if (!checked.isAuthor) this.#latest = undefined
-    else if (checked.hasUnrecordedTurns) this.#latest = checked.record(now())
+    else if (checked.hasUnrecordedTurns) this.#latest = checked.record()
     return this.#latest === undefined ? message : { ...message, checksum: this.#latest }
   }
   /** After the replica's steps. `isAlone`: it is the only voter. */
@@ -115,26 +115,26 @@ export class StateGuard {
     else if (this.#isOverdue(now)) checked.stopWaiting()
     else this.#unverifiedSince = Math.min(this.#unverifiedSince, now)
     if (!this.#needsEntry) this.#recordAt = Infinity
-    else if (isAlone) this.#deps.propose(this.#record(now))
+    else if (isAlone) this.#deps.propose(this.#record())
     else if (this.isHolding || checked.hasNewHandler || this.#waiting.allows(now)) this.#hold(now)
     else this.#recordAt = Math.min(this.#recordAt, now + CHECKSUM_DELAY_MS)
   }
   /** The checksum that goes in front of the next calls, if there is one. */
-  takeChecksum(now: number): Sealed | undefined {
-    return this.#needsEntry ? this.#record(now) : undefined
+  takeChecksum(): Sealed | undefined {
+    return this.#needsEntry ? this.#record() : undefined
   }
   get #needsEntry(): boolean {
     const { spec, checked } = this.#deps
     return spec.isDurable && checked.isAuthor && checked.hasUnrecordedTurns
   }
-  #record(now: number, isFinal = false): Sealed {
+  #record(isFinal = false): Sealed {
     const { machine, checked } = this.#deps
     this.#recordAt = Infinity
-    return machine.seal(['heard', [], checked.record(now, isFinal)])
+    return machine.seal(['heard', [], checked.record(isFinal)])
   }
   #hold(since: number): void {
     this.#awaited++
-    this.#deps.propose(this.#record(since), () => {
+    this.#deps.propose(this.#record(), () => {
       const now = this.#deps.now()
       this.#waiting.spend(now - since, now)
       this.#awaited--
@@ -142,38 +142,39 @@ export class StateGuard {
   }
 
   tick(now: number): Effects {
-    const checksum = now >= this.#recordAt ? this.takeChecksum(now) : undefined
+    const checksum = now >= this.#recordAt ? this.takeChecksum() : undefined
     if (checksum !== undefined) this.#deps.propose(checksum)
-    return [...(now >= this.#snapshots.deadline ? this.#idle(now) : []), ...this.repair.tick(now)]
+    return [...(this.#snapshots.isDue(now) ? this.#idle(now) : []), ...this.repair.tick(now)]
   }
   #idle(now: number): Effects {
     const { spec, checked } = this.#deps
-    if (!spec.isDurable && checked.isAuthor && checked.hasUnrecordedState) this.#latest = checked.record(now, true)
-    if (this.#recordFinal(now)) {
+    if (!spec.isDurable && checked.isAuthor && checked.hasUnrecordedState) this.#latest = checked.record(true)
+    if (this.#recordFinal()) {
       this.#snapshots.postpone(now + FINAL_CHECKSUM_MS)
       return []
     }
     this.#snapshots.postpone(Infinity)
     checked.forgetHandlers()
-    return spec.isDurable ? this.#snapshots.take(now) : []
+    this.#snapshots.charge(2 * checked.hashingMs) // for the final checksum, and that of the next call
+    return spec.isDurable ? this.#snapshots.take() : []
   }
   /** Proposes a checksum of the state, unless the last one covers it. */
-  #recordFinal(now: number): boolean {
+  #recordFinal(): boolean {
     const { checked, propose } = this.#deps
     if (!checked.isAuthor || !checked.hasUnrecordedState) return false
-    propose(this.#record(now, true))
+    propose(this.#record(true))
     return true
   }
   /** The replica ends or moves in order. */
-  close(now: number): Effects {
+  close(): Effects {
     const { spec, machine, checked, propose } = this.#deps
-    this.#recordFinal(now)
+    this.#recordFinal()
     if (!spec.isDurable) {
       // the others may not have it yet, and the next leader may be this replica's next life, which does not know it
       if (checked.isAuthor && this.#latest !== undefined) propose(machine.seal(['heard', [], this.#latest]))
       return []
     }
-    const effects = this.#snapshots.take(now)
+    const effects = this.#snapshots.take()
     return checked.isAuthor ? [...effects, ...this.repair.handOver(effects.length > 0)] : effects
   }
 }

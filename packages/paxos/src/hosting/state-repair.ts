@@ -75,7 +75,7 @@ export class StateRepair {
       this.#log(isUpdate ? 'info' : 'error', repairText(spec.group, spec.member, divergence, version))
     }
     if (this.#isHopeless(now) && replica.isLeading && !replica.isCatchingUp) {
-      if (this.#acceptsReplay && divergence.kind !== 'unreadable') return this.#accept(divergence, now)
+      if (this.#acceptsReplay && divergence.kind !== 'unreadable') return this.#accept(divergence)
       this.#log('error', refusalText(spec.group, divergence, version))
     }
     const { slot } = divergence
@@ -87,7 +87,7 @@ export class StateRepair {
       case 'request': {
         this.#requests.set(from, now)
         const canHelp = checked.isVerified && replica.decided >= message.slot && version <= message.version
-        return canHelp && snapshots.isAffordable(now) ? [...snapshots.take(now), ...this.#give([from], false)] : []
+        return canHelp && snapshots.isAffordable(now) ? [...snapshots.take(), ...this.#give([from], false)] : []
       }
       case 'state': {
         const isOfUse = !checked.isVerified && message.snapshot.slot >= (checked.divergence?.slot ?? 0)
@@ -124,12 +124,12 @@ export class StateRepair {
     if (snapshot?.slot !== replica.decided) return []
     return members.map(to => send(to, { kind: 'install', snapshot, repair: 'state', version }, ahead))
   }
-  #accept(divergence: Exclude<Divergence, { kind: 'unreadable' }>, now: number): Effects {
+  #accept(divergence: Exclude<Divergence, { kind: 'unreadable' }>): Effects {
     const { checked, snapshots, spec } = this.#deps
     this.#log('warn', acceptedText(spec.group, divergence))
     checked.acceptReplay()
     this.#helplessSince = undefined
-    return snapshots.take(now)
+    return snapshots.take()
   }
   #isHopeless(now: number): boolean {
     if (this.#others().every(member => this.#hasDiverged(member, now))) return true

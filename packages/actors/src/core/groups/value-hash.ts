@@ -16,6 +16,9 @@ const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJEC
 /** So many characters or bytes take about as long to hash as one value. */
 const UNITS_PER_VALUE = 16
 
+/** An object with fewer values is hashed again when it is shared: that costs less than remembering each one. */
+const MIN_REMEMBERED_VALUES = 64
+
 const float = new DataView(new ArrayBuffer(8))
 
 /** Adds a 32-bit word to a hash. The order of the words matters. */
@@ -27,8 +30,10 @@ export function mix(hash: number, word: number): number {
 export class ValueHasher {
   /** How many values it has visited: a measure of the work that does not depend on a clock. */
   size = 0
-  /** The hashes of the objects visited, so that shared objects are hashed once and cycles end. */
-  #visited: Map<object, number> | undefined = undefined
+  /** The hashes of large objects, so that a shared one is hashed once. */
+  #remembered: Map<object, number> | undefined = undefined
+  /** The objects around the one in hand, so that cycles end. */
+  readonly #path: object[] = []
   readonly #core: unknown
 
   /** `core`: the thread that the values belong to. */
@@ -45,6 +50,7 @@ export class ValueHasher {
       case 'boolean':
         return value ? TRUE : FALSE
       case 'number':
+        if (Object.is(value, value | 0)) return mix(NUMBER, value)
         // NaN has many bit patterns
         if (Number.isNaN(value)) return NUMBER
         float.setFloat64(0, value)
@@ -62,12 +68,14 @@ export class ValueHasher {
   }
 
   #once(value: object): number {
-    const visited = (this.#visited ??= new Map())
-    const known = visited.get(value)
+    const known = this.#remembered?.get(value)
     if (known !== undefined) return known
-    visited.set(value, CYCLE)
+    if (this.#path.includes(value)) return CYCLE
+    const before = this.size
+    this.#path.push(value)
     const hash = this.#object(value)
-    visited.set(value, hash)
+    this.#path.pop()
+    if (this.size - before >= MIN_REMEMBERED_VALUES) (this.#remembered ??= new Map()).set(value, hash)
     return hash
   }
   #object(value: object): number {
