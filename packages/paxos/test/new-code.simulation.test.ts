@@ -190,6 +190,16 @@ describe.each([1, 3])('with %i replicas', replicas => {
     expect(group.read('balance')).toBe(6)
   })
 
+  test('log time includes the time for which the group was down', () => {
+    const clocked = bank({ time: (ctx: Ctx) => ctx.now() })
+    const group = opened(replicas, clocked)
+    group.ask('deposit', 5)
+    group.kill()
+    group.wait(3_600_000)
+    reopen(group, clocked)
+    expect(group.now - (group.ask('time') as number)).toBeLessThan(100)
+  })
+
   test('an upgrade that throws leaves the data as it was', () => {
     const group = opened(replicas)
     group.ask('deposit', 5)

@@ -23,6 +23,8 @@ export class Learner<Command, Reply> {
   #snapshot: Snapshot | undefined
   /** When the last entry was applied, if it was decided just then. */
   #seenAt: number | undefined = undefined
+  /** The last slot that an earlier life has accepted: its entries may be hours old when they are decided. */
+  readonly #storedEnd: number
 
   constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits) {
     this.state = state
@@ -30,6 +32,7 @@ export class Learner<Command, Reply> {
     this.#snapshot = stored.snapshot
     if (stored.snapshot !== undefined) state.restore(stored.snapshot)
     this.log = new Log(stored.first, stored.votes, stored.decided, stored.damage)
+    this.#storedEnd = this.log.end
     this.#replay()
   }
   #replay(): void {
@@ -59,10 +62,14 @@ export class Learner<Command, Reply> {
     const time = this.state.time + passed
     return time + Math.max(-passed / 1_000, Math.min(passed / 1_000, now - time))
   }
+  /** Whether log time goes on from an entry that it has seen come, and not by its own clock. */
+  get followsLogTime(): boolean {
+    return this.#seenAt !== undefined
+  }
   /** The next slot is decided. `now`: undefined where that was long ago, perhaps. */
   decideNext(now?: number): Applied<Reply> {
-    this.#seenAt = now
     const slot = this.log.decided + 1
+    this.#seenAt = slot > this.#storedEnd ? now : undefined
     this.log.decide(slot)
     return this.state.apply(slot, this.log.at(slot).value)
   }

@@ -272,7 +272,9 @@ export class Replica<Command, Reply> {
     const upTo = Math.max(to, this.#learner.log.found)
     while (this.#decided < upTo) {
       const epoch = this.#epoch
-      this.#leadership.requests.applied(this.#decided + 1, this.#learner.decideNext(isLate ? undefined : now))
+      // after a restart of all, what a new leader takes over from the others is as old as what is on its own disk
+      const isOld = isLate || (this.#leadership.isCatchingUp && !this.#learner.followsLogTime)
+      this.#leadership.requests.applied(this.#decided + 1, this.#learner.decideNext(isOld ? undefined : now))
       if (this.#epoch !== epoch) this.#enter(now)
     }
     this.#freshness.applied(this.#decided)
