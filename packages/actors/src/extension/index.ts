@@ -16,7 +16,6 @@ export {
 } from './hosted.ts'
 export type { HandleOf, Hosted, HostOptions, Keyed, Opener, Router } from './hosted.ts'
 export { isHosted } from '../core/context/opening.ts'
-export { afterEventsStored } from './durable-events.ts'
 export { type Layer, layersOf } from '../api/wrapper.ts'
 export { clockOf, lasting, lifeOf, simulatedTime } from './lasting.ts'
 export { FLUSH, isWorking, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'

@@ -6,22 +6,27 @@
 //
 // Invariants: a turn hears of its end when its events are stored. What a replicated actor emits is part of its log, and
 // numbered there: its leader tells it until it is stored. The actor ends with its thread, and its connection with it.
+import { randomUUID } from 'node:crypto'
 import { behavior, type Context, type Later } from '../api/behavior.ts'
 import type { EventStore } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
 import { STORE } from '../core/behaviors/built-in.ts'
-import { InvalidCall, SystemClosed, UnknownMethod, words } from '../core/errors.ts'
+import { InvalidCall, SystemClosed, UnknownMethod } from '../core/errors.ts'
+import { RELEASE_9 } from '../core/peers/release.ts'
 import { keyed } from '../extension/hosted.ts'
 import { receiver, type Sends } from '../extension/host.ts'
-import { seal } from '../extension/recorded.ts'
-import { Feeder, handlerOf, type Wanted } from './feeder.ts'
+import { seal, unseal } from '../extension/recorded.ts'
+import { sites } from '../extension/routing.ts'
+import { Feeder, handlerOf, type Reference, type Wanted } from './feeder.ts'
 import type { NatsSettings } from './options.ts'
+import { callError } from './refusals.ts'
+import { FailureLog } from './retries.ts'
 import { identityOf } from './server.ts'
-import { refusalOf, senderOf, type Stored, streamAt, type StreamName, streamOf, Streams } from './streams.ts'
-import { type Said, Writer } from './writer.ts'
+import { senderOf, type Stored, streamAt, type StreamName, streamOf, Streams } from './streams.ts'
+import { type WaitingTurn, Writer, type WriterDeps } from './writer.ts'
 
 /** Besides STORE, what it is told, or asked. */
-export const [FEED, UNHANDLED, REMOVE] = ['~feed', '~unhandled', '~remove'] as const
+export const [FEED, UNHANDLED, REMOVE, LOAD] = ['~feed', '~unhandled', '~remove', '~load'] as const
 /** Writers that are kept, for those who may write again. */
 const MANY = 1_000
 /** Bytes, and messages, of one answer to UNHANDLED. */
@@ -36,44 +41,56 @@ class Way {
   readonly #cluster: string
   readonly #self: string
   readonly #settings: NatsSettings
+  readonly #writerDeps: WriterDeps
   readonly #writers = new Map<string, Writer>()
   readonly #feeders = new Map<string, Feeder>()
   #streams: Promise<Streams> | undefined
+  #turns = 0
   #isClosed = false
 
   constructor(ctx: Context) {
     this.#ctx = ctx
     const { node, thread } = receiver(ctx).core.platform
     this.#cluster = node!.cluster!
-    this.#self = `${node!.id}/${thread}`
+    // its numbers start at 1, so it shares no name with an earlier store of this thread
+    this.#self = `${node!.id}/${thread}/${randomUUID()}`
     this.#settings = node!.over!.options as NatsSettings
+    this.#writerDeps = {
+      open: () => this.open(),
+      pack: events => seal(ctx, events).bytes,
+      canReadParts: () => sites(ctx).every(({ release }) => release >= RELEASE_9),
+      log: new FailureLog(text => ctx.log.error(text)),
+    }
   }
   /** Rejects with SystemClosed at the end. */
   readonly open = (): Promise<Streams> => {
     if (this.#isClosed) return Promise.reject(new SystemClosed('the system is closed: nothing is stored any more'))
     const { node } = receiver(this.#ctx).core.platform
     const warn = (text: string): void => this.#ctx.log.warn(text)
-    const opened = (this.#streams ??= Streams.open(this.#settings, identityOf(node!), () => this.#stillOpen(), warn))
+    const opened = (this.#streams ??= Streams.open(this.#settings, identityOf(node!), why => this.#wait(why), warn))
     opened.catch(() => {
       if (this.#streams === opened) this.#streams = undefined // the next one tries again
     })
     return opened
   }
-  #stillOpen(): void {
+  #wait(why: string): void {
     if (this.#isClosed) throw new SystemClosed('the system is closed')
+    this.#writerDeps.log.report(`durable events wait: ${why}`, performance.now())
   }
-  /** `from`: who has numbered it; else it is one of this thread's turns. */
-  write(event: string, said: Said, from = this.#self): void {
+  /** The number of a turn of an actor on this thread that is not replicated. */
+  nextNumber(): number {
+    return ++this.#turns
+  }
+  /** `from`: the replicated actor that has numbered it; else it is one of this thread's turns. */
+  write(event: string, turn: WaitingTurn, from = this.#self): void {
     const key = `${event} ${from}`
     let writer = this.#writers.get(key)
     if (writer === undefined) {
-      const pack = (events: readonly Uint8Array[]): Uint8Array => seal(this.#ctx, events).bytes
-      const log = (text: string): void => this.#ctx.log.error(`event '${event}': ${text}`)
-      writer = new Writer(this.open, streamOf(this.#cluster, event), senderOf(from), pack, log)
+      writer = new Writer(this.#writerDeps, event, streamOf(this.#cluster, event), senderOf(from))
       this.#forgetIdle()
       this.#writers.set(key, writer)
     }
-    const written = writer.take(said)
+    const written = writer.take(turn)
     // an actor that waits for a promise is not ended with the others
     if (written !== undefined) this.#ctx.pipe(written, 'written')
   }
@@ -128,6 +145,20 @@ class Way {
     const stream = streamOf(this.#cluster, event, true)
     await this.#asked(stream, streams => streams.remove(stream, seq))
   }
+  /** An event that was put aside as a reference. Rejects with the reason if it cannot be had. */
+  async load(event: string, from: string | undefined, number: string, reference: Reference): Promise<Uint8Array> {
+    const [seq = 0, position = 0] = number.split('.').map(Number)
+    const message = await this.#asked(streamOf(this.#cluster, event, true), async streams => {
+      const source = await streams.source(this.#streamFor(event, from))
+      return await source.message(seq, reference.storedAt)
+    })
+    if (message === undefined) throw new InvalidCall('the stream does not have it any more')
+    if ('reason' in message) throw new InvalidCall(message.reason)
+    const events = unseal(this.#ctx, message) as Uint8Array[]
+    if (reference.isWholeMessage && events.length > 1)
+      throw new InvalidCall(`it stands for all ${events.length} events of its message, which only a new reader can get`)
+    return events[position - 1] ?? message.bytes
+  }
   /** For whoever waits: what goes wrong is said at once. */
   async #asked<T>(stream: StreamName, ask: (streams: Streams) => Promise<T>): Promise<T> {
     try {
@@ -135,7 +166,7 @@ class Way {
       await streams.make(stream)
       return await ask(streams)
     } catch (error) {
-      throw refusalOf(error) ?? new InvalidCall(`NATS does not answer: ${words(error)}`, { cause: error })
+      throw callError(error)
     }
   }
 
@@ -168,8 +199,9 @@ const store = behavior(import.meta, {
       switch (method) {
         case STORE: {
           const reply = ctx.later<void>()
-          const refused = (why: Error): void => reply.reject(why)
-          way.write(event, { events: args[0] as Uint8Array[], stored: () => reply.resolve(), refused })
+          const [stored, fail] = [(): void => reply.resolve(), (why: Error): void => reply.reject(why)]
+          const events = args[0] as Uint8Array[]
+          way.write(event, { number: way.nextNumber(), logTime: undefined, events, stored, fail })
           return reply
         }
         case FEED:
@@ -178,20 +210,25 @@ const store = behavior(import.meta, {
           return answer(ctx, way.unhandled(event, args[0] as number))
         case REMOVE:
           return answer(ctx, way.remove(event, args[0] as number))
+        case LOAD:
+          return answer(ctx, way.load(event, ...(args as [string | undefined, string, Reference])))
       }
       throw new UnknownMethod(`durable events have no '${method}'`, { method })
     },
     /** By whoever leads the replicas of an actor: it forgets what this has answered. */
-    routeOnce(ctx, event: string, from: string, number: number, _method: string, events: Uint8Array[]): unknown {
+    routeOnce(ctx, event: string, from: string, number: number, _method: string, ...args: unknown[]): unknown {
+      const [events, logTime] = args as [Uint8Array[], number?]
       const reply = ctx.later<void>()
       const stored = (): void => reply.resolve()
-      wayOf(ctx).write(event, { number, events, stored, refused: stored }, from)
+      wayOf(ctx).write(event, { number, logTime, events, stored, fail: undefined }, from)
       return reply
     },
     stopKey() {},
     written() {},
     ended: (ctx, reader: string) => ctx.state.way?.ended(reader),
   },
+  // a new leader tells all that its log still holds at once, and none of that may be dropped
+  mailbox: { capacity: 2 ** 30, bytes: 2 ** 40 },
   stopping: ctx => ctx.state.way?.close(),
 })
 

@@ -6,13 +6,14 @@
 // Invariants: the reader alone knows its place, and changes it in the turn that handles an event. So several feeders
 // may serve one reader, and each may end at any moment. A feeder holds a few MiB of events, however slow its reader is.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ConsumerMessages } from '@nats-io/jetstream'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, words } from '../core/errors.ts'
 import { type Onward, onward, type Place, type Reached } from './place.ts'
-import { type Source, stored } from './source.ts'
-import { refusalOf, senderOf, type Stored, type StreamName, type Streams, Unreachable } from './streams.ts'
+import { diagnose } from './refusals.ts'
+import { FailureLog, Retries } from './retries.ts'
+import type { Losses, Omitted, Source } from './source.ts'
+import { senderOf, type Stored, type StreamName, type Streams } from './streams.ts'
 
 /** The methods of a reader. */
 export const [READ, RETRY] = ['~read', '~retry'] as const
@@ -55,18 +56,27 @@ export interface Aside extends Failure {
   readonly from?: string | undefined
   /** ms since 1970 */
   readonly time: number
+  /** Set if `event` is empty, and has to be read from its stream. */
+  readonly reference?: Reference
+}
+/** What finds an event in its stream, with its number. */
+export interface Reference {
+  /** When its message was stored, in ms since 1970. */
+  readonly storedAt: number
+  /** The feeder could not get that message. Otherwise the event is only too large to be stored a second time. */
+  readonly wasOmitted: boolean
+  /** Nobody knew how many events the message has, so this entry stands for all of them. */
+  readonly isWholeMessage: boolean
 }
 
-/** Bytes of events that wait here, and of those that are given to the reader at once; and how many messages these are. */
-const [WAITING, AT_ONCE, MANY] = [4 * 1024 * 1024, 512 * 1024, 256]
+/** Of the error of an event that is put aside as a reference. */
+const MAX_ERROR_CHARS = 500
 /** How often an event is tried, and ms before the second time; then twice as long each time. */
 const [TRIES, AGAIN] = [5, 100]
-/** ms before a reader, or a server, that did not answer is asked again; and while another feeder serves the reader. */
-const [LATER, STANDBY] = [250, 1_000]
-/** ms before another cluster that does not answer is asked again, and after which the log says so. */
-const [AWAY, LONG] = [1_000, 10_000]
-/** ms before a server that has refused this node is asked again. */
-const REFUSED = 10_000
+/** ms to rest while another feeder serves the reader. */
+const STANDBY = 1_000
+/** For how long answers may be missing before the log says so. The line to another cluster fails more often. */
+const GRACE_MS = { own: 5_000, other: 10_000 } as const
 
 export class Feeder {
   readonly by: number | undefined
@@ -77,14 +87,14 @@ export class Feeder {
   readonly #open: () => Promise<Streams>
   readonly #pack: (value: unknown) => Uint8Array
   readonly #log: (text: string) => void
+  readonly #retries: Retries
+  readonly #losses: Losses = { seq: 0, count: 0 }
+  readonly #ending = new AbortController()
   #isOver = false
-  #inflow: Inflow | undefined
   /** Where the reader was last; what the stream is known by that this is a place in, and was when this one began. */
   #at: Place = [0, 0]
   #made = 0
   #before = 0
-  /** Since when another cluster has not answered, in ms since 1970; 0: the log has said so. */
-  #away: number | undefined
   #failing = ''
   #tries = 0
 
@@ -103,10 +113,11 @@ export class Feeder {
     this.#open = open
     this.#pack = pack
     this.#log = log
+    this.#retries = new Retries(new FailureLog(log), wanted.from === undefined ? GRACE_MS.own : GRACE_MS.other)
   }
   end(): void {
     this.#isOver = true
-    this.#inflow?.end()
+    this.#ending.abort()
   }
 
   /** Until the reader has ended, or another feeder is to serve it. Does not reject. */
@@ -115,7 +126,6 @@ export class Feeder {
       try {
         const streams = await this.#open()
         const source = await streams.source(this.#stream)
-        this.#away = undefined
         this.#made = 0 // so it says where it is, and no more
         const reached = await this.#read([])
         if (this.#isOver) return
@@ -124,69 +134,64 @@ export class Feeder {
         await this.#feed(streams, source, await onward(source, reached))
       } catch (error) {
         if (this.#isOver) return
-        await sleep(this.#explain(error as Error), undefined, { ref: false })
+        await this.#backOff(error)
       }
     }
   }
-  /** Gives after how many ms to try again. */
-  #explain(error: Error): number {
-    const why = refusalOf(error)
-    if (why !== undefined) this.#log(`${this.#reader.id} reads nothing: ${why.message}`)
-    if (why !== undefined) return REFUSED
-    if (this.#wanted.from === undefined) return LATER
-    if (error instanceof Unreachable) this.#wait(error.message)
-    return AWAY
-  }
-  #wait(why: string): void {
-    this.#away ??= Date.now()
-    if (this.#away === 0 || Date.now() - this.#away < LONG) return
-    this.#away = 0
-    this.#log(`${this.#reader.id} waits for cluster '${this.#wanted.from}': ${why}`)
+  async #backOff(error: unknown): Promise<void> {
+    const { kind, reason } = diagnose(error)
+    const { from } = this.#wanted
+    const state = kind === 'unanswered' && from !== undefined ? `waits for cluster '${from}'` : 'reads nothing'
+    await sleep(this.#retries.failed(kind, `${this.#reader.id} ${state}: ${reason}`), undefined, { ref: false })
   }
 
   async #feed(streams: Streams, source: Source, { from, made, warning }: Onward): Promise<void> {
     if (warning !== undefined) this.#log(`${this.#reader.id} ${warning}`)
     this.#made = made
-    const inflow = (this.#inflow = new Inflow(await source.read(from, WAITING)))
-    try {
-      while (!this.#isOver) {
-        const messages = await inflow.some()
-        if (this.#isOver || messages.length === 0) return
-        await this.#give(streams, messages)
-      }
-    } finally {
-      inflow.end()
+    for await (const messages of source.read(from, this.#losses, this.#ending.signal)) {
+      if (this.#isOver) return
+      if (messages.length === 0) this.#retries.succeeded()
+      else await this.#give(streams, messages)
     }
   }
   /** Until all of them are done. */
-  async #give(streams: Streams, messages: Stored[]): Promise<void> {
+  async #give(streams: Streams, given: readonly (Stored | Omitted)[]): Promise<void> {
+    const messages = given.map(message => ('bytes' in message ? message : this.#placeholder(message)))
     let aside: string | undefined
     while (messages.length > 0 && !this.#isOver) {
       const progress = await this.#read(messages, aside)
       const { at, failed, handled, made = this.#made } = progress
       if (made !== this.#made) throw new Error('another feeder has found that the stream is another one')
-      const isServed = handled === 0 && (at[0] !== this.#at[0] || at[1] !== this.#at[1])
+      const hasMoved = at[0] !== this.#at[0] || at[1] !== this.#at[1]
+      if (hasMoved) this.#retries.succeeded()
       this.#at = at
       aside = undefined
       messages.splice(0, progress.messages)
-      if (failed !== undefined) aside = await this.#failed(streams, failed)
-      else if (isServed) await sleep(STANDBY, undefined, { ref: false })
+      if (failed !== undefined) aside = await this.#failed(streams, failed, given[given.length - messages.length]!)
+      else if (hasMoved && handled === 0) await sleep(STANDBY, undefined, { ref: false })
     }
   }
+  /** Has empty events, which no reader can open. The reader fails on each, and so notes in its own state that they are aside. */
+  #placeholder({ seq, time, events = 1 }: Omitted): Stored {
+    return { seq, time, bytes: this.#pack(Array.from({ length: events }, () => new Uint8Array(0))) }
+  }
   /** Gives its number if it was put aside. */
-  async #failed(streams: Streams, failed: Failure): Promise<string | undefined> {
-    const { number, error, isFinal } = failed
+  async #failed(streams: Streams, failed: Failure, message: Stored | Omitted): Promise<string | undefined> {
+    const { number, isFinal } = failed
+    const wasOmitted = 'reason' in message
     this.#tries = number === this.#failing ? this.#tries + 1 : 1
     this.#failing = number
-    if (this.#tries < TRIES && !isFinal) {
+    if (this.#tries < TRIES && !isFinal && !wasOmitted) {
       await sleep(AGAIN * 2 ** (this.#tries - 1), undefined, { ref: false })
       return undefined
     }
     const { reader, handler, from } = this.#wanted
-    const aside: Aside = { ...failed, reader, handler, from, time: Date.now() }
-    await streams.make(this.#unhandled)
-    const event = `${reader.id} ${handler} ${this.#made} ${number}`
-    await streams.add(this.#unhandled, senderOf(event), this.#pack(aside))
+    const error = wasOmitted ? message.reason : failed.error
+    const aside: Aside = { ...failed, error, reader, handler, from, time: Date.now() }
+    const limit = await streams.make(this.#unhandled)
+    let bytes = this.#pack(aside)
+    if (wasOmitted || bytes.length > limit.bytes) bytes = this.#pack(asReference(aside, message))
+    await streams.add(this.#unhandled, senderOf(`${reader.id} ${handler} ${this.#made} ${number}`), bytes)
     this.#log(`${this.#reader.id}.${handler} could not handle event ${number}, which is put aside: ${error}`)
     return number
   }
@@ -205,56 +210,14 @@ export class Feeder {
           this.#log(`${this.#reader.id} reads nothing: ${words(error)}`)
         if (isGone) this.end()
         if (this.#isOver) throw error
-        await sleep(LATER, undefined, { ref: false })
+        await this.#backOff(error)
       }
     }
   }
 }
 
-/** What has come and was not given away yet. */
-class Inflow {
-  readonly #from: ConsumerMessages
-  #ready: Stored[] = []
-  #bytes = 0
-  #change = Promise.withResolvers<void>()
-  #hasEnded = false
-  #error: Error | undefined
-
-  constructor(from: ConsumerMessages) {
-    this.#from = from
-    void this.#fill()
-  }
-  async #fill(): Promise<void> {
-    try {
-      for await (const message of this.#from) {
-        this.#ready.push(stored(message))
-        this.#bytes += message.data.length
-        this.#tell()
-        while (this.#bytes > AT_ONCE && !this.#hasEnded) await this.#change.promise
-        if (this.#hasEnded) return
-      }
-    } catch (error) {
-      this.#error = error as Error
-    }
-    this.#hasEnded = true
-    this.#tell()
-  }
-  #tell(): void {
-    this.#change.resolve()
-    this.#change = Promise.withResolvers()
-  }
-  /** As many as belong together; none: there will be no more. Rejects where they cannot be read. */
-  async some(): Promise<Stored[]> {
-    while (this.#ready.length === 0 && !this.#hasEnded) await this.#change.promise
-    if (this.#ready.length === 0 && this.#error !== undefined) throw this.#error
-    const some = this.#ready.splice(0, MANY)
-    for (const { bytes } of some) this.#bytes -= bytes.length
-    this.#tell()
-    return some
-  }
-  end(): void {
-    this.#hasEnded = true
-    this.#tell()
-    void this.#from.close().catch(() => {})
-  }
+function asReference(aside: Aside, message: Stored | Omitted): Aside {
+  const wasOmitted = 'reason' in message
+  const reference = { storedAt: message.time!, wasOmitted, isWholeMessage: wasOmitted && message.events === undefined }
+  return { ...aside, error: aside.error.slice(0, MAX_ERROR_CHARS), event: new Uint8Array(0), reference }
 }

@@ -4,7 +4,7 @@
 // of lost ones, but not their time. Then the stream counts as another one, known by a greater number. A feeder says on
 // which one that is based, so of several that find the same only the first has the reader begin again. (When the stream
 // was made tells nothing: each server that has a replica says something else.)
-import type { Source } from './source.ts'
+import { isSameTime, type Source } from './source.ts'
 
 /** Where a reader is: in the message of that number, behind so many of its events. */
 export type Place = readonly [message: number, events: number]
@@ -28,7 +28,7 @@ export async function onward(source: Source, { at: [message], made, time = 0 }: 
   if (made === undefined) return { from: message, made: source.made } // it begins again by itself, or not at all
   if (message === 0) return { from: 1, made: made || source.made }
   const stored = time === 0 ? undefined : await source.timeOf(message)
-  const isThere = stored === undefined ? source.last >= message || source.isCopy : isSame(stored, time)
+  const isThere = stored === undefined ? source.last >= message || source.isCopy : isSameTime(stored, time)
   if (isThere) {
     const same = { from: message, made }
     if (source.first <= message + 1) return same
@@ -39,5 +39,3 @@ export async function onward(source: Source, { at: [message], made, time = 0 }: 
   const warning = `goes on with message ${from}, though it had read up to ${message}, which is gone: somebody has deleted the stream, or the NATS server has lost what it had confirmed, as after a power cut. Then let it sync always`
   return { from, made: Math.max(made + 1, source.made), warning }
 }
-/** The client rounds some of the times that it gives. */
-const isSame = (one: number, other: number): boolean => Math.abs(one - other) <= 1

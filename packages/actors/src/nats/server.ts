@@ -75,14 +75,18 @@ export async function connectTo(
   }
 }
 
-function optionsFor(client: Client, settings: NatsSettings, { cluster, name }: NodeIdentity): NodeConnectionOptions {
+/** Where a node may hear, whoever answers it. */
+export const inboxPrefixOf = ({ cluster, name }: NodeIdentity): string =>
+  `troupe.${token(cluster)}.n.${token(name)}.inbox`
+
+function optionsFor(client: Client, settings: NatsSettings, self: NodeIdentity): NodeConnectionOptions {
+  const { cluster, name } = self
   const { servers, credentials, tls } = settings
   const secured = tls !== undefined || servers.some(address => address.startsWith('tls:'))
   return {
     servers: [...servers],
     name: `troupe ${cluster} ${name}`,
-    // where a node may hear, whoever answers it
-    inboxPrefix: `troupe.${token(cluster)}.n.${token(name)}.inbox`,
+    inboxPrefix: inboxPrefixOf(self),
     noEcho: true,
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true,

@@ -5,17 +5,17 @@
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { Refusal } from '../core/errors.ts'
+import { Refusal, words } from '../core/errors.ts'
 import type { Sends } from '../extension/host.ts'
 import { unseal } from '../extension/recorded.ts'
-import { eventsOf, REMOVE, type Row, UNHANDLED } from './event-store.ts'
+import { eventsOf, LOAD, REMOVE, type Row, UNHANDLED } from './event-store.ts'
 import { type Aside, handlerOf, RETRY } from './feeder.ts'
 
 /** An event that a reader could not handle. */
 export interface UnhandledEvent<Data> {
   /** Its number in the stream: `17.1` is the first event of message 17. */
   readonly number: string
-  /** What the handler has thrown. */
+  /** What the handler has thrown, or why the event could not be brought to it. */
   readonly error: string
   /** What was emitted; `undefined` if it cannot be read here. */
   readonly data: Data
@@ -49,8 +49,11 @@ export async function* unhandled<Data>(system: Sends, event: EventKind<Data>): A
     for (const { seq, bytes } of rows) {
       from = seq + 1
       const aside = unseal(system, { bytes }) as Aside
-      const { number, error, event: sealed, reader, from: cluster, time } = aside
-      const data = opened(system, sealed) as Data
+      const { number, error, event: sealed, reader, from: cluster, time, reference } = aside
+      const load = async (): Promise<Uint8Array> =>
+        reference === undefined ? sealed : ((await store.askUnknown(LOAD, [cluster, number, reference])) as Uint8Array)
+      // fetching a message that has not arrived before may break the line again, so only a retry does that
+      const data = opened(system, reference?.wasOmitted === true ? sealed : await load().catch(() => sealed)) as Data
       const tell = (event?: Uint8Array): Promise<unknown> =>
         (reader as unknown as ActorRef).askUnknown(RETRY, [aside.handler, number, event])
       const remove = async (): Promise<void> => void (await store.askUnknown(REMOVE, [seq]))
@@ -59,7 +62,7 @@ export async function* unhandled<Data>(system: Sends, event: EventKind<Data>): A
         await tell().catch(() => {}) // a reader that has ended needs to know nothing
       }
       const retry = async (): Promise<void> => {
-        const why = (await tell(sealed)) as string | undefined
+        const why = (await load().then(tell, words)) as string | undefined
         if (why !== undefined) {
           const message = `event ${number} of '${event.name}' cannot be handled: ${why}`
           throw new Refusal('unhandled', undefined, { message })

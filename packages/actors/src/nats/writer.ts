@@ -1,130 +1,166 @@
-// What one sender has to say to a stream: one message at a time, each with all that has waited meanwhile.
+// Stores the events of one sender in a stream: one message at a time, each with all turns that have waited meanwhile.
 //
 // Nobody knows what has become of a message whose confirmation is lost. So the writer asks for the last one that the
-// stream has of this sender, and sends again what is behind that. Each message says which one it follows, and the
-// server refuses it behind another one.
+// stream has of this sender, and sends again what is behind that (duplicates.ts). Each message says which one it follows,
+// and the server refuses it behind another one.
 //
-// Invariants: what is taken is stored once, in order, however long the server is away, and whoever sends for the same
-// sender meanwhile. What waits for an answer hears that it is stored, or why it never will be; what is numbered already
-// is tried for ever, as whoever has numbered it would send it again.
+// Invariants: a turn is stored once and in order, however long the server is away, and whoever writes for the same sender
+// meanwhile. A turn whose caller waits is stored, or fails with the reason. A turn of a replicated actor has been
+// answered already, so it never fails: it is retried for ever, and stored in parts if it is too large for one message.
+import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
-import { refusalOf, type Sent, type StreamName, type Streams } from './streams.ts'
+import { countStored, nextSpan, type Sent, type Turn } from './duplicates.ts'
+import { isUnfinished, TIME_BYTES } from './labels.ts'
+import { Blocked, callError, diagnose } from './refusals.ts'
+import { type FailureLog, Retries } from './retries.ts'
+import type { SizeLimit, StreamName, Streams } from './streams.ts'
 
-/** Bytes, and events, of a message that holds what several turns have said. */
-const [LARGE, MANY] = [256 * 1024, 1_000]
-/** ms between two attempts; and after a server has refused what it may accept once somebody has changed its settings. */
-const [AGAIN, LATER] = [50, 5_000]
+const MAX_EVENTS_PER_BATCH = 1_000
+/** What msgpack needs to list one event, at most. */
+const EVENT_OVERHEAD_BYTES = 5
+const MIN_PART_BYTES = 128
+/** A larger turn is stored in parts even if it fits: a request for a message's headers returns its body, too. */
+const MAX_WHOLE_BYTES = 8 * 2 ** 20
+/** For how long answers may be missing before the log says so. It is less than the default deadline of an ask. */
+const GRACE_MS = 2_000
 
-/** What a turn has said. */
-export interface Said {
-  /** By its sender; undefined: the writer numbers it. */
-  readonly number?: number
-  readonly events: readonly Uint8Array[]
+export interface WaitingTurn extends Turn {
   stored(): void
-  refused(why: Error): void
+  /** Fails the turn's call. Undefined for a replicated actor. */
+  readonly fail: ((why: Error) => void) | undefined
 }
-interface Message {
-  readonly number: number
-  readonly bytes: Uint8Array
-  readonly all: readonly Said[]
+export interface WriterDeps {
+  readonly open: () => Promise<Streams>
+  readonly pack: (events: readonly Uint8Array[]) => Uint8Array
+  /** Whether each node of the cluster can read a message that is stored in parts. */
+  readonly canReadParts: () => boolean
+  readonly log: FailureLog
 }
 
 export class Writer {
-  readonly #open: () => Promise<Streams>
+  readonly #deps: WriterDeps
+  readonly #event: string
   readonly #stream: StreamName
   readonly #sender: string
-  readonly #pack: (events: readonly Uint8Array[]) => Uint8Array
-  readonly #log: (text: string) => void
-  #waiting: Said[] = []
-  /** Undefined: it has to be asked for. */
+  readonly #retries: Retries
+  #waiting: WaitingTurn[] = []
+  /** The sender's last message, if this writer has sent it and nothing has failed since. */
   #last: Sent | undefined
   #isRunning = false
 
-  constructor(
-    open: () => Promise<Streams>,
-    stream: StreamName,
-    sender: string,
-    pack: (events: readonly Uint8Array[]) => Uint8Array,
-    log: (text: string) => void,
-  ) {
-    this.#open = open
+  constructor(deps: WriterDeps, event: string, stream: StreamName, sender: string) {
+    this.#deps = deps
+    this.#event = event
     this.#stream = stream
     this.#sender = sender
-    this.#pack = pack
-    this.#log = log
+    this.#retries = new Retries(deps.log, GRACE_MS)
   }
 
   get isIdle(): boolean {
     return !this.#isRunning
   }
   /** Gives a promise where it begins to write: until all is stored, or refused. It does not reject. */
-  take(said: Said): Promise<void> | undefined {
-    this.#waiting.push(said)
+  take(turn: WaitingTurn): Promise<void> | undefined {
+    this.#waiting.push(turn)
     if (this.#isRunning) return undefined
     this.#isRunning = true
     return this.#run()
   }
   async #run(): Promise<void> {
-    let message: Message | undefined
-    while (message !== undefined || this.#waiting.length > 0) {
+    while (this.#waiting.length > 0) {
       try {
-        const streams = await this.#open()
-        await streams.make(this.#stream)
-        this.#last ??= await streams.last(this.#stream, this.#sender)
-        message ??= this.#next(this.#last, streams.most)
-        if (message === undefined) continue
-        if (message.number > this.#last.number)
-          this.#last = await streams.send(this.#stream, this.#sender, this.#last, message.number, message.bytes)
-        for (const said of message.all) said.stored()
-        message = undefined
+        await this.#storeNext(await this.#deps.open())
+        this.#retries.succeeded()
       } catch (error) {
         this.#last = undefined
-        const why = error instanceof SystemClosed ? error : refusalOf(error)
-        // what its sender has numbered may have been stored in part by somebody else who speaks for that
-        if (why !== undefined || message?.all[0]!.number !== undefined) {
-          this.#waiting.unshift(...(message?.all ?? []))
-          message = undefined
-        }
-        if (why !== undefined) this.#refuse(why)
-        if (why instanceof SystemClosed) return
-        if (this.#waiting.length > 0 || message !== undefined) await sleep(why === undefined ? AGAIN : LATER)
+        if (error instanceof SystemClosed) return this.#failCalls(error)
+        const { kind, reason } = diagnose(error)
+        if (kind === 'permanent') this.#failCalls(callError(error))
+        if (this.#waiting.length === 0) break
+        const delay = this.#retries.failed(kind, `event '${this.#event}': events wait to be stored: ${reason}`)
+        await sleep(delay, undefined, { ref: false })
       }
     }
     this.#isRunning = false
   }
-
-  /** Of what waits, as much as belongs into one message; nothing, if the stream has all of it. */
-  #next({ number: last }: Sent, most: number): Message | undefined {
-    const all: Said[] = []
-    const events: Uint8Array[] = []
-    let bytes = 0
-    while (this.#waiting.length > 0) {
-      const said = this.#waiting[0]!
-      const size = said.events.reduce((sum, event) => sum + event.length + 5, 0)
-      if (all.length > 0 && (bytes + size > Math.min(LARGE, most) || events.length + said.events.length > MANY)) break
-      this.#waiting.shift()
-      if (said.number !== undefined && said.number <= last) said.stored()
-      else if (size > most) this.#tooLarge(said, size, most)
-      else {
-        all.push(said)
-        for (const event of said.events) events.push(event)
-        bytes += size
-      }
-    }
-    if (all.length === 0) return undefined
-    return { number: all.at(-1)!.number ?? last + 1, bytes: this.#pack(events), all }
-  }
-  #tooLarge(said: Said, size: number, most: number): void {
-    const text = `the events of a turn have ${size} bytes, and the NATS server takes ${most} (max_payload): emit less in a turn, or raise that`
-    if (said.number !== undefined) this.#log(`${text}. They are lost`)
-    said.refused(new InvalidCall(text))
-  }
-  #refuse(why: Error): void {
+  #failCalls(why: Error): void {
     const all = this.#waiting
-    this.#waiting = all.filter(({ number }) => number !== undefined)
-    if (this.#waiting.length > 0 && !(why instanceof SystemClosed))
-      this.#log(`events wait to be stored: ${why.message}`)
-    for (const said of all) if (said.number === undefined) said.refused(why)
+    this.#waiting = all.filter(({ fail }) => fail === undefined)
+    for (const { fail } of all) fail?.(why)
   }
+  #confirm(count: number): void {
+    for (const turn of this.#waiting.splice(0, count)) turn.stored()
+  }
+
+  /** Settles the first turns that wait, or finds that a limit was raised, or rejects. */
+  async #storeNext(streams: Streams): Promise<void> {
+    const limit = await streams.make(this.#stream)
+    const last = this.#last ?? (await streams.last(this.#stream, this.#sender))
+    const first = this.#waiting[0]!
+    // a turn behind a new one is new as well
+    if (last !== this.#last || first.number <= last.number) {
+      const stored = await countStored(this.#waiting, last, seq => streams.sentFrom(this.#stream, this.#sender, seq))
+      if (stored > 0) return this.#confirm(stored)
+    }
+    const fits = sizeOf(first) <= limit.bytes
+    if (fits && (sizeOf(first) <= MAX_WHOLE_BYTES || !this.#deps.canReadParts()))
+      return await this.#storeBatch(streams, last, limit)
+    if (fits || first.fail === undefined) return await this.#storeInParts(streams, last, limit)
+    const current = await streams.refreshLimit(this.#stream) // somebody may have followed the advice below
+    if (sizeOf(first) <= current.bytes) return
+    this.#waiting.shift()
+    const text = `the events of a turn have ${sizeOf(first)} bytes, and ${describe(current)}`
+    first.fail(new InvalidCall(`${text}: emit less in a turn, or raise that`))
+  }
+
+  async #storeBatch(streams: Streams, last: Sent, limit: SizeLimit): Promise<void> {
+    const turns = batchOf(this.#waiting, Math.min(streams.batchBytes, limit.bytes))
+    const events = turns.flatMap(turn => turn.events)
+    const labels = { number: turns.at(-1)!.number, events: events.length, span: nextSpan(turns, last) }
+    this.#last = await streams.send(this.#stream, this.#sender, last, labels, this.#deps.pack(events))
+    this.#confirm(turns.length)
+  }
+
+  /** Continues behind the parts that an earlier attempt, or an earlier leader, has stored of the same body. */
+  async #storeInParts(streams: Streams, last: Sent, limit: SizeLimit): Promise<void> {
+    const turn = this.#waiting[0]!
+    const tooLarge = `a turn has emitted ${sizeOf(turn)} bytes, and ${describe(limit)}`
+    if (limit.bytes < MIN_PART_BYTES || !this.#deps.canReadParts()) {
+      if ((await streams.refreshLimit(this.#stream)).bytes > limit.bytes) return
+      const advice = limit.bytes < MIN_PART_BYTES ? '' : ', or update all nodes so that it can be stored in parts'
+      throw new Blocked(`${tooLarge}: raise that${advice}`)
+    }
+    const body = this.#deps.pack(turn.events)
+    const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22)
+    const begun = isUnfinished(last) && last.part!.digest === digest ? last.part! : undefined
+    let firstSeq = begun === undefined ? 0 : begun.firstSeq || last.seq
+    // until its last part is stored, the turn does not count; one time is all that the headers have room for
+    const unchanged = { number: last.number, span: last.span && { ...last.span, times: last.span.times.slice(-1) } }
+    for (let start = begun?.end ?? 0; start < body.length;) {
+      const end = Math.min(start + Math.min(streams.batchBytes, limit.bytes), body.length)
+      const { number, span } = end < body.length ? unchanged : { number: turn.number, span: nextSpan([turn], last) }
+      const labels = { number, span, events: turn.events.length, part: { digest, end, total: body.length, firstSeq } }
+      last = this.#last = await streams.send(this.#stream, this.#sender, last, labels, body.subarray(start, end))
+      firstSeq ||= last.seq
+      start = end
+    }
+    this.#confirm(1)
+  }
+}
+
+const sizeOf = ({ events }: Turn): number => events.reduce((sum, { length }) => sum + length + EVENT_OVERHEAD_BYTES, 0)
+const describe = ({ bytes, setting }: SizeLimit): string =>
+  `the ${setting === 'max_payload' ? 'NATS server' : 'stream'} takes ${bytes} (${setting})`
+
+/** The first turn, and those behind it that fit. A leader that is elected again repeats turns, which ends the batch. */
+function batchOf(waiting: readonly Turn[], maxBytes: number): readonly Turn[] {
+  let [count, bytes, events] = [1, sizeOf(waiting[0]!), waiting[0]!.events.length]
+  for (; count < waiting.length; count++) {
+    const [previous, turn] = [waiting[count - 1]!, waiting[count]!]
+    bytes += sizeOf(turn) + (turn.logTime === previous.logTime ? 0 : TIME_BYTES)
+    events += turn.events.length
+    if (bytes > maxBytes || events > MAX_EVENTS_PER_BATCH || turn.number <= previous.number) break
+  }
+  return waiting.slice(0, count)
 }

@@ -1,0 +1,68 @@
+// Streams of durable events that this release shares with release 8.
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { replicated } from '@troupe/paxos'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { hasNats, JETSTREAM, type NatsServer } from '../../packages/actors/test/fixtures/nats-server.ts'
+import { checkOut, missing, PREVIOUS } from '../mixed/releases.ts'
+import { root } from '../run.ts'
+import { archiving, author } from './actors.ts'
+import type { Request } from './earlier-node.ts'
+import { expectLine, expectNotes, newFolder, PATIENT, startNode, startServer } from './lab.ts'
+
+async function startEarlier({ url }: NatsServer, name: string, dataDir: string) {
+  const folder = newFolder()
+  await checkOut(folder, PREVIOUS)
+  symlinkSync(join(root, 'node_modules/@nats-io'), join(folder, 'node_modules/@nats-io'))
+  mkdirSync(join(folder, 'events'))
+  for (const file of ['actors.ts', 'earlier-node.ts'])
+    cpSync(join(import.meta.dirname, file), join(folder, 'events', file))
+  const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(VITEST|NODE_)/.test(key)))
+  const child = fork(join(folder, 'events/earlier-node.ts'), [url, name, dataDir], { env, execArgv: [] })
+  const ended = once(child, 'exit')
+  const kill = async (): Promise<void> => void (child.kill('SIGKILL'), await ended)
+  onTestFinished(kill)
+  await once(child, 'message')
+  const ask = async (...request: Request): Promise<unknown> => {
+    child.send(request)
+    return (await once(child, 'message'))[0]
+  }
+  return { ask, kill }
+}
+
+describe.skipIf(!hasNats || (await missing()) !== undefined)('with release 8', () => {
+  test('its killed folder stores nothing twice, and its backup loses nothing', async () => {
+    const [server, folder] = [await startServer(), newFolder()]
+    const earlier = await startEarlier(server, 'a', join(folder, 'data'))
+    await earlier.ask('note', 'a')
+    await earlier.ask('backup', join(folder, 'backup'))
+    for (const name of ['b', 'c', 'd']) await earlier.ask('note', name)
+    const all = ['a', 'b', 'c', 'd']
+    await expect.poll(() => earlier.ask('notes'), PATIENT).toEqual(all)
+    cpSync(join(folder, 'backup'), join(folder, 'second'), { recursive: true })
+    await earlier.kill()
+    for (const dataDir of ['backup/a', 'data', 'second/a']) {
+      const { system } = await startNode(server, { dataDir: join(folder, dataDir) })
+      await (await system.spawn(replicated(author, { replicas: 1 }))).ask.note(dataDir)
+      all.push(dataDir)
+      await expectNotes(await system.spawn(archiving), all)
+      await system.close()
+    }
+  })
+
+  test('its readers get what this release stores, and parts wait until it has left', async () => {
+    const server = await startServer(`max_payload: 64KB\n${JETSTREAM}`)
+    const { system, log } = await startNode(server)
+    const group = await system.spawn(replicated(author, { replicas: 1, durable: false }))
+    const earlier = await startEarlier(server, 'b', newFolder())
+    await (await system.spawn(author)).ask.note('plain')
+    await group.ask.note('replicated')
+    await expect.poll(() => earlier.ask('notes'), PATIENT).toEqual(['plain', 'replicated'])
+    await group.ask.note('large', 100_000)
+    await expectLine(log, /or update all nodes so that it can be stored in parts/)
+    await earlier.ask('leave')
+    await expectNotes(await system.spawn(archiving), ['plain', 'replicated', 'large:100000'])
+  })
+})
