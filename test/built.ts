@@ -14,9 +14,10 @@ const loaded = new Map<string, string[]>()
 function loadedBy(file: string): string[] {
   const known = loaded.get(file)
   if (known !== undefined) return known
-  const text = existsSync(join(root, file)) ? readFileSync(join(root, file), 'utf8') : ''
+  const text = readFileSync(join(root, file), 'utf8')
   const named = text.matchAll(/^(?:import|export) (?!type )[^'"`;=]*'(\.[^']+\.ts)'|\bimport\('(\.[^']+\.ts)'\)/gm)
-  const files = [...named].map(([, always, later]) => join(dirname(file), (always ?? later)!))
+  const paths = [...named].map(([, always, later]) => join(dirname(file), (always ?? later)!))
+  const files = paths.filter(path => existsSync(join(root, path))) // an import in a string may name no file
   loaded.set(file, files)
   return files
 }
