@@ -96,6 +96,22 @@ test('after a restart a key wakes for its timer, and other keys sleep', async ()
   expect([...cluster.ran]).toEqual(['accounts/soon'])
 })
 
+test('a key of three nodes wakes on two of them, sleeps again, and answers the next call', async () => {
+  const cluster = new Cluster()
+  const first = await cluster.start('a')
+  for (const name of ['b', 'c']) await cluster.start(name)
+  await (await accountsOf(first, 3))('ann').ask.addLater(5_000, 5)
+  await cluster.close('c', 'b', 'a')
+  cluster.logged.length = 0
+  await cluster.start('b')
+  const c = await cluster.start('c')
+  await expect.poll(() => cluster.logged, SLOW).toContain('ann got 5')
+  const supervisor = { name: 'warden(replica(account))' } as typeof account
+  expect(await c.lookup(supervisor, 'accounts/ann')).toBeDefined()
+  await expect.poll(() => c.lookup(supervisor, 'accounts/ann'), SLOW).toBeUndefined()
+  expect(await (await accountsOf(c, 3))('ann').ask.add(1)).toBe(6)
+})
+
 test('after a restart a key sends the tell that it owes, once the receiver can be reached', async () => {
   const cluster = new Cluster()
   const a = await cluster.start('a')

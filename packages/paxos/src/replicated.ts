@@ -4,6 +4,7 @@
 // Invariant: options that cannot be are refused here, before anything has begun; those of a group that is there already
 // change nothing.
 import {
+  ActorStopped,
   after,
   type AnyBehavior,
   type AnyRef,
@@ -163,8 +164,9 @@ async function open(
     try {
       return await attempt(system, b, { ...spec, group, options }, init, key)
     } catch (error) {
-      // a node that is lost meanwhile is no reason to fail: others take its part
-      if (!isPassing(error) || clock(system) > until) throw error
+      // a node that is lost meanwhile is no reason to fail: others take its part; nor is a key that has just gone to sleep
+      const mayPass = isPassing(error) || (key !== undefined && error instanceof ActorStopped)
+      if (!mayPass || clock(system) > until) throw error
     }
     await select({ later: after(AGAIN) })
   }

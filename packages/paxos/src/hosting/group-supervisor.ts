@@ -4,7 +4,8 @@
 // Invariants: only the supervisor founds a group or changes its replicas, and there is one, as a name has one owner. It
 // founds one only where each node that is up has said that it has nothing of it, and enough are up (founders.ts).
 // It ends no replica of another founding: that has data which nobody else has. What it keeps is what others
-// wait for: each replica watches it, and makes another one should it be lost.
+// wait for: each replica watches it, and makes another one should it be lost. It ends with a key that its
+// nodes have woken, once that has nothing to do.
 import {
   type AnyBehavior,
   type Behavior,
@@ -21,6 +22,7 @@ import { GroupRefused, isPassing } from './group-errors.ts'
 import { findOrSpawn, nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { isDone, type MemberChange, nextStep, type Step } from './reconfiguration.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { askStore, nodesWithQueries } from './store-queries.ts'
 import {
   endReplica,
   type GroupReport,
@@ -55,6 +57,10 @@ interface State {
   isCalm?: boolean
   /** How many looks in a row have lacked an answer of a node or replica that is up. */
   unanswered?: number
+  /** Somebody has opened or called the group since this supervisor started. */
+  isOpened?: true
+  /** How many looks have found all replicas. */
+  calmLooks?: number
   /** The log has said that there are two groups of this name. */
   isTwinTold?: boolean
   /** The next glance at whether that is so; there is one whenever other nodes are there, too. */
@@ -135,6 +141,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
 
 async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec): Promise<void> {
   const { group } = wanted
+  ctx.state.isOpened = true
   if (ctx.state.isCalm === true) return // as most who open a group only want to find it
   let seen = await groupStatus(ctx, kind, group, true)
   if (seen.members.length === 0 && seen.silent.length > 0)
@@ -211,11 +218,34 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const step = nextStep({ voters, running, lost }, pendingChanges(ctx, group, voters))
   if (!isSure || step !== undefined) lookIn(ctx, SOON)
   else if (isComplete(seen) && state.wanted.length === 0) {
+    if (canSleep(ctx, seen)) return await sleep(ctx, group, seen)
     for (const { ref } of seen.report.replicas) ctx.watch(ref, 'look')
     state.isCalm = true
-    lookIn(ctx, leader.spec.options.isKeyed === true ? KEY_CALM_MS : CALM)
+    lookIn(ctx, leader.spec.options.isKeyed === true ? keyCalmDelay(state) : CALM)
   }
   if (isSure && step !== undefined) await takeStep(ctx, kind, seen, step)
+}
+/** A key that nobody has opened was woken by its nodes, and may soon have nothing left to do. */
+function keyCalmDelay(state: State): number {
+  state.calmLooks = (state.calmLooks ?? 0) + 1
+  return state.isOpened === true ? KEY_CALM_MS : Math.min(LOOK * 2 ** (state.calmLooks - 1), KEY_CALM_MS)
+}
+/** A node of release 8 would fail to open a key whose supervisor stops meanwhile. */
+function canSleep(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
+  if (ctx.state.isOpened === true || nodesWithQueries(ctx).length < sites(ctx).length) return false
+  return replicas.every(one => one.isIdle === true && one.decided === decided)
+}
+/**
+ * Each replica writes its wake note as it stops, and the next call starts them again. A call that has come just before
+ * may have set a timer: then the next look starts them.
+ */
+async function sleep(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
+  await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
+  const ask = async ({ node }: { node: string }): Promise<unknown[]> =>
+    await askStore(await nodeReplicasOf(ctx, node), { for: 'schedule', group })
+  if ((await Promise.all(replicas.map(ask))).flat().length === 0) return ctx.stop()
+  ctx.state.isOpened = true
+  lookIn(ctx, 0)
 }
 /** Members of another group of the same name, which was founded while the nodes of one of them were down. */
 function strangersTo(ctx: SupervisorContext, own: ReplicaSpec, members: readonly ReplicaSpec[]): string[] {

@@ -54,6 +54,8 @@ interface State {
   relays: Relays | undefined
   /** Writes a last snapshot. It takes the context of the `stopping` hook, as that of the replica's life has ended. */
   close: ((hook: ReplicaContext) => Promise<void>) | undefined
+  /** A client has asked it who leads, as each one does. */
+  isCalled?: true
   /** The next tick, if that is known: one that has come along takes the place of any other. */
   next: Timer | undefined
 }
@@ -135,6 +137,8 @@ export interface ReplicaReport {
   readonly writes: number
   /** For a leader: how many entries each voter is behind. */
   readonly lag: Readonly<Record<string, number>>
+  /** Set on the replica of a key that nobody has called since it started, and that has nothing to do. */
+  readonly isIdle?: true
 }
 
 /** A backup asks for the state, from this node; undefined where the process is none. */
@@ -176,6 +180,7 @@ const handlers: Handlers = {
     after(ctx)
   },
   leads(ctx, isCutOff) {
+    ctx.state.isCalled = true
     ctx.state.driver!.leads(client(ctx))
     if (isCutOff === true) ctx.state.relays!.request(client(ctx))
     after(ctx)
@@ -340,15 +345,7 @@ function begin(
     return leader === undefined || leader === spec.member ? undefined : (peers.get(leader) as Ref<Entry> | undefined)
   })
   const effects = new SideEffects(name, self as AnyRef, ctx, machine, logTime, command => propose(ctx, command))
-  const patient = onNode.with({ deadline: DISK })
-  // packed votes are for threads of this process: another one may be of a release that does not know them
-  const stores = isBesideDisk(ctx) ? packedEffect : (effect: StoreEffect<Sealed>) => effect
-  const write = (writes: readonly StoreEffect<Sealed>[]): Promise<void> => {
-    const last = writes.findLast(effect => effect.do === 'snapshot')
-    const wake = last && wakeNoteAt(last.snapshot, spec, driver, now())
-    if (wake === undefined) return patient.ask.write(spec.member, writes.map(stores))
-    return patient.ask.write(spec.member, writes.map(stores), wake)
-  }
+  const write = writerOf(ctx, onNode, snapshot => wakeNoteAt(snapshot, spec, driver, now()))
   const life = now()
   const one = running(ctx, inner)
   let led: string | undefined
@@ -381,6 +378,23 @@ function begin(
   sites(ctx, 'tick')
 }
 
+/** Gives what writes to the node's store. A snapshot takes its wake note along. */
+function writerOf(
+  ctx: ReplicaContext,
+  onNode: Ref<NodeReplicas>,
+  wakeNote: (snapshot: Snapshot) => WakeNote | undefined,
+): (writes: readonly StoreEffect<Sealed>[]) => Promise<void> {
+  const { member } = ctx.state.spec
+  const patient = onNode.with({ deadline: DISK })
+  // packed votes are for threads of this process: another one may be of a release that does not know them
+  const stores = isBesideDisk(ctx) ? packedEffect : (effect: StoreEffect<Sealed>) => effect
+  return writes => {
+    const last = writes.findLast(effect => effect.do === 'snapshot')
+    const wake = last && wakeNote(last.snapshot)
+    const effects = writes.map(stores)
+    return wake === undefined ? patient.ask.write(member, effects) : patient.ask.write(member, effects, wake)
+  }
+}
 /** Undefined if the replica has gone on since that snapshot: another one follows. */
 function wakeNoteAt({ slot }: Snapshot, spec: ReplicaSpec, driver: ReplicaDriver, now: number): WakeNote | undefined {
   const { status } = driver.replica
@@ -428,11 +442,27 @@ function after(ctx: ReplicaContext): void {
   if (!driver!.isHeld) effects!.carryOut()
 }
 
-function report({ spec, driver }: State): ReplicaReport {
-  const { role, leader, promised, epoch, voters, decided, sessions, acked } = driver!.replica.status
+function report({ spec, driver, isCalled }: State): ReplicaReport {
+  const { status } = driver!.replica
+  const { role, leader, promised, epoch, voters, decided, sessions, acked } = status
+  const isUnused = isCalled !== true && spec.isDurable && decided === status.last
+  const isIdle = isUnused && wakeNoteOf(spec, driver!.machine, status, 0)?.at === Infinity
   const lag = Object.fromEntries([...acked].map(([member, upTo]) => [member, decided - Math.min(decided, upTo)]))
   const ballot = promised === undefined ? 'none' : `${promised.epoch ?? 0}.${promised.round} of ${promised.node}`
   const { member } = spec
   const { writes } = driver!
-  return { member, node: nodeOf(member), role, leader, ballot, decided, epoch, voters, sessions, writes, lag }
+  return {
+    member,
+    node: nodeOf(member),
+    role,
+    leader,
+    ballot,
+    decided,
+    epoch,
+    voters,
+    sessions,
+    writes,
+    lag,
+    ...(isIdle && { isIdle }),
+  }
 }

@@ -27,7 +27,7 @@ export interface NodeData {
   readonly hasReplicas: boolean
 }
 export type StoreQuery =
-  | { readonly for: 'schedule' }
+  | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'logs'; readonly group: string }
   | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
 interface Answers {
@@ -65,7 +65,7 @@ export async function answerQuery(holdings: Holdings, query: StoreQuery): Promis
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   switch (query.for) {
     case 'schedule':
-      return specs()
+      return (query.group === undefined ? specs() : [...(seats.get(query.group)?.values() ?? [])])
         .map(spec => ({ spec, at: wakeTime(store!, spec) }))
         .filter(({ at }) => at < Infinity)
     case 'logs':
