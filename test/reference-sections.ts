@@ -61,7 +61,7 @@ const actors: Package = {
     },
     {
       title: 'The system',
-      whole: ['System', 'RemoteCluster', 'UpgradeOptions', 'Upgraded', 'Drained', 'Member', 'Health'],
+      whole: ['System', 'CloseOptions', 'RemoteCluster', 'UpgradeOptions', 'Upgraded', 'Drained', 'Member', 'Health'],
       rows: ['MemberState'],
     },
     {
@@ -125,7 +125,7 @@ const actors: Package = {
     { title: 'Events', whole: ['Events'] },
     {
       title: 'Errors',
-      whole: ['TroupeError', 'MoveFailed', 'NotSendable', 'refusal'],
+      whole: ['TroupeError', 'MoveFailed', 'NotSendable', 'CloseIncomplete', 'CutOff', 'refusal'],
       rows: [
         'Refusal',
         'RefusalKind',
@@ -162,7 +162,18 @@ const http: Package = {
     {
       title: 'Doors and gateways',
       text: 'From `@troupe/actors/http`.',
-      whole: ['door', 'DoorOptions', 'gateway', 'GatewayOptions', 'Gateway', 'Limits', 'serve', 'Fetching', 'Server'],
+      whole: [
+        'door',
+        'DoorOptions',
+        'gateway',
+        'GatewayOptions',
+        'CallerInfo',
+        'Gateway',
+        'Limits',
+        'serve',
+        'Fetching',
+        'Server',
+      ],
       rows: ['anyone', 'Allowed', 'Door', 'AnyDoor', 'Problem', 'SaysNotWhatItTakes', 'StaysInside'],
     },
   ],
@@ -178,6 +189,7 @@ const client: Package = {
       rows: [
         'Client',
         'Remotes',
+        'FeedState',
         'CallError',
         'NeedsItsType',
         'Stop',
@@ -187,6 +199,17 @@ const client: Package = {
         'TroupeError',
         'Ran',
       ],
+    },
+  ],
+}
+
+const react: Package = {
+  of: 'actors/react',
+  sections: [
+    {
+      title: 'React',
+      text: 'From `@troupe/actors/react`. The guide is [react.md](react.md).',
+      whole: ['useLive', 'useEvents', 'FeedResult', 'LiveResult', 'EventsOptions', 'EventsResult'],
     },
   ],
 }
@@ -478,6 +501,7 @@ export const packages: readonly Package[] = [
   overNats,
   http,
   client,
+  react,
   metrics,
   testing,
   ring,
