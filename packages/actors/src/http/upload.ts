@@ -43,11 +43,17 @@ export class Upload {
         await select({ sent: channel.sending(new Uint8Array(piece as Uint8Array)) }, { signal })
       channel.close()
     } catch (error) {
-      const reason = error instanceof Denied && error.status === 413 ? 'content-too-large' : 'interrupted'
-      channel
-        .send(reason)
-        .then(() => channel.close())
-        .catch(() => {}) // the channel has ended with the system
+      void interrupt(channel, error instanceof Denied && error.status === 413 ? 'content-too-large' : 'interrupted')
     }
+  }
+}
+
+/** Waits until the handler reads, which may be never. So it stands outside the class, where it holds nothing else. */
+async function interrupt(channel: Channel<unknown>, reason: string): Promise<void> {
+  try {
+    await channel.send(reason)
+    channel.close()
+  } catch {
+    // the channel has ended with the system
   }
 }
