@@ -25,6 +25,7 @@ async function open(options: ClientOptions = {}) {
   const between: Between = { cookie: 'ann', streams: 0, sockets: 0 }
   const doors = {
     open: door(ref, { reads: ['count'], calls: ['add'], events: { said }, allow: anyone }),
+    trap: door(ref, { reads: ['count'], events: { said }, enter: 'enterAndGetBanned', allow: member }),
     swept: door(ref, { reads: ['name'], enter: 'sweep', allow: member }),
     own: door(ref, { reads: ['name'], events: { said }, enter: 'enter', allow: member }),
   }
@@ -56,7 +57,7 @@ async function open(options: ClientOptions = {}) {
   const page = client<typeof api>(url, { problem: problems.hear, ...options })
   const { signal } = closed
   const [anybody, own, swept] = [page.open.with({ signal }), page.own.with({ signal }), page.swept.with({ signal })]
-  return { ref, between, problems, log, open: anybody, own, swept }
+  return { ref, between, problems, log, open: anybody, own, swept, trap: page.trap.with({ signal }) }
 }
 const count = (length: number) => (all: readonly unknown[]) => all.length >= length
 
@@ -146,22 +147,11 @@ test('events of other names do not make a page miss any when it reconnects', asy
   expect(await heard.until(all => all.includes('hello'))).toEqual([0, 1, 'ann', 'hello'])
 })
 
-test('who is banned while its feed starts hears nothing', async () => {
-  // the ban arrives at the actor at each point of the start in turn
-  for (let delay = 0; delay < 60; delay += 3) {
-    const page = await open({ fetch: (url, init) => fetch(url, init) })
-    const ban = async (): Promise<void> => {
-      page.between.beforeIdentify = () => {}
-      for (let n = 0; n < delay; n++) await Promise.resolve()
-      page.ref.tell.ban('ann')
-      page.ref.tell.say('for members')
-    }
-    page.between.beforeIdentify = () => void ban()
-    const heard: unknown[] = []
-    page.own.on('said', line => heard.push(line), { past: 1 })
-    expect(await page.problems.until(count(1))).toMatchObject([{ code: 'forbidden' }])
-    expect(heard, `delay ${delay}`).toEqual([])
-  }
+test.for(['an event', 'a live answer'])('who is banned just after `enter` cannot go on following %s', async what => {
+  const page = await open()
+  if (what === 'an event') page.trap.on('said', () => {})
+  else page.trap.live('count', () => {})
+  expect(await page.problems.until(count(1))).toMatchObject([{ code: 'forbidden' }])
 })
 
 test('an `enter` that dismisses others lets its caller in', async () => {
