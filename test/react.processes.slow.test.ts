@@ -13,7 +13,11 @@ import { app } from './fixtures/react-page.ts'
 /** With React's development build, as only that has the checks of StrictMode and of hydration. */
 async function bundle(): Promise<string> {
   const input = join(import.meta.dirname, 'fixtures/react-main.ts')
-  const build = await rolldown({ input, transform: { define: { 'process.env.NODE_ENV': '"development"' } } })
+  const build = await rolldown({
+    input,
+    logLevel: 'silent',
+    transform: { define: { 'process.env.NODE_ENV': '"development"' } },
+  })
   return (await build.generate()).output[0].code
 }
 
