@@ -41,7 +41,6 @@ const fields = () =>
     zero: register(0),
   })
 type State = ReturnType<typeof fields>
-// oxlint-disable-next-line typescript/no-explicit-any -- each step knows what it has put there
 type Step = (state: Omit<State, 'any'> & { any: { value: any } }) => unknown
 
 /** The handler runs whatever step the test has set: all simulated nodes are in this thread. */
