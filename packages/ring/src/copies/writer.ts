@@ -7,7 +7,7 @@ import type { Writer } from '../mergeable/mergeable.ts'
 import { hasSeen, type Seen, without } from '../mergeable/seen.ts'
 
 /** Numbers: more than a replica uses between two backups of its disk. */
-export const GAP = 2 ** 30
+const GAP = 2 ** 30
 /**
  * Gaps of one name that stay open. A gap shows what is missing after an older disk was put back: to a session, and to a
  * node that comes back with such changes.
