@@ -30,9 +30,9 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const { up, diskless, gone, data, zoneOf } = view
   const absentOf = (names: readonly string[]): string[] =>
     [...new Set(names)].filter(name => !up.includes(name) && wanted?.includes(name) !== false)
-  const holders = [data.nodes, ...data.majorities].map(absentOf).find((absent, at) => {
-    return absent.length >= (at === 0 ? replicas : data.majorities[at - 1]!.length)
-  })
+  const absentData = absentOf(data.nodes)
+  const holders =
+    absentData.length >= replicas ? absentData : data.majorities.find(nodes => absentOf(nodes).length === nodes.length)
   if (options.isKeyed === true && holders !== undefined) return { refusal: mayExist(holders) }
 
   const allowed = wanted === undefined ? up : wanted.filter(name => up.includes(name))

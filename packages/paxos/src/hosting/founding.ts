@@ -15,6 +15,8 @@ import { askStore, type NodeData, nodesWithQueries } from './store-queries.ts'
 
 type Founder = Pick<Context, 'lookup' | 'random'>
 
+const STORE_DEADLINE_MS = 30_000
+
 /** One replica a node; where the process is none, one a thread. `asked`: the nodes that have nothing of the group. */
 export async function found(
   ctx: Founder,
@@ -28,16 +30,17 @@ export async function found(
     self === undefined
       ? { present: Array.from({ length: replicas }, () => ''), absent: [] }
       : await chooseNodes(ctx, spec, asked as string[])
-  const [starting, vacancies] = [present, absent].map(nodes => nodes.map(node => newMember(node, ctx.random())))
-  const founders = [...starting!, ...vacancies!]
-  const places = starting!.map((member, at) => placeOf(ctx, member, at % threads))
+  const starting = present.map(node => newMember(node, ctx.random()))
+  const vacancies = absent.map(node => newMember(node, ctx.random()))
+  const founders = [...starting, ...vacancies]
+  const places = starting.map((member, at) => placeOf(ctx, member, at % threads))
   await Promise.allSettled(places)
   const start = (member: string, at: number): Promise<void> => {
-    const seat: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
-    return startReplica(ctx, kind, absent.length > 0 ? { ...seat, vacancies: vacancies! } : seat, places[at])
+    const own: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
+    return startReplica(ctx, kind, absent.length > 0 ? { ...own, vacancies } : own, places[at])
   }
   // who leads first finds the others there, and need not wait for a round of heartbeats
-  const others = await Promise.allSettled(starting!.slice(1).map((member, at) => start(member, at + 1)))
+  const others = await Promise.allSettled(starting.slice(1).map((member, at) => start(member, at + 1)))
   checkBegun(others, absent.length, replicas)
   const [first] = await Promise.allSettled([start(founders[0]!, 0)])
   checkBegun([first, ...others], absent.length, replicas)
@@ -76,7 +79,8 @@ async function chooseNodes(
   return chosen
 }
 async function dataOf(ctx: Founder, node: string, add?: DataNodes): Promise<NodeData | undefined> {
-  return await askStore(await nodeReplicasOf(ctx, node), { for: 'data nodes', ...(add && { add }) })
+  const onNode = (await nodeReplicasOf(ctx, node)).with({ deadline: STORE_DEADLINE_MS })
+  return await askStore(onNode, { for: 'data nodes', ...(add && { add }) })
 }
 /** Before a node gets a replica of a durable group that exists. */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
