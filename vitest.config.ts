@@ -79,6 +79,8 @@ const GROUPS = {
   // a process for each of these files would take longer to start than its tests take
   unit: { ...ON_ONE_THREAD, isolate: false, testTimeout: 60_000 },
   computing: { ...ON_ONE_THREAD, testTimeout: 120_000 },
+  // Node.js's own loader does not replace the modules of built packages
+  mocking: { ...ON_ONE_THREAD, experimental: {}, testTimeout: 120_000 },
   packages: { ...WAITING, groupOrder: 2, testTimeout: 60_000 },
   workspace: OF_WORKSPACE,
   published: { ...OF_WORKSPACE, globalSetup: ['test/packed.ts', NATS_SERVER] },
@@ -86,6 +88,7 @@ const GROUPS = {
 type Group = keyof typeof GROUPS
 
 function groupOf(file: string): Group {
+  if (staysOnThread(file) && textOf(file).includes('vi.mock(')) return 'mocking'
   if (staysOnThread(file)) return file.includes('/src/') ? 'unit' : 'computing'
   if (/^(packages|apps)\//.test(file)) return 'packages'
   return textOf(file).includes("inject('packed')") ? 'published' : 'workspace'
@@ -118,7 +121,7 @@ function project(mode: Mode, group: Group, ground: (typeof grounds)[number], inc
 }
 
 export default defineConfig(({ mode: name }) => {
-  const mode = MODES[name]
+  const mode = MODES[/^(development|production)$/.test(name) ? 'test' : name] // knip reads this file in Vite's modes
   if (mode === undefined) throw new Error(`there is no mode '${name}'; there are ${Object.keys(MODES).join(', ')}`)
   const projects = grounds.flatMap(ground => {
     const groups = Map.groupBy(
