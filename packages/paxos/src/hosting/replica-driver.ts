@@ -24,6 +24,7 @@ import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { readChecksums, StateGuard } from './state-guard.ts'
 import { isRepairMessage } from './state-repair.ts'
 import { Costs } from './window.ts'
+import { type Send, WriteQueue } from './write-queue.ts'
 
 /** What replicas say to each other. */
 export interface Peer {
@@ -121,10 +122,6 @@ const MOST_CURIOUS = 1_000
 const HERE = 5_000
 const NO_KEYS: readonly KeyOf[] = []
 type Done = (outcome: Outcome<Sealed>) => void
-interface Batch {
-  writes: StoreEffect<Sealed>[]
-  sends: { readonly to: string; readonly message: LogMessage<Sealed> }[]
-}
 
 export class ReplicaDriver {
   readonly replica: Replica<Sealed, Sealed>
@@ -150,8 +147,7 @@ export class ReplicaDriver {
   #requests = 0
   readonly #calls: Call<Sealed>[] = []
   #isSoon = false
-  #gathered: Batch = { writes: [], sends: [] }
-  #writing: Batch | undefined = undefined
+  readonly #queue = new WriteQueue()
   /** For each client: what is to be told at the end of this turn. */
   #told = new Map<string, { readonly client: Ref<Client>; readonly all: Told[] }>()
   /** Who is to hear of the next leader; and who of the one that there is, at the end of this turn. */
@@ -292,18 +288,17 @@ export class ReplicaDriver {
       switch (effect.do) {
         case 'persist':
         case 'snapshot':
-          if (this.#spec.isDurable) this.#gathered.writes.push(effect)
+          if (this.#spec.isDurable) this.#queue.add(effect)
           break
         case 'send':
           if (isSame(effect, effects[at + 1])) alike.push(effect.to)
           else if (alike.length > 0) {
             this.#sendAll([...alike, effect.to], effect.message)
             alike = []
-          } else if (effect.ahead || (this.#writing === undefined && this.#gathered.writes.length === 0))
-            this.#send(effect)
+          } else if (effect.ahead || this.#queue.isEmpty) this.#send(effect)
           else if (this.#isAlone && effect.to === this.#spec.member && effect.message.kind === 'accepted')
             this.#acks.push(effect.message)
-          else this.#gathered.sends.push(effect)
+          else this.#queue.sendBehind(effect)
           break
         case 'reply':
           this.#reply(effect.id as number, effect.outcome)
@@ -321,7 +316,7 @@ export class ReplicaDriver {
     }
     if (hasChanged) this.#port.changed(this.replica.leader, this.replica.status.voters)
   }
-  #send({ to, message }: { readonly to: string; readonly message: LogMessage<Sealed> }): void {
+  #send({ to, message }: Send): void {
     const { member } = this.#spec
     if (to === member) this.step({ on: 'message', from: to, message })
     else if (message.kind === 'install' && nodeOf(to) !== nodeOf(member) && !fitsLink(message.snapshot))
@@ -350,23 +345,16 @@ export class ReplicaDriver {
 
   // ── the disk ──────────────────────────────────────────────────────────────────────────────────────────────────
   #write(): void {
-    if (this.#writing !== undefined || this.#gathered.writes.length === 0) return
+    const writes = this.#queue.start()
+    if (writes === undefined) return
     this.writes++
-    this.#writing = this.#gathered
-    this.#gathered = { writes: [], sends: [] }
-    this.#port.write(this.#writing.writes)
+    this.#port.write(writes)
   }
   /** What was given to the disk last is there. */
   written(life: number): void {
     if (life !== this.#port.life) return
-    const { sends } = this.#writing!
-    this.#writing = undefined
-    // these have waited for nothing else
-    if (this.#gathered.writes.length === 0) {
-      sends.push(...this.#gathered.sends)
-      this.#gathered.sends = []
-      this.#isAheadOfDisk = false
-    }
+    const sends = this.#queue.finish()
+    if (this.#queue.isEmpty) this.#isAheadOfDisk = false
     this.#write()
     this.#batch(() => {
       for (const one of sends) this.#send(one)
@@ -376,7 +364,7 @@ export class ReplicaDriver {
   close(): readonly StoreEffect<Sealed>[] {
     this.#isClosed = true
     this.#do(this.#guard.close())
-    return this.#gathered.writes
+    return this.#queue.waiting
   }
 
   // ── clients ───────────────────────────────────────────────────────────────────────────────────────────────────

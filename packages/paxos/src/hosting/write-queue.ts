@@ -1,0 +1,50 @@
+// A replica's records on their way to its disk, with the messages that must wait for them.
+//
+// Invariants: one write is under way at a time, and the next one takes all that has come together meanwhile. A message
+// is released when all records in front of it are on disk, and messages keep their order.
+import type { Sealed } from '@troupe/actors/hosting'
+import type { LogMessage } from '../log/messages.ts'
+import type { StoreEffect } from '../log/storage.ts'
+
+export interface Send {
+  readonly to: string
+  readonly message: LogMessage<Sealed>
+}
+interface Batch {
+  readonly writes: StoreEffect<Sealed>[]
+  readonly sends: Send[]
+}
+
+export class WriteQueue {
+  #gathered: Batch = { writes: [], sends: [] }
+  #writing: Batch | undefined = undefined
+
+  /** Whether all records are on disk. */
+  get isEmpty(): boolean {
+    return this.#writing === undefined && this.#gathered.writes.length === 0
+  }
+  /** The records that no write has taken yet. */
+  get waiting(): readonly StoreEffect<Sealed>[] {
+    return this.#gathered.writes
+  }
+  add(effect: StoreEffect<Sealed>): void {
+    this.#gathered.writes.push(effect)
+  }
+  sendBehind(send: Send): void {
+    this.#gathered.sends.push(send)
+  }
+  /** Starts a write, and gives its records. Undefined if there are none, or a write is under way. */
+  start(): readonly StoreEffect<Sealed>[] | undefined {
+    if (this.#writing !== undefined || this.#gathered.writes.length === 0) return undefined
+    this.#writing = this.#gathered
+    this.#gathered = { writes: [], sends: [] }
+    return this.#writing.writes
+  }
+  /** The write is on disk. Gives the messages that may leave. */
+  finish(): readonly Send[] {
+    const { sends } = this.#writing!
+    this.#writing = undefined
+    // without later records, the later messages have waited for this write alone
+    return this.isEmpty ? [...sends, ...this.#gathered.sends.splice(0)] : sends
+  }
+}
