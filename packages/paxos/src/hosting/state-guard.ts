@@ -111,7 +111,7 @@ export class StateGuard {
     const { replica, checked } = this.#deps
     checked.isAuthor = replica.isLeading && !replica.isCatchingUp && checked.divergence === undefined
     this.#snapshots.noteProgress(checked.lastTurn, now)
-    if (checked.isVerified) this.#unverifiedSince = Infinity
+    if (checked.isVerified || checked.divergence !== undefined) this.#unverifiedSince = Infinity
     else if (this.#isOverdue(now)) checked.stopWaiting()
     else this.#unverifiedSince = Math.min(this.#unverifiedSince, now)
     if (!this.#needsEntry) this.#recordAt = Infinity
