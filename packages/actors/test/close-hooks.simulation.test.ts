@@ -20,19 +20,19 @@ async function write(name: string, ms: number): Promise<void> {
 const customer = behavior(import.meta, {
   name: 'customer',
   state: (ms: number) => ({ ms }),
-  stopping: async ctx => void (await (ctx.state.ms === Infinity ? forEver() : write(ctx.self.id, ctx.state.ms))),
+  stopping: ctx => (ctx.state.ms === Infinity ? forEver() : write(ctx.self.id, ctx.state.ms)),
   handlers: { hang: forEver },
 })
 const ledger = behavior(import.meta, {
   name: 'ledger',
   state: () => ({}),
-  handlers: { save: async (_ctx, name: string) => void (await write(name, 100)), hang: forEver },
+  handlers: { save: (_ctx, name: string) => write(name, 100), hang: forEver },
 })
 const database = behavior(import.meta, {
   name: 'database',
   state: () => ({}),
   stopping: () => void saved.push('disconnected'),
-  handlers: { save: async (_ctx, name: string) => void (await write(name, 100)) },
+  handlers: { save: (_ctx, name: string) => write(name, 100) },
 })
 const client = behavior(import.meta, {
   name: 'client',
@@ -105,7 +105,7 @@ test('`await using` throws the error, unless the program has got it from close()
   await run(async () => {
     await sim.spawn(customer, Infinity)
     await cutOff(Promise.resolve(sim[Symbol.asyncDispose]()))
-    await sim[Symbol.asyncDispose]()
+    await expect(sim[Symbol.asyncDispose]()).resolves.toBeUndefined()
   })
 })
 

@@ -48,7 +48,10 @@ const boss = behavior(import.meta, {
     },
     pipeDone(ctx, on: number) {
       const { done } = ctx.go(job(ctx.self), { on: thread(on) })
-      ctx.pipe(Promise.all([done]), 'ended')
+      ctx.pipe(
+        done.then(() => 'done'),
+        'ended',
+      )
     },
     result: (ctx, _padding: string) => void ctx.state.results++,
     ended: (ctx, _how: unknown) => void (ctx.state.atEnd = ctx.state.results),
@@ -70,7 +73,7 @@ async function watched(sim: Simulation, kind: typeof worker, on: Place) {
 async function forSeeds(run: (sim: Simulation) => Promise<unknown>): Promise<void> {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const quiet = (sim: Simulation): Promise<unknown> => run(sim.on('fault', () => {}))
-    expect(await simulate(seed, quiet, { threads: 3 }), `seed ${seed}`).toBe(RESULTS)
+    await simulate(seed, quiet, { threads: 3 })
   }
 }
 
@@ -84,7 +87,7 @@ describe.each([1, 2])('the worker on thread %i, the boss on thread 1', on => {
     forSeeds(async sim => {
       const { chief, one } = await watched(sim, kind, thread(on))
       one.tell.work(chief, how)
-      return atEnd(sim, chief)
+      expect(await atEnd(sim, chief)).toBe(RESULTS)
     }),
   )
 
@@ -92,14 +95,14 @@ describe.each([1, 2])('the worker on thread %i, the boss on thread 1', on => {
     forSeeds(async sim => {
       const chief = await sim.spawn(boss, undefined, { on: thread(1) })
       chief.tell.pipeStop(await sim.spawn(worker, undefined, { on: thread(on) }))
-      return atEnd(sim, chief)
+      expect(await atEnd(sim, chief)).toBe(RESULTS)
     }))
 
   test('a promise that derives from the end of a goroutine', () =>
     forSeeds(async sim => {
       const chief = await sim.spawn(boss, undefined, { on: thread(1) })
       chief.tell.pipeDone(on)
-      return atEnd(sim, chief)
+      expect(await atEnd(sim, chief)).toBe(RESULTS)
     }))
 
   test('both move meanwhile', () =>
@@ -110,7 +113,7 @@ describe.each([1, 2])('the worker on thread %i, the boss on thread 1', on => {
       const moves = [chief.move(anywhere()), chief.move(anywhere())]
       await one.move(anywhere())
       await Promise.all([one.stop({ drain: true }), ...moves])
-      return atEnd(sim, chief)
+      expect(await atEnd(sim, chief)).toBe(RESULTS)
     }))
 })
 

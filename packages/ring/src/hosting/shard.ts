@@ -137,16 +137,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
     /** Passivates those that have had no message and no work for so long; hosts last, and are told their keys. */
-    sweep(ctx) {
-      if (isHosted(inner)) return nameNext(ctx, inner, settings)
-      const now = ctx.now()
-      for (const [key, actor] of ctx.state.live) {
-        if (actor.ending) continue
-        // Its work may last until just before the next sweep.
-        if (isWorking(ctx, actor.child)) actor.used = now + settings.idle / 2
-        else if (actor.used <= now - settings.idle) passivate(ctx, key, actor)
-      }
-    },
+    sweep: ctx => (isHosted(inner) ? nameNext(ctx, inner, settings) : passivateIdle(ctx, settings)),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
     /** Nobody else knows of it, or ever will. */
     abandoned: ctx => ctx.stop(),
@@ -246,6 +237,15 @@ function unpacked({ live, ...rest }: Plain): State {
   return { ...rest, isNaming: false, live: new Map(all) }
 }
 
+function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
+  const now = ctx.now()
+  for (const [key, actor] of ctx.state.live) {
+    if (actor.ending) continue
+    // Its work may last until just before the next sweep.
+    if (isWorking(ctx, actor.child)) actor.used = now + idle / 2
+    else if (actor.used <= now - idle) passivate(ctx, key, actor)
+  }
+}
 /** It is idle: it ends, and its state is kept where its behavior says so. */
 function passivate(ctx: Ctx, key: string, actor: KeyedActor): void {
   actor.ending = true

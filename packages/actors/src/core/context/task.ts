@@ -50,15 +50,19 @@ export class Task {
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
-      const by = this.#by
-      const ended =
-        by === undefined
-          ? this.#ended
-          : this.#ended.finally(() => this.#core.calls.afterMessagesFrom(this.#address.home, by))
+      const ended = this.#by === undefined ? this.#ended : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
       this.#done.catch(() => {}) // whoever looks may look later
     }
     return this.#done
+  }
+  /** An actor hears of the end behind the messages that the goroutine has sent it. */
+  async #endedAfterMessages(by: Cell): Promise<unknown> {
+    try {
+      return await this.#ended
+    } finally {
+      await this.#core.calls.afterMessagesFrom(this.#address.home, by)
+    }
   }
   get looked(): boolean {
     return this.#done !== undefined
