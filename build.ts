@@ -115,6 +115,8 @@ async function build(folder: string): Promise<void> {
       platform: 'node',
       input: Object.fromEntries(files),
       external: id => outside.some(name => id === name || id.startsWith(`${name}/`)),
+      // 'use client' stands in an entry, where the bundler keeps it
+      onLog: (level, log, report) => (log.code === 'MODULE_LEVEL_DIRECTIVE' ? undefined : report(level, log)),
       plugins: [encoderAtOnce, ...(isDeclared ? [declarations(folder, entries)] : [])],
     })
   const dir = join(folder, `dist-${process.pid}`)

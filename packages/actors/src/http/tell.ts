@@ -2,7 +2,8 @@
 //
 // Invariants: a message that is turned away, as by a full mailbox, is reported to its caller. A caller who waits for
 // each 202 has its tells handled in order, also if they pass different gateways. The 202 does not wait for the handler.
-// Only an ask learns of its rejection, so a message that might be turned away travels as one, and nobody reads its reply.
+// Only an ask learns of its rejection, so a message that might be turned away travels as one. Nobody reads the
+// reply.
 import { randomUUID } from 'node:crypto'
 import { type CallKey, RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
