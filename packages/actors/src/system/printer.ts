@@ -12,6 +12,8 @@ const missed: Partial<Record<DeadReason, string>> = {
   full: 'its mailbox, or the way to it, is full; wait for ref.ready(), or send less',
   unknown: 'it has no such method',
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
+  refused: 'its group has refused it',
+  unconfirmed: 'its group has not confirmed it',
 }
 const MOST_DEAD_LETTERS = 100
 
@@ -87,13 +89,13 @@ export class Printer {
     )
   }
 
-  #deadLetter({ to, method, reason, count }: DeadLetter): void {
+  #deadLetter({ to, method, reason, detail, count }: DeadLetter): void {
     const why = missed[reason]
     const key = `${to} ${method} ${reason}`
     if (why === undefined || this.#deadLetters.has(key) || this.#deadLetters.size >= MOST_DEAD_LETTERS) return
     this.#deadLetters.add(key)
     const which = to === '' ? 'many actors' : `${to}.${method}`
-    console.error(`${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
+    console.error(`${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${detail ?? why}`)
   }
 }
 

@@ -31,7 +31,14 @@ export interface Pending extends Waiting {
   /** It may be made again, by way of any client. */
   readonly key?: CallKey | undefined
 }
+/** Tells of another group, and who learns that all of them have arrived. */
+export interface NumberedBatch {
+  readonly commands: readonly Sealed[]
+  readonly arrived: Later<void>
+}
 interface Reading extends Waiting {
+  /** It only finds out whether the group has a state (numbered-tells.ts). */
+  readonly isProbe?: true
   readonly query: Sealed
   readonly isStale: boolean
   /** The calls before this number came before it. */
@@ -89,6 +96,8 @@ export interface Calls {
   refusal: GroupRefused | undefined
   /** The log has reported that numbered tells wait, and none has arrived since. */
   isStallLogged: boolean
+  /** Numbered tells that wait until the group is known to have a state; undefined once it is. */
+  early: NumberedBatch[] | undefined
 }
 type Names = 'flush' | 'look' | 'sought' | 'ended'
 export type GatewayContext = Context<Calls, Names>
@@ -131,6 +140,7 @@ export function noCalls(group: string): Calls {
     refused: 0,
     refusal: undefined,
     isStallLogged: false,
+    early: [],
   }
 }
 export function isIdle({ pending, reading, late, heard, isOpening }: Calls): boolean {

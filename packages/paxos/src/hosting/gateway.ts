@@ -7,10 +7,9 @@
 // Invariants: calls are applied in the order in which they came, each at most once, however often they are sent: the
 // group knows session and number. A number is never left out: of a call that is given up the number goes on without it,
 // so it is not made later. A call is answered by the group, or fails with NoQuorum shortly before whoever asks would
-// give up without knowing why; with `ran: 'no'` only if it was never sent. A tell of another group is never given up.
-import { type ActorId, type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
+// give up without knowing why; with `ran: 'no'` only if it was never sent. A tell then is a dead letter.
+import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
 import {
-  announce,
   type CallKey,
   clock,
   expendable,
@@ -42,7 +41,9 @@ import {
   seekMissing,
   turnedAway,
 } from './leader-search.ts'
+import { reportGivenUp, reportRejected, reportStopped } from './lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
+import { enqueueNumbered, takeProbe } from './numbered-tells.ts'
 import { admit, review } from './overload.ts'
 import type { Entry, KeyOf, Told } from './replica-driver.ts'
 
@@ -70,14 +71,8 @@ const TELLS = 30_000
 export const gateway = behavior(import.meta, {
   name: 'way to replicas',
   state: noCalls,
-  /** Nobody waits for a tell, so one that has not left is a dead letter. */
   stopping(ctx) {
-    for (const { command, reply, open } of ctx.state.pending.values()) {
-      if (command === undefined || reply !== undefined || open !== undefined) continue
-      const [kind, method] = unseal(ctx, command) as Command
-      if (kind !== 'call') continue
-      announce(ctx, 'deadLetter', { to: ctx.state.group as ActorId, method, reason: 'stopped', count: 1 })
-    }
+    for (const call of ctx.state.pending.values()) reportStopped(ctx, call)
   },
   handlers: {
     route(ctx, key: string, called: string, ...args: unknown[]): Later<unknown> {
@@ -125,9 +120,7 @@ export const gateway = behavior(import.meta, {
       const arrived = ctx.later<void>()
       const tells = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args] as const]
       const commands = tells.map(tell => seal(ctx, ['once', from, ...tell] satisfies Command))
-      const call = { reply: undefined, since: clock(ctx), until: Infinity, isSent: false, isNumbered: true }
-      for (const [at, command] of commands.entries())
-        state.pending.set(state.next++, { ...call, command, arrived: at === commands.length - 1 ? arrived : undefined })
+      enqueueNumbered(ctx, { commands, arrived })
       soon(ctx)
       beat(ctx)
       return arrived
@@ -400,7 +393,7 @@ export function take(ctx: GatewayContext, [what, number, outcome, session]: Told
       state.isStallLogged = false
       break
     default:
-      if (call.key === undefined) fail(state, call)
+      if (call.key === undefined) fail(ctx, call)
       else doubt(state, call)
   }
   state.pending.delete(number)
@@ -410,11 +403,15 @@ function takeRead(ctx: GatewayContext, number: number, outcome: Outcome<Sealed>)
   const { reading } = ctx.state
   const read = reading.get(number)
   if (read === undefined) return false
-  if (outcome.kind !== 'read') {
+  if (outcome.kind !== 'read' || (read.isProbe && !takeProbe(ctx, unseal(ctx, outcome.reply) as Answer))) {
     read.isSent = false
     return false
   }
   reading.delete(number)
+  if (read.isProbe) {
+    soon(ctx)
+    return false
+  }
   ctx.state.readSpeed.answered()
   if (!read.isStale) ctx.state.window.answered(ctx.state.heardAt - read.since)
   give(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
@@ -428,8 +425,10 @@ function give(ctx: GatewayContext, waiting: Waiting & Partial<Pending>, sealed: 
   else if ('late' in answer) {
     ctx.state.late.set(answer.late, waiting)
     ctx.state.leader?.tell.waits([answer.late])
-  } else if ('error' in answer) waiting.reply?.reject(answer.error)
-  else waiting.reply?.resolve(age === undefined ? answer.value : { value: answer.value, age })
+  } else if ('error' in answer) {
+    if (waiting.reply === undefined) reportRejected(ctx, waiting, answer.error)
+    else waiting.reply.reject(answer.error)
+  } else waiting.reply?.resolve(age === undefined ? answer.value : { value: answer.value, age })
 }
 
 /**
@@ -445,7 +444,7 @@ function renew(ctx: GatewayContext, from: number, isSure: boolean): void {
   state.next = 1
   for (const [number, call] of all) {
     const isLost = call.open && !(isSure && number >= from)
-    if (isLost && call.isNumbered !== true) fail(state, call)
+    if (isLost && call.isNumbered !== true) fail(ctx, call)
     else pending.set(state.next++, Object.assign(call, { isSent: false, open: call.open && 0 }))
   }
   for (const read of state.reading.values()) read.next = state.next
@@ -456,19 +455,23 @@ function doubt({ group }: Calls, { reply }: Waiting): void {
   const message = `${group}: this call is a repeat, and it is not known whether the first one ran`
   reply?.reject(new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
 }
-function fail(state: Calls, { reply, since, until, open, arrived }: Waiting & Partial<Pending>): void {
-  const { group, contacts, isCutOff } = state
+function fail(ctx: GatewayContext, call: Waiting & Partial<Pending>): void {
+  const { reply, since, until, open, arrived } = call
+  const { group, contacts, isCutOff } = ctx.state
   const seen =
     contacts.length === 0
       ? 'none is known here'
       : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : 'none leads'}`
   arrived?.resolve()
-  reply?.reject(new NoQuorum({ group, waited: until - since, seen }, open === undefined ? 'no' : 'unknown'))
+  if (reply === undefined && call.command === undefined) return
+  const error = new NoQuorum({ group, waited: until - since, seen }, open === undefined ? 'no' : 'unknown')
+  if (reply === undefined) reportGivenUp(ctx, call, error)
+  else reply.reject(error)
 }
 function logStall({ state, log }: GatewayContext): void {
   if (state.isStallLogged) return
   state.isStallLogged = true
-  log.warn(`${state.group}: no majority of its replicas answers; tells of other replicated actors wait until one does`)
+  log.warn(`${state.group}: it has no majority, or no state yet; tells of other replicated actors wait until it has`)
 }
 /** Says why shortly before whoever asks would give up without knowing. */
 function expire(ctx: GatewayContext): void {
@@ -479,7 +482,7 @@ function expire(ctx: GatewayContext): void {
   for (const [number, call] of pending) {
     if (call.isNumbered === true && call.since + TELLS < due) logStall(ctx)
     if (call.until > due || call.command === undefined) continue
-    fail(state, call)
+    fail(ctx, call)
     state.refused++
     pending.set(number, {
       ...call,
@@ -491,8 +494,9 @@ function expire(ctx: GatewayContext): void {
     })
   }
   for (const [number, read] of reading) {
+    if (read.isProbe && read.since + TELLS < due) logStall(ctx)
     if (read.until > due) continue
-    fail(state, read)
+    fail(ctx, read)
     state.refused++
     reading.delete(number)
   }

@@ -29,6 +29,8 @@ export class NotBegun extends Refusal<undefined> {
   }
 }
 
+export const isNotBegun = (error: unknown): boolean => error instanceof Refusal && error.code === 'not-begun'
+
 /** A group, or a change of its replicas, is not possible. The message says why. */
 export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined> {
   constructor(message: string, forNow = false, ran: Ran = 'no') {

@@ -137,7 +137,7 @@ export class TellSender {
   }
 }
 
-function routeOf(to: AnyRef): Route {
+export function routeOf(to: AnyRef): Route {
   const { hosts } = targetOf(to)
   if (hosts.length === 0) return 'direct'
   return hosts.includes('way to replicas') || hosts.includes('replicated') ? 'replicated' : 'keyed'

@@ -8,7 +8,7 @@
 // reply is given: returned, through `ctx.later()`, or by whom the message was forwarded to. A turn that waits for
 // something is one change for each stretch between two waits: others' changes may come in while it waits.
 import { after, type Behavior, type Context, InvalidCall, Refusal, refusal, select } from '@troupe/actors'
-import { composed, interceptReply, patience, resides, stateOfParent } from '@troupe/actors/hosting'
+import { composed, deadLetter, interceptReply, patience, resides, stateOfParent } from '@troupe/actors/hosting'
 import type { Copy } from '../copies/copy.ts'
 import { Search } from '../copies/search.ts'
 import type { UntypedRef } from '../hosting/keyed-actor.ts'
@@ -54,7 +54,7 @@ export const copiedActor = composed<undefined, Behavior<[], unknown, Record<stri
       if (handler === undefined) throw new InvalidCall(`${ctx.self.id} has no method '${method}'`)
       const run = (): unknown => {
         const host = hostOf(ctx)!
-        if (options?.[method]?.readonly !== true) checkReach(ctx, host)
+        if (options?.[method]?.readonly !== true) checkReach(ctx, host, method)
         const turn = new KeyTurn(ctx, host, format)
         interceptReply(ctx, turn)
         return turn.run(() => handler(ctx, ...args))
@@ -104,10 +104,13 @@ function hostOf(ctx: Context): CopyHost | undefined {
 
 const plainly: ReplyFormat = value => value
 
-function checkReach(ctx: Context, host: CopyHost): void {
+function checkReach(ctx: Context, host: CopyHost, method: string): void {
   if (host.least === 1) return // this node is always in reach
   const there = host.withinReach(ctx.key ?? '')
-  if (there < host.least) throw tooFew(ctx.self.id, there, host.least, 'no')
+  if (there >= host.least) return
+  const refused = tooFew(ctx.self.id, there, host.least, 'no')
+  if (patience(ctx) === Infinity) deadLetter(ctx, ctx.self.id, method, 'refused', refused.message)
+  throw refused
 }
 /** A hook runs however few nodes can be reached: else the actor could not start for a `readonly` call. */
 function hook(ctx: Context, run: () => unknown): void | Promise<void> {

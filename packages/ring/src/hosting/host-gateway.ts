@@ -21,10 +21,12 @@ import {
 import {
   behaviorNamed,
   closing,
+  deadLetter,
   HOST_KEY,
   keyed,
   lasting,
   type NumberedTell,
+  patience,
   TELL_BATCH,
   tellOnce,
   withKey,
@@ -81,7 +83,18 @@ export const hostGateway = behavior(import.meta, {
 export const hostGatewayName = (group: string, key: string): string => JSON.stringify([group, key])
 
 async function first(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<Later<void> | void> {
-  return pass(ctx, (ctx.state.to = await found(ctx)), how, method, args)
+  const { state } = ctx
+  const isClosing = closing(ctx)
+  try {
+    state.to = await found(ctx)
+  } catch (error) {
+    if (patience(ctx) < Infinity) throw error
+    // a throw would report it under this actor's name, not under the key's
+    const to = `${state.group}/${state.key}`
+    if (isClosing()) return deadLetter(ctx, to, method, 'stopped')
+    return deadLetter(ctx, to, method, 'refused', (error as Error).message)
+  }
+  return pass(ctx, state.to, how, method, args)
 }
 
 function pass(

@@ -5,12 +5,11 @@
 // have begun, and what waited here for a spawn from it is returned. What becomes of its actors is in
 // core/failover/takeover.ts.
 import type { Ask } from '../actors/ask.ts'
-import type { Cell } from '../turns/cell.ts'
 import { loseThread as loseChannels } from '../channels/loss.ts'
 import { SystemClosed } from '../errors.ts'
 import { endLost } from '../turns/pipes.ts'
 import { beginStopping, requestStop } from './lifecycle.ts'
-import { reportUnrouted } from '../turns/turns.ts'
+import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'
 import type { SupervisionThread } from './thread.ts'
 
@@ -59,9 +58,6 @@ function endVainWaits(core: SupervisionThread, residents: WaitingResidents, isLa
     const { target } = ask
     if (target.serial > 0 && target.present === undefined && core.unreachable(target) === 'stopped') failClosed(ask)
   }
-}
-function routesMessages({ extra }: Cell): boolean {
-  return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
 }
 
 function failClosed(ask: Ask): void {

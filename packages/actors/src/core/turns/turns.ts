@@ -283,7 +283,7 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
       throw error
     })
   }
-  if (asker === undefined && error instanceof Refusal && error.code === 'closing') reportUnrouted(cell, turn)
+  if (asker === undefined && routesMessages(cell)) reportUnrouted(cell, turn, error)
   close(cell, turn)
   turn.clear()
   if (failed) extra?.feed?.forget(turn)
@@ -300,12 +300,23 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
   proceed(cell)
 }
 
-/** A gateway or a router gives up a tell that it was to pass on. Nobody waits for it, so it is a dead letter. */
-export function reportUnrouted({ core, extra, address }: Cell, { head, method, argument }: Turn): void {
-  if (method.name !== ROUTE || (head & ASKED) !== 0 || !Array.isArray(argument)) return
+/** Whether it is a gateway or a router of a group. */
+export function routesMessages({ extra }: Cell): boolean {
+  return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
+}
+/**
+ * A gateway or a router gives up a tell that it was to pass on. Nobody waits for it, so it is a dead letter. Without an
+ * `error`, the system closes.
+ */
+export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error?: unknown): void {
+  const { head, method, argument, fate } = turn
+  if (method.name !== ROUTE || (head & ASKED) !== 0 || fate === 'forwarded' || !Array.isArray(argument)) return
   const group = extra?.group?.name
   const to = group === undefined ? address.id : [group, argument[0] as string].filter(Boolean).join('/')
-  core.deadLetters.add(to as ActorId, String(routedTo(argument)), 'stopped')
+  const name = String(routedTo(argument))
+  if (error === undefined || (error instanceof Refusal && error.code === 'closing'))
+    core.deadLetters.add(to as ActorId, name, 'stopped')
+  else core.deadLetters.add(to as ActorId, name, 'refused', error instanceof Error ? error.message : undefined)
 }
 
 function reply(turn: Turn, value: unknown): void {
