@@ -1,27 +1,18 @@
 // Presence handlers under each host, while pages come and go, actors move and restart, and nodes die. A `Following`
 // stands for a gateway, as it does in the product.
-import { type AnyRef, behavior, node, type Ref, type System, thread, wrapper } from '@troupe/actors'
+import { behavior, node, type Ref, type System, thread, wrapper } from '@troupe/actors'
 import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, test } from 'vitest'
-import type { ActorRef } from '../packages/actors/src/core/actors/ref.ts'
-import type { Heard } from '../packages/actors/src/core/feeds/following.ts'
-import { threadOf } from '../packages/actors/src/core/feeds/thread.ts'
-import { receiver } from '../packages/actors/src/extension/host.ts'
 import { club, member } from '../packages/actors/test/fixtures/club.ts'
+import { gatewayTo } from '../packages/actors/test/fixtures/follower.ts'
 
 // a run has a minute of three nodes' time, so it counts as many seeds
 const seeds = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 25) / 25) }, (_, n) => n + 1)
 type Club = Ref<typeof club>
 
-function gatewayTo(system: System, ref: AnyRef) {
-  const { feeds } = threadOf(receiver(system))
-  const heard: Heard[] = []
-  const following = feeds.follow(ref as unknown as ActorRef, 0, one => heard.push(one), () => {}) // prettier-ignore
-  void following.begin()
-  return { following, heard, close: () => feeds.end(following) }
 }
 const hosts: Record<string, (system: System) => Promise<Club>> = {
   plain: async system => (await system.lookup(club, 'club')) ?? (await system.spawn(club, undefined, { name: 'club' })),

@@ -172,7 +172,11 @@ onBoth((the, threads) => {
           BehaviorUnavailable,
           /^'inside-\d' is not defined when .*offloads\.ts is loaded on another thread: it must/,
         ],
-        [here, BehaviorUnavailable, /offload\.test\.ts fails there.*: put the function into a file of its own\.$/s],
+        [
+          here,
+          BehaviorUnavailable,
+          /offload\.processes\.test\.ts fails there.*: put the function into a file of its own\.$/s,
+        ],
       ]
       for (const [what, Class, message] of cases) {
         const error = await thrown<Error>(system.run(what as typeof pool.count))

@@ -6,7 +6,7 @@ import { type ActorId, NotSendable, packError, type Ran, Refusal, refusal, Troup
 
 type Made = new (message: string, about?: errors.ErrorAbout) => TroupeError
 /** They say more than the others. */
-const special = ['Refusal', 'NotSendable', 'MoveFailed']
+const special = ['Refusal', 'NotSendable', 'MoveFailed', 'CloseIncomplete']
 const plain = Object.entries(errors).filter(
   ([name, value]) => typeof value === 'function' && value.prototype instanceof TroupeError && !special.includes(name),
 ) as [string, Made][]
@@ -62,6 +62,12 @@ test('a MoveFailed keeps why', () => {
     }),
     { numRuns: 30 },
   )
+})
+
+test('a CloseIncomplete that is sent on keeps its code and the names in its message', () => {
+  const cutOff = { actor: 'cart#1.2' as ActorId, behavior: 'cart', key: 'ann', thread: 1, why: 'running' } as const
+  const back = unpackError(packError(new errors.CloseIncomplete([cutOff], 0)))
+  expect(back).toMatchObject({ code: 'close-incomplete', message: expect.stringContaining('cart "ann" (running)') })
 })
 
 test('a Refusal keeps its code, its words and its data', () => {

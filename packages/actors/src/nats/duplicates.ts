@@ -1,5 +1,4 @@
 // Decides whether a stream already holds the events of a turn.
-//
 // A new leader sends again what its predecessor may have stored. A turn's number alone does not show that: an actor that
 // is restored from a backup or a copied folder uses its numbers a second time. So a turn is known by its number and its
 // log time. Both are the same on each replica and in each replay, and a restored actor does not repeat the pair.
