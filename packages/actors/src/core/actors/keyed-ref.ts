@@ -126,11 +126,16 @@ export class RoutedRef extends ActorRef {
     })
   }
 
-  /** Held by the very actor that it leads to: then there is no way to go, on which others could be faster. */
+  /**
+   * Held by the very actor that it leads to: then there is no way to go, on which others could be faster. A callback may
+   * hold it for longer than that actor lives, and then means the next one of the key.
+   */
   get #own(): ActorRef | undefined {
     const { owner, group, key } = this
     const as = owner?.extra?.as
-    return as?.group === group && as.key === key ? new ActorRef(owner!.address, owner, this.limits) : undefined
+    if (as?.group !== group || as.key !== key || owner!.isLeaving) return undefined
+    owner!.extra!.hasCalledItself = true
+    return new ActorRef(owner!.address, owner, this.limits)
   }
   override sendTell(method: number, shape: number, argument: unknown): void {
     const recorded = this.owner?.extra?.recorded

@@ -23,6 +23,8 @@ export interface LiveActor {
   readonly extra: Sending | undefined
   /** The turn that what it sends now belongs to, as far as it can be known. */
   readonly current: OpenTurn | undefined
+  /** Whether it has ended or left this thread, or is about to end and has no open turn. */
+  readonly isLeaving: boolean
   /** Its turn of that number, if it is still open. */
   openTurn(serial: number): OpenTurn | undefined
   /** Takes in a message, whose argument must already be its own: into the mailbox, or beside a turn that waits. */
@@ -51,6 +53,8 @@ export interface Sending {
   readonly checkpoint: { readonly outbox: Unsent | undefined } | undefined
   /** The ref of a group that leads to it, where there is one. */
   readonly as: RoutedRef | undefined
+  /** It has sent itself a message through `as`, since the last idle check. Its router has not seen that one. */
+  hasCalledItself: boolean
   /** Set where it is a gateway. */
   readonly group: object | undefined
 }

@@ -14,9 +14,17 @@ import { threadOf } from './thread.ts'
 
 /** Whether the actor has work in progress. `asking`: one of its own turns, which does not count. */
 export function hasWork(cell: Cell, asking?: Turn): boolean {
-  // Both ask other threads, so neither may be skipped: its answer would be out of date at the next check.
+  // None of these may be skipped: its answer would be out of date at the next check.
+  const hasCalledItself = takeSelfCalls(cell)
   const childrenWork = hasWorkingChildren(cell)
-  return owesReplies(cell) || childrenWork || hasOwnWork(cell, asking)
+  return owesReplies(cell) || childrenWork || hasCalledItself || hasOwnWork(cell, asking)
+}
+
+/** Whether the actor of a key has sent itself a message since the last check. */
+function takeSelfCalls({ extra }: Cell): boolean {
+  if (extra?.hasCalledItself !== true) return false
+  extra.hasCalledItself = false
+  return true
 }
 
 function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {

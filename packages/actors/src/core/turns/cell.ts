@@ -87,6 +87,11 @@ export class Cell implements LiveActor {
     if (turn !== undefined) return turn === this.core.spare ? turn : undefined
     return beside.size === 1 ? beside.values().next().value : undefined
   }
+  get isLeaving(): boolean {
+    const { status, extra } = this
+    if (status === 'stopped' || status === 'moved') return true
+    return (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.beside?.size
+  }
   /** Its turn of that number, if it is still open. */
   openTurn(serial: number): Turn | undefined {
     if (this.turn?.serial === serial) return this.turn

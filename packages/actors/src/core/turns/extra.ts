@@ -106,6 +106,7 @@ export class Extra implements Sending {
   name: string | undefined = undefined
   /** The ref with a route that leads to it, where it has one: what it gives as its own. */
   as: RoutedRef | undefined = undefined
+  hasCalledItself = false
   /** It begins turns only where its node counts (core/groups/lease-gate.ts). */
   leased = false
   /** Others have copies of its keys' actors, which merge: these begin turns also where their node does not count. */
