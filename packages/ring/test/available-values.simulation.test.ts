@@ -252,3 +252,30 @@ test('a field that all keys would share is refused', async () => {
     await expect(sim.spawn(available(sharing, { durable: false }))).rejects.toThrow("'tags' is used twice")
   })
 })
+
+test('a change of what plain() has returned does not change the state', async () => {
+  await withCopies(box, {}, async ({ groups: [group] }) => {
+    await run(group, 'k', s => {
+      s.prices.value = new Map([['tea', 1]])
+      s.prices.value.set('coffee', 2)
+      s.names.join(new Set(['ann']))
+      const { prices, names } = plain(s as State)
+      expect(prices.get('coffee')).toBe(2)
+      prices.clear()
+      names.clear()
+    })
+    await run(group, 'k', s => plain(s as State).prices.delete('tea'))
+    const { prices, names } = await group.at('k').ask.read()
+    expect([[...prices.keys()], [...names]]).toEqual([['tea', 'coffee'], ['ann']])
+  })
+})
+
+test('objects in a set are one item, whatever the order of their properties', async () => {
+  await withCopies(box, {}, async copies => {
+    const [a, b] = copies.groups
+    await run(a, 'k', s => s.tags.add({ x: 1, y: 2 } as never))
+    await run(b, 'k', s => s.tags.add({ y: 2, x: 1 } as never))
+    await copies.sleep(1_000)
+    for (const group of copies.groups) expect((await group.at('k').ask.read()).tags).toEqual([{ x: 1, y: 2 }])
+  })
+})

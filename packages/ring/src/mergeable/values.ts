@@ -25,6 +25,8 @@ export interface Values {
   copy<T>(stored: T): T
   /** What to give a program for the field's current value. `write` is called if the program changes that in place. */
   lend<T>(field: object, stored: T, write: (changed: T) => void): T
+  /** A copy of the field's current value, with the changes of its working copy. A change of it has no effect. */
+  peek<T>(field: object, stored: T): T
   /** The program has written `given`, and may go on to change it in place. */
   share<T>(field: object, stored: T, given: T, write: (changed: T) => void): void
   /** Writes the field's working copy if it has changed, and forgets it. */
@@ -39,6 +41,7 @@ export const localValues: Values = {
   accept: frozen,
   copy: stored => stored,
   lend: (_, stored) => stored,
+  peek: (_, stored) => stored,
   share: () => {},
   settle: () => {},
   discard: () => {},
@@ -87,6 +90,10 @@ export class ReplicatedValues implements Values {
     const value = this.copy(stored)
     if (value !== stored) this.share(field, stored, value, write)
     return value
+  }
+  peek<T>(field: object, stored: T): T {
+    const working = this.#working?.get(field)
+    return this.copy(working === undefined ? stored : (working.value as T))
   }
   share<T>(field: object, stored: T, given: T, write: (changed: T) => void): void {
     this.#onLend()
