@@ -71,13 +71,19 @@ test('a tell to a key that cannot be opened', async () => {
       sharded(replicated(account, { ...inMemory, replicas: 15 }), { init: 0, name: 'many' }),
     )
     const inDebt = await a.spawn(sharded(replicated(account, inMemory), { init: -1, name: 'debts' }))
+    const logged: string[] = []
+    for (const name of cluster.names) cluster.system(name).on('log', ({ text }) => void logged.push(text))
     tooMany.at('ann').tell.add(1)
     await a.sleep(40_000)
-    inDebt.at('bob').tell.add(1)
-    await a.sleep(5_000)
+    for (let n = 0; n < 2; n++) {
+      inDebt.at('bob').tell.add(1)
+      await a.sleep(3_000)
+    }
+    expect(logged.filter(text => text.startsWith('debts/bob could not'))).toEqual([saying('with debts')])
     expect(letters).toMatchObject([
       { to: 'many/ann', reason: 'refused', detail: saying('nodes') },
       { to: 'debts/bob', reason: 'refused', detail: saying('could not be opened') },
+      { to: 'debts/bob', reason: 'refused' },
     ])
   })
 })

@@ -5,7 +5,7 @@
 // another state of the same calls. So where nodes are updated one after the other, groups are opened without, and are
 // opened again, with their key, once the last old node has gone.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { openHosted, perThread, replicasKnowKeys, sites } from '@troupe/actors/hosting'
+import { closing, openHosted, perThread, replicasKnowKeys, sites } from '@troupe/actors/hosting'
 import type { KeyedActor } from './keyed-actor.ts'
 import type { GroupSettings } from './group.ts'
 import { OpeningQueue } from './opening-queue.ts'
@@ -22,6 +22,9 @@ type Ctx = Context<State, 'sweep'>
 
 /** ms until it is tried again where it has failed, as a node was lost meanwhile. */
 const AGAIN = 1_000
+const LOG_REPEAT_MS = 600_000
+const MAX_LOGGED_FAILURES = 1_000
+const loggedFailuresOf = perThread(() => new Map<string, number>())
 const openingQueueOf = perThread(() => new OpeningQueue())
 
 /** Has the host open a key's actor, or find it: in a turn that stays open until then. */
@@ -34,6 +37,19 @@ export function openHost(
 ): Promise<AnyRef> {
   const options = { name: `${group}/${key}`, ...(isNamed && { key }) }
   return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
+}
+
+/** Returns what logs that a key could not be opened. Each message to the key tries again, so repeats are left out. */
+export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
+  const { log } = ctx
+  const [isClosing, now, loggedAt] = [closing(ctx), ctx.now(), loggedFailuresOf(ctx)]
+  return error => {
+    const text = `${id} could not be opened: ${error instanceof Error ? error.message : String(error)}`
+    if (isClosing() || now - (loggedAt.get(text) ?? -Infinity) < LOG_REPEAT_MS) return
+    if (loggedAt.size >= MAX_LOGGED_FAILURES) loggedAt.clear()
+    loggedAt.set(text, now)
+    log.error(text, error)
+  }
 }
 
 /** By a shard that has started: `sweep` is called now, and whenever other nodes are there. */

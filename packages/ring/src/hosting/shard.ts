@@ -17,7 +17,6 @@ import {
 } from '@troupe/actors'
 import {
   bereft,
-  closing,
   composed,
   expendable,
   FLUSH,
@@ -37,7 +36,7 @@ import { hasCheckpoint, passivatable, PASSIVATE, upgraded } from './passivation.
 import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keyed-actor.ts'
 import { shardGateway } from './gateway.ts'
 import { colocated, type Colocation, colocation } from './colocation.ts'
-import { type HostNaming, nameNext, openHost, watchNodes } from './open-host.ts'
+import { failureLogger, type HostNaming, nameNext, openHost, watchNodes } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
@@ -286,10 +285,9 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
 /** Messages for it are held until its host is open. */
 function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
   const isNamed = replicasKnowKeys(ctx)
-  const { log } = ctx
-  const isClosing = closing(ctx)
+  const logFailure = failureLogger(ctx, `${settings.group}/${key}`)
   const opened = openHost(ctx, inner, settings, key, isNamed).catch((error: unknown) => {
-    if (!isClosing()) log.error(`${settings.group}/${key} could not be opened`, error)
+    logFailure(error)
     return error instanceof Refusal ? error : undefined // which says what is missing
   })
   ctx.pipe(opened, 'opened', key)
