@@ -112,6 +112,19 @@ test('a key of three nodes wakes on two of them, sleeps again, and answers the n
   expect(await (await accountsOf(c, 3))('ann').ask.add(1)).toBe(6)
 })
 
+test('a sleeping key fires its timer although a node is lost and another one joins meanwhile', async () => {
+  const cluster = new Cluster()
+  const first = await cluster.start('a')
+  for (const name of ['b', 'c']) await cluster.start(name)
+  await (await accountsOf(first, 3))('ann').ask.addLater(10_000, 5)
+  await cluster.close('c', 'b', 'a')
+  for (const name of ['a', 'b', 'c']) await cluster.start(name)
+  const d = await cluster.start('d')
+  await cluster.close('a')
+  await expect.poll(() => cluster.logged, SLOW).toContain('ann got 5')
+  expect(await (await accountsOf(d, 3))('ann').ask.balance()).toBe(5)
+})
+
 test('after a restart a key sends the tell that it owes, once the receiver can be reached', async () => {
   const cluster = new Cluster()
   const a = await cluster.start('a')
