@@ -3,8 +3,8 @@ import type { AnyRef } from '../api/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 
-/** A tell that may be repeated (`tellOnce`). */
-export type NumberedTell = readonly [number: number, method: string, args: readonly unknown[]]
+/** A tell that may be repeated (`tellOnce`). Only a replicated receiver learns the `sender`. */
+export type NumberedTell = readonly [number: number, method: string, args: readonly unknown[], sender?: AnyRef]
 /**
  * In place of the method of `tellOnce`, for hosts that know it: the only argument is an array of `NumberedTell`, which
  * the host takes as a whole. It never leaves the sender's thread.

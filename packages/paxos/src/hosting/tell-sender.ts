@@ -118,7 +118,7 @@ export class TellSender {
         return tells.map(one => ({ one, error: error as Error }))
       }
     }
-    const results = await Promise.allSettled(tells.map(async ({ to, tell }) => await tellOnce(to, this.#from, ...tell)))
+    const results = await Promise.allSettled(tells.map(async one => await this.#tell(one)))
     return results.flatMap((result, at) => {
       if (result.status === 'fulfilled') return []
       const error = result.reason as Error
@@ -126,8 +126,11 @@ export class TellSender {
       return error instanceof NodeLost || error instanceof ThreadLost ? [] : [{ one: tells[at]!, error }]
     })
   }
+  #tell({ to, tell: [number, method, args] }: Addressed): Promise<void> | undefined {
+    return tellOnce(to, this.#from, number, method, args)
+  }
   #sendDirect(one: Addressed): void {
-    void tellOnce(one.to, this.#from, ...one.tell)
+    void this.#tell(one)
     this.#unconfirmed.set(one.to.id, one)
   }
   /** Where there is room again behind a tell, it has arrived; or its actor has ended, and nothing can. */
