@@ -1,6 +1,6 @@
 // Other code opens a group's data, or runs on some of its replicas: the group serves the answered state, or none.
 import { randomUUID } from 'node:crypto'
-import { type AnyBehavior, behavior, type Context, createSystem, type Ref, type System } from '@troupe/actors'
+import { type AnyBehavior, behavior, codec, type Context, createSystem, type Ref, type System } from '@troupe/actors'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { DrivenGroup } from './fixtures/driven-group.ts'
 
@@ -50,6 +50,22 @@ const CENTS = bank(
   },
   { version: 2, upgrade: (from: number, old: State) => ({ cents: from === 1 ? old.balance * 100 : NaN }) },
 )
+
+class Money {
+  cents = 0
+}
+class StorableMoney extends Money {}
+codec(StorableMoney, {
+  name: 'storable money',
+  pack: ({ cents }) => cents,
+  unpack: (cents: number) => Object.assign(new StorableMoney(), { cents }),
+})
+/** A bank that keeps its balance in an instance of a class. */
+function bankOf(Kind: typeof Money, fee: number): AnyBehavior {
+  const deposit = (ctx: Context<Money[]>, amount: number): number =>
+    ((ctx.state[0] ??= new Kind()).cents += amount - fee)
+  return bank({ deposit }, { state: () => [] })
+}
 
 let system: System
 beforeAll(async () => void (system = await createSystem({ threads: 0 })))
@@ -188,6 +204,82 @@ describe.each([1, 3])('with %i replicas', replicas => {
     group.close()
     reopen(group, CENTS)
     expect(group.read('balance')).toBe(6)
+  })
+
+  test('a refusal that only upgrade causes blames no other code', () => {
+    const group = opened(replicas)
+    group.kill()
+    const code = bank({}, { version: 2, upgrade: (_: number, old: State) => ({ ...old, owner: '' }) })
+    expect(() => reopen(group, code)).toThrow(refusal(/because upgrade\(\) gets no snapshot of version 1/))
+  })
+
+  test.each<[string, (group: DrivenGroup) => void]>([
+    ['a close', group => group.close()],
+    ['a pause and a kill', group => [group.wait(1_000), group.kill()]],
+  ])('a state that cannot be stored: after %s the refusal says so, and its advice works', (_, end) => {
+    const group = opened(replicas, bankOf(Money, 0), { compactAfter: 50 })
+    group.ask('deposit', 100)
+    end(group)
+    const advice = /cannot be stored: .*Money.*register a codec.*acceptReplay/
+    expect(() => reopen(group, bankOf(StorableMoney, 10))).toThrow(refusal(advice))
+    group.close()
+    group.start(bankOf(StorableMoney, 0))
+    group.acceptReplay()
+    group.open()
+    group.close()
+    reopen(group, bankOf(StorableMoney, 10))
+    expect(group.ask('deposit', 100)).toBe(190)
+  })
+
+  test('a state that cannot be stored costs a warning when the log is due to be shortened', () => {
+    const group = opened(replicas, bankOf(Money, 0), { compactAfter: 7 })
+    for (let n = 1; n <= 30; n++) expect(group.ask('deposit', 1)).toBe(n)
+    expect(group.logged).toEqual(group.members.map(() => expect.stringMatching(/^warn .*cannot be stored/)))
+  })
+
+  test('a fault and a log line are reported once, and not again by a replay or the next leader', () => {
+    const credit = (ctx: Ctx): never => {
+      ctx.log.info('crediting')
+      throw new Error('bug')
+    }
+    const code = bank({ credit })
+    const group = opened(replicas, code)
+    for (let n = 1; n <= 4; n++) {
+      expect(() => group.tell('credit')).toThrow(/bug/)
+      const killed = n % 2 === 0 ? group.members : [group.leader!]
+      group.kill(killed)
+      group.start(code, killed)
+      group.open()
+      group.wait(2_000)
+      expect([group.reports.length, group.lines.length]).toEqual([n, n])
+    }
+  })
+
+  test('a stored timer whose handler is gone is reported at the start, and when it is due', () => {
+    const group = opened(replicas)
+    group.ask('schedule')
+    group.close()
+    reopen(group, bank({ interest: undefined }))
+    expect(group.reports.splice(0)).toEqual([{ kind: 'missingHandlers', methods: ['interest'] }])
+    group.wait(61_000)
+    group.fireTimers()
+    expect(group.reports).toEqual([{ kind: 'deadLetter', method: 'interest', reason: 'unknown' }])
+  })
+
+  test('objects without a prototype have none after a restart', () => {
+    type Books = Map<string, Record<string, number>[]>
+    const deposit = ({ state }: Context<Books>, who: string): number => {
+      const book = state.get('books')![0]!
+      return (book[who] = (book[who] ?? 0) + 1)
+    }
+    const code = bank({ deposit }, { state: (): Books => new Map([['books', [Object.create(null)]]]) })
+    const group = opened(replicas, code)
+    for (const who of ['constructor', '__proto__', 'valueOf']) {
+      expect(group.ask('deposit', who)).toBe(1)
+      group.close()
+      reopen(group, code)
+      expect(group.ask('deposit', who)).toBe(2)
+    }
   })
 
   test('log time includes the time for which the group was down', () => {

@@ -52,6 +52,8 @@ export interface Outcome {
   readonly handler: string
   readonly answer: Answered
   readonly wanted: readonly Wanted[]
+  /** What a plain actor would report: a fault with what the handler threw, or a dead letter for an unknown handler. */
+  readonly failure?: { readonly kind: 'fault'; readonly error: unknown } | { readonly kind: 'unknown' } | undefined
 }
 /** A call that a `RecordedActor` carries out. */
 export interface Call {
@@ -122,6 +124,10 @@ export class RecordedActor {
   restore(snapshot: unknown, version?: number): void {
     this.#actor.restore(snapshot as never, version)
   }
+  /** The handlers that its timers and watches call, and that the behavior lacks: a restored snapshot may have some. */
+  get missingHandlers(): string[] {
+    return this.#actor.missingHandlers
+  }
   /** Whether the behavior declares this handler `readonly`. */
   isReadonly(handler: string): boolean {
     return this.#actor.isReadonly(handler)
@@ -139,8 +145,8 @@ export class RecordedActor {
     return this.#actor.survivesUpgrade(from)
   }
 }
-function outcome({ handler, answer, effects }: RecordedOutcome): Outcome {
-  return { handler, answer, wanted: effects as unknown as readonly Wanted[] }
+function outcome({ handler, answer, effects, failure }: RecordedOutcome): Outcome {
+  return { handler, answer, wanted: effects as unknown as readonly Wanted[], failure }
 }
 
 /** Where an actor is. */

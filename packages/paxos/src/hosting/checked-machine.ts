@@ -11,11 +11,14 @@ import type { Machine } from '../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { Checksum } from './command.ts'
 import type { GroupMachine } from './machine.ts'
+import { ReportQueue } from './reports.ts'
 
 /** Why a replica's state is not the group's. `slot`: a snapshot must cover it to help. */
 export type Divergence =
   /** `handlers`: one of these is the cause. `version`: of the behavior that answered. */
   | { readonly kind: 'result' | 'state'; readonly slot: number; readonly handlers: string[]; readonly version: number }
+  /** The replay repeats what an earlier version has answered, but `upgrade` would change that state. */
+  | { readonly kind: 'upgrade'; readonly slot: number; readonly version: number }
   /** The code cannot take the state over: it is older than the state, or a hook has thrown. */
   | { readonly kind: 'unreadable'; readonly slot: number; readonly reason: string; readonly version?: number }
 
@@ -43,6 +46,14 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   lastTurn = 0
   /** Whether this replica leads and has caught up: then its results are the answers, and others compare with them. */
   isAuthor = false
+  readonly reports = new ReportQueue(() => this.isAuthor)
+  /** Why the state cannot be stored, as a checksum behind the last snapshot says. */
+  unstorable: string | undefined = undefined
+  /** Gets the reason of the first snapshot that fails. */
+  onUnstorable: ((reason: string) => void) | undefined = undefined
+  /** Why the last snapshot has failed here, and whether a checksum has said so. */
+  #snapshotError: string | undefined = undefined
+  #isSnapshotErrorRecorded = false
   /** What the last checksum of a large state has cost. */
   hashingMs = 0
   /** The last slot that was applied, and the one that the last restored snapshot covers. */
@@ -72,6 +83,10 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#group = group
     this.#timed = timed
     group.onTurn = (handler, hash) => this.#noteTurn(handler, hash)
+    group.onReport = (report, isChecked) => {
+      // without a checksum, nothing shows whether an earlier leader has reported it
+      if (this.isAuthor || (isChecked && this.divergence === undefined)) this.reports.add(this.#slot, report)
+    }
   }
 
   apply(command: Sealed, at: { readonly slot: number; readonly time: number }): Sealed {
@@ -79,6 +94,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     // without a state there is nothing to apply it to; the reply never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
     const reply = this.#timed.apply(command, at)
+    if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
     if (this.#expected.length > 0) this.#verify()
     return reply
   }
@@ -86,7 +102,15 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     return this.divergence === undefined ? this.#timed.query(command) : command
   }
   snapshot(): unknown {
-    return this.#timed.snapshot()
+    const state = this.#timed.snapshot()
+    this.#snapshotError = this.unstorable = undefined
+    return state
+  }
+  snapshotFailed(error: unknown): void {
+    if (this.#snapshotError !== undefined) return
+    this.#snapshotError = error instanceof Error ? error.message : String(error)
+    this.#isSnapshotErrorRecorded = false
+    this.onUnstorable?.(this.#snapshotError)
   }
   canSnapshot(): boolean {
     return this.isVerified
@@ -95,6 +119,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#restart(slot)
     try {
       this.#timed.restore(state)
+      const methods = this.#group.missingHandlers
+      if (methods.length > 0) this.reports.add(Infinity, { kind: 'missingHandlers', methods })
     } catch (error) {
       this.divergence = { kind: 'unreadable', slot, reason: error instanceof Error ? error.message : String(error) }
     }
@@ -106,9 +132,11 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #restart(slot: number): void {
     this.divergence = undefined
     this.#slot = this.#restored = this.#trusted = this.lastTurn = slot
+    this.reports.clear()
     this.#turns = []
     this.#from = slot + 1
     this.#expected = this.#expected.filter(({ to }) => to > slot)
+    this.unstorable = this.#expected.findLast(({ unstorable }) => unstorable !== undefined)?.unstorable
     this.#stateHash = undefined
     this.#unhashed.clear()
     this.forgetHandlers()
@@ -130,7 +158,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
 
   // ── the leader's part ─────────────────────────────────────────────────────────────────────────────────────────
   get hasUnrecordedTurns(): boolean {
-    return this.#turns.length > 0
+    return this.#turns.length > 0 || (this.#snapshotError !== undefined && !this.#isSnapshotErrorRecorded)
   }
   get hasUnrecordedState(): boolean {
     return this.#unhashed.size > 0
@@ -154,7 +182,15 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     const handlers = [...this.#sums(from, to)]
     this.#dropTurns(to)
     this.#trusted = to
-    const checksum = { from, to, handlers, version: this.#group.version }
+    const unstorable = this.#snapshotError
+    this.#isSnapshotErrorRecorded = true
+    const checksum = {
+      from,
+      to,
+      handlers,
+      version: this.#group.version,
+      ...(unstorable !== undefined && { unstorable }),
+    }
     const since = this.#now()
     if (!(isFinal || this.#hasNewHandler || this.#hashing.allows(since))) return checksum
     const { hash, size } = this.#hashState()
@@ -201,7 +237,9 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** A checksum has arrived, or was read from the disk. The same one may come again. */
   expect(checksum: Checksum): void {
     this.#expectsChecksums = true
+    this.reports.markReported(checksum.to)
     if (checksum.to <= this.#restored) return
+    this.unstorable = checksum.unstorable ?? this.unstorable
     const expected = this.#expected
     expected.splice(expected.findLastIndex(({ to }) => to <= checksum.to) + 1, 0, checksum)
     if (expected.length > MAX_EXPECTED_CHECKSUMS && this.divergence !== undefined) expected.shift()
@@ -232,10 +270,10 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   }
   #compareState({ to, state, version }: Checksum): Divergence | undefined {
     if (state === undefined || this.lastTurn > to) return undefined
+    if (this.#hashState().hash !== state) return { kind: 'state', slot: to, handlers: [...this.#unhashed], version }
     // an earlier version's state must go through `upgrade`, also if this code's replay has made the very same
-    const isSame =
-      this.#hashState().hash === state && (version === this.#group.version || this.#group.survivesUpgrade(version))
-    if (!isSame) return { kind: 'state', slot: to, handlers: [...this.#unhashed], version }
+    if (version !== this.#group.version && !this.#group.survivesUpgrade(version))
+      return { kind: 'upgrade', slot: to, version }
     this.#unhashed.clear()
     return undefined
   }

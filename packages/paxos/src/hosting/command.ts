@@ -29,7 +29,14 @@ export type Command =
       digest?: string | undefined,
     ]
   /** A tell that may come again: of those `from` somebody numbers only grow. */
-  | readonly ['once', from: string, number: number, method: string, args: readonly unknown[]]
+  | readonly [
+      'once',
+      from: string,
+      number: number,
+      method: string,
+      args: readonly unknown[],
+      sender?: AnyRef | undefined,
+    ]
   /** Timers are due. */
   | readonly ['due']
   /** An actor that it watches has ended. */
@@ -52,6 +59,8 @@ export interface Checksum {
   readonly state?: number
   /** Of the leader's behavior. */
   readonly version: number
+  /** Why the leader cannot write a snapshot of its state. Later code needs it to say why it refuses. */
+  readonly unstorable?: string
 }
 
 /** How a call ended: sealed, it is also what the table of sessions keeps. */

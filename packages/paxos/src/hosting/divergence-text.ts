@@ -1,16 +1,32 @@
 // What users read when a replica does not repeat what was answered: the cause, and what to do.
+//
+// Invariant: a refusal names a way out that works for its cause, and blames no code that has repeated its answers.
 import type { Divergence } from './checked-machine.ts'
 
 const NOT_DETERMINISTIC = 'randomUUID(), Math.random(), Date.now(), or a readonly handler that changes the state'
 
-/** Why a group refuses its calls. `version`: of the behavior that runs here. */
-export function refusalText(group: string, divergence: Divergence, version: number): string {
+const MAKE_STORABLE = 'register a codec for the class, or give the behavior snapshot and restore'
+
+/**
+ * Why a group refuses its calls. `version`: of the behavior that runs here. `unstorable`: why the code that answered
+ * could write no snapshot.
+ */
+export function refusalText(group: string, divergence: Divergence, version: number, unstorable?: string): string {
   if (divergence.kind === 'unreadable') return `${group}: its stored state cannot be opened: ${divergence.reason}`
   const earlier = divergence.version === version ? 'the code' : `version ${divergence.version}, the code`
+  const refusal = `${group}: the group does not open, because ${causeOf(divergence)} when the stored calls are replayed. Its data is unchanged.`
+  if (unstorable !== undefined)
+    return [
+      refusal,
+      `Each start replays them, even after close(), as its state cannot be stored: ${unstorable}.`,
+      `Take ${earlier} that answered these calls, and change only this: ${MAKE_STORABLE}.`,
+      'Start that once with replicated(…, { acceptReplay: true }), call the actor, and close the system. Then start the new code, with the same codec or hooks.',
+    ].join(' ')
+  const restart = `start ${earlier} that answered these calls, end it with close() or leave(), and then start the new code.`
+  if (divergence.kind === 'upgrade') return `${refusal} To write that snapshot, ${restart}`
   return [
-    `${group}: the group does not open, because ${causeOf(divergence)} when the stored calls are replayed.`,
-    'Its data is unchanged.',
-    `If the code has changed: start ${earlier} that answered these calls, end it with close() or leave(), and then start the new code.`,
+    refusal,
+    `If the code has changed: ${restart}`,
     `If a handler is not deterministic (${NOT_DETERMINISTIC}): correct it, and open the group once with replicated(…, { acceptReplay: true }), which keeps the replayed state.`,
   ].join(' ')
 }
@@ -27,11 +43,17 @@ export function repairText(group: string, member: string, divergence: Divergence
   return `${group}: on the replica ${member}, ${causeOf(divergence)}. ${why}. ${meanwhile}`
 }
 
+export function unstorableText(group: string, reason: string): string {
+  return `${group}: its state cannot be stored, so each start replays all its calls, and changed code cannot open it: ${reason}. To mend that, ${MAKE_STORABLE}, and start once with replicated(…, { acceptReplay: true })`
+}
+
 export function acceptedText(group: string, divergence: Exclude<Divergence, { kind: 'unreadable' }>): string {
   return `${group}: ${causeOf(divergence)}. The group goes on with the replayed state, as acceptReplay is set: remove that option again`
 }
 
-function causeOf({ kind, handlers }: Exclude<Divergence, { kind: 'unreadable' }>): string {
+function causeOf(divergence: Exclude<Divergence, { kind: 'unreadable' }>): string {
+  if (divergence.kind === 'upgrade') return `upgrade() gets no snapshot of version ${divergence.version}`
+  const { kind, handlers } = divergence
   const names = handlers.map(name => (name === 'started' ? 'state() or started()' : `the handler '${name}'`))
   const subject = names.length === 0 ? 'the code' : names.join(' or ')
   return kind === 'result'

@@ -10,6 +10,7 @@ import type { Machine } from '../log/state-machine.ts'
 import type { Answer, Command } from './command.ts'
 import { NotBegun } from './group-errors.ts'
 import { KeyedAnswers, type StoredAnswers } from './keyed-answers.ts'
+import type { Report } from './reports.ts'
 
 /** What the group says to others, in order. */
 export interface Outgoing {
@@ -67,6 +68,10 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   logged: Extract<Wanted, { do: 'log' }>[] = []
   /** Gets each turn that a command runs, but for those of `readonly` handlers, with the hash of its outcome. */
   onTurn: ((handler: string, hash: number) => void) | undefined = undefined
+  /** Gets what users must hear of a command. `isChecked`: a checksum covers the turn that has caused it. */
+  onReport: ((report: Report, isChecked: boolean) => void) | undefined = undefined
+  /** The same of queries, which only one replica runs. */
+  readonly queryReports: Report[] = []
 
   /** `open`: unseals what is to be said, for whoever says it. */
   constructor(make: () => RecordedActor, open: (sealed: Sealed) => unknown) {
@@ -83,6 +88,13 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   /** Whether its handlers see a key, which replicas of the first release would not. */
   get hasKey(): boolean {
     return this.#key !== ''
+  }
+  /** Empty unless it is the actor of a key. */
+  get key(): string {
+    return this.#key
+  }
+  get missingHandlers(): string[] {
+    return this.#actor.missingHandlers
   }
   get watched(): AnyRef[] {
     return this.#actor.watched
@@ -119,6 +131,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
 
   apply(sealed: Sealed, at: At): Sealed {
     let answer: Answer
+    let command: Command | undefined
     try {
       this.#at = { time: at.time, seed: at.slot }
       for (const [late, time] of this.#given) {
@@ -126,11 +139,12 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         this.#forget(late)
       }
       this.keyed.expire(at.time)
-      const command = this.#actor.unseal(sealed) as Command
+      command = this.#actor.unseal(sealed) as Command
       if (command[0] === 'call' && command.length > 5) return this.#once(command[5]!, command[6], command)
       answer = this.#apply(command, this.#at)
     } catch (error) {
       answer = { error: error as Error } // if another replica can read it, the checksums differ
+      if (command === undefined) this.onReport?.({ kind: 'deadLetter', method: '', reason: 'unreadable' }, false)
     }
     return this.#sealed(answer)
   }
@@ -170,10 +184,11 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         return this.#note(this.#actor.call({ method, args, sender, asked }, at)).answer
       }
       case 'once': {
-        const [, from, number, method, args] = command
+        const [, from, number, method, args, sender] = command
+        if (!this.#hasBegun) this.onReport?.({ kind: 'deadLetter', method, reason: 'refused' }, false)
         if (!this.#hasBegun || number <= (this.#heard.get(from) ?? 0)) return { value: undefined }
         this.#heard.set(from, number)
-        return this.#note(this.#actor.call({ method, args, sender: undefined, asked: false }, at)).answer
+        return this.#note(this.#actor.call({ method, args, sender, asked: false }, at)).answer
       }
       case 'due':
         for (const outcome of this.#actor.fire(at)) this.#note(outcome)
@@ -204,6 +219,8 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   #note(outcome: Outcome): Outcome {
     if (this.onTurn !== undefined && !this.isReadonly(outcome.handler))
       this.onTurn(outcome.handler, this.#actor.hashOutcome(outcome))
+    const report = reportOf(outcome)
+    if (report !== undefined) this.onReport?.(report, !this.isReadonly(outcome.handler))
     for (const wanted of outcome.wanted) {
       if (wanted.do === 'watch' || wanted.do === 'unwatch') this.watching++
       if (wanted.do === 'tell' || wanted.do === 'resolve') this.outgoing.push({ number: ++this.#last, wanted })
@@ -225,7 +242,10 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
   query(sealed: Sealed): Sealed {
     const [, method, args, sender] = this.#actor.unseal(sealed) as Extract<Command, readonly ['call', ...unknown[]]>
     if (!this.#hasBegun) return this.#sealed({ error: new NotBegun() })
-    const { answer, wanted } = this.#actor.call({ method, args, sender, asked: true }, this.#at)
+    const outcome = this.#actor.call({ method, args, sender, asked: true }, this.#at)
+    const { answer, wanted } = outcome
+    const report = reportOf(outcome)
+    if (report !== undefined) this.queryReports.push(report)
     const isQuiet = wanted.every(one => one.do === 'log') && !('late' in answer)
     const error = new Error(`${method} is declared readonly: it can answer, but neither send nor reply later`)
     return this.#sealed(isQuiet ? answer : { error })
@@ -287,4 +307,11 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
     this.keyed.restore(kept.keyed)
     this.watching++
   }
+}
+
+function reportOf({ handler: method, failure }: Outcome): Report | undefined {
+  if (failure === undefined) return undefined
+  if (failure.kind === 'fault') return { kind: 'fault', method, error: failure.error }
+  // Troupe's own probes and flushes call handlers that no behavior has, and need only the answer
+  return method.startsWith('~') ? undefined : { kind: 'deadLetter', method, reason: 'unknown' }
 }

@@ -37,6 +37,7 @@ import { packedEffect } from './packed-votes.ts'
 import { Peers } from './peers.ts'
 import { type Client, type Entry, fitsLink, type KeyOf, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
 import { groupSpecOf, nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import { publish } from './reports.ts'
 import { namesOf } from './stored-values.ts'
 import { SideEffects } from './side-effects.ts'
 import { type GroupSupervisor, supervisorOf } from './group-supervisor.ts'
@@ -371,6 +372,7 @@ function begin(
   const close = async (hook: ReplicaContext): Promise<void> => {
     current = hook
     const writes = driver.close()
+    publishReports(hook, spec, driver)
     // if the store has failed, the next start replays the log and checks the result
     if (writes.length > 0) await write(writes).catch(() => {})
   }
@@ -439,7 +441,13 @@ function after(ctx: ReplicaContext): void {
   const { driver, effects } = ctx.state
   if (driver!.isSooner) return handlers['tick'](ctx)
   driver!.tell(ctx.self)
-  if (!driver!.isHeld) effects!.carryOut()
+  if (driver!.isHeld) return
+  effects!.carryOut()
+  publishReports(ctx, ctx.state.spec, driver!)
+}
+function publishReports(ctx: ReplicaContext, { group }: ReplicaSpec, driver: ReplicaDriver): void {
+  const reports = driver.takeReports()
+  if (reports.length > 0) publish(ctx, group, driver.machine.key, reports)
 }
 
 function report({ spec, driver, isCalled }: State): ReplicaReport {

@@ -21,6 +21,7 @@ import { inRuns } from './entry-runs.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { GroupMachine } from './machine.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
+import type { Report } from './reports.ts'
 import { readChecksums, StateGuard } from './state-guard.ts'
 import { isRepairMessage } from './state-repair.ts'
 import { Costs } from './window.ts'
@@ -213,6 +214,12 @@ export class ReplicaDriver {
   /** Whether it leads with a state that has not diverged. */
   get isServing(): boolean {
     return this.replica.isLeading && this.#checked.divergence === undefined
+  }
+  /** The faults and dead letters that this replica has to publish. */
+  takeReports(): readonly Report[] {
+    const reports = this.#checked.reports.take()
+    const { queryReports } = this.machine
+    return queryReports.length === 0 ? reports : [...reports, ...queryReports.splice(0)]
   }
   /** Whether a tick is wanted sooner than that. */
   get isSooner(): boolean {

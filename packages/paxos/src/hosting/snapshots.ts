@@ -20,18 +20,15 @@ const MIN_MS_PER_BYTE = 0.000_01
 export class Snapshots {
   readonly #replica: Replica<Sealed, Sealed>
   readonly #now: () => number
-  readonly #onFailure: (reason: string) => void
   readonly #budget = new Budget(SNAPSHOT_MS_PER_MS, SNAPSHOT_MS_BURST)
   #idleAt = Infinity
   #hasStalled = false
   #lastTurn = -1
   #decided = -1
-  #hasFailed = false
 
-  constructor(replica: Replica<Sealed, Sealed>, now: () => number, onFailure: (reason: string) => void) {
+  constructor(replica: Replica<Sealed, Sealed>, now: () => number) {
     this.#now = now
     this.#replica = replica
-    this.#onFailure = onFailure
   }
   /** When the next snapshot of an idle group is due; Infinity if nothing has happened since the last one. */
   get deadline(): number {
@@ -64,19 +61,13 @@ export class Snapshots {
   charge(ms: number): void {
     this.#budget.spend(ms, this.#now())
   }
-  /** Gives no effect if nothing has been decided since the last snapshot, or if the state is not verified. */
+  /** Gives no effect if nothing has been decided since the last snapshot, or if the state is not verified or not storable. */
   take(): ReplicaEffect<Sealed, Sealed>[] {
     const since = this.#now()
-    try {
-      const effects = this.#replica.snapshot()
-      if (effects.length === 0) return effects
-      const { bytes } = this.#replica.lastSnapshot!.state as Sealed
-      this.charge(Math.max(this.#now() - since, bytes.length * MIN_MS_PER_BYTE))
-      return effects
-    } catch (error) {
-      if (!this.#hasFailed) this.#onFailure(error instanceof Error ? error.message : String(error))
-      this.#hasFailed = true
-      return []
-    }
+    const effects = this.#replica.snapshot()
+    if (effects.length === 0) return effects
+    const { bytes } = this.#replica.lastSnapshot!.state as Sealed
+    this.charge(Math.max(this.#now() - since, bytes.length * MIN_MS_PER_BYTE))
+    return effects
   }
 }

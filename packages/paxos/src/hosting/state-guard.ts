@@ -13,6 +13,7 @@ import { NOBODY } from '../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { CheckedMachine } from './checked-machine.ts'
 import type { Checksum } from './command.ts'
+import { unstorableText } from './divergence-text.ts'
 import type { GroupMachine } from './machine.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { Snapshots } from './snapshots.ts'
@@ -63,9 +64,8 @@ export class StateGuard {
   constructor(deps: Deps) {
     const { spec, replica, machine, checked, log } = deps
     this.#deps = deps
-    this.#snapshots = new Snapshots(replica, deps.now, reason =>
-      log('warn', `${spec.group}: its state cannot be stored, so each start replays all its calls: ${reason}`),
-    )
+    this.#snapshots = new Snapshots(replica, deps.now)
+    checked.onUnstorable = reason => log('warn', unstorableText(spec.group, reason))
     this.repair = new StateRepair({ spec, replica, checked, snapshots: this.#snapshots, version: machine.version, log })
   }
   /** When to call `tick` next. */
@@ -90,6 +90,7 @@ export class StateGuard {
     const { machine, checked } = this.#deps
     if (message.kind === 'accept') {
       checked.isAuthor = false // another replica may lead from this step on
+      checked.reports.clear()
       readChecksums(message.entries, machine, checked)
       const { checksum } = message as CheckedAccept
       if (checksum !== undefined) checked.expect(checksum)
@@ -175,6 +176,7 @@ export class StateGuard {
       return []
     }
     const effects = this.#snapshots.take()
+    if (this.#needsEntry) propose(this.#record()) // it says why that snapshot has failed
     return checked.isAuthor ? [...effects, ...this.repair.handOver(effects.length > 0)] : effects
   }
 }

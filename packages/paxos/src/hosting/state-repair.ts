@@ -76,7 +76,7 @@ export class StateRepair {
     }
     if (this.#isHopeless(now) && replica.isLeading && !replica.isCatchingUp) {
       if (this.#acceptsReplay && divergence.kind !== 'unreadable') return this.#accept(divergence)
-      this.#log('error', refusalText(spec.group, divergence, version))
+      this.#log('error', refusalText(spec.group, divergence, version, checked.unstorable))
     }
     const { slot } = divergence
     return others.map(to => send(to, { kind: 'fetch', decided: replica.decided, repair: 'request', slot, version }))
@@ -115,7 +115,7 @@ export class StateRepair {
     const { divergence } = checked
     if (divergence === undefined || !this.#isHopeless(now)) return undefined
     if (this.#acceptsReplay && divergence.kind !== 'unreadable') return undefined
-    return refusalText(spec.group, divergence, version)
+    return refusalText(spec.group, divergence, version, checked.unstorable)
   }
 
   #give(members: readonly string[], ahead: boolean): Effects {

@@ -25,6 +25,8 @@ export class Learner<Command, Reply> {
   #seenAt: number | undefined = undefined
   /** The last slot that an earlier life has accepted: its entries may be hours old when they are decided. */
   readonly #storedEnd: number
+  /** The slot at which a snapshot has last failed. The next attempt waits as long as after one that has worked. */
+  #failedAt = 0
 
   constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits) {
     this.state = state
@@ -46,7 +48,7 @@ export class Learner<Command, Reply> {
   /** All that this replica knows, with what it has promised. */
   stored(promised: Ballot | undefined): Stored<Command> {
     const { log } = this
-    const snapshot = this.state.canSnapshot ? this.state.snapshot() : this.#snapshot
+    const snapshot = this.state.trySnapshot() ?? this.#snapshot
     const first = (snapshot?.slot ?? 0) + 1
     const votes = log.slice(first, log.end)
     return { ...(promised && { promised }), ...(snapshot && { snapshot }), first, votes, decided: log.decided }
@@ -105,8 +107,13 @@ export class Learner<Command, Reply> {
   /** A snapshot, if at least `slots` slots have been decided since the last one. */
   compact(slots = this.#limits.compactAfter): StoreEffect<Command> | undefined {
     const { retain } = this.#limits
-    if (this.log.decided - (this.#snapshot?.slot ?? 0) < slots || !this.state.canSnapshot) return undefined
-    const snapshot = this.state.snapshot()
+    const since = Math.max(this.#snapshot?.slot ?? 0, this.#failedAt)
+    if (this.log.decided - since < slots || !this.state.canSnapshot) return undefined
+    const snapshot = this.state.trySnapshot()
+    if (snapshot === undefined) {
+      this.#failedAt = this.log.decided
+      return undefined
+    }
     this.#snapshot = snapshot
     this.log.drop(snapshot.slot - retain)
     return { do: 'snapshot', snapshot, first: this.log.first }

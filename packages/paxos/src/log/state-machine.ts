@@ -23,6 +23,8 @@ export interface Machine<Command, Reply> {
   restore(state: unknown, slot?: number): void
   /** While this gives false, the replica takes no snapshot, and keeps its log instead. @default always true */
   canSnapshot?(): boolean
+  /** Gets what `snapshot` has thrown, and the replica keeps its log instead. Without it, the replica throws that. */
+  snapshotFailed?(error: unknown): void
 }
 /** The state of a log up to one slot, as plain data. */
 export interface Snapshot {
@@ -92,6 +94,17 @@ export class StateMachine<Command, Reply> {
   }
   query(command: Command): Reply {
     return this.#machine.query(command)
+  }
+  /** Undefined if the machine can give none at present. */
+  trySnapshot(): Snapshot | undefined {
+    if (!this.canSnapshot) return undefined
+    try {
+      return this.snapshot()
+    } catch (error) {
+      if (this.#machine.snapshotFailed === undefined) throw error
+      this.#machine.snapshotFailed(error)
+      return undefined
+    }
   }
   get canSnapshot(): boolean {
     return this.#machine.canSnapshot?.() ?? true

@@ -12,6 +12,7 @@ import { handlerIn, hasCaller } from '../behaviors/built-in.ts'
 import type { FeedData } from '../feeds/feed.ts'
 import { type BehaviorValue, stateOf } from '../behaviors/definition.ts'
 import { stateFrom } from '../behaviors/registry.ts'
+import { bareObjectsIn } from './bare-objects.ts'
 import { Cell } from '../turns/cell.ts'
 import { RecordingContext } from './recording-context.ts'
 import { LateReply } from '../actors/late-reply.ts'
@@ -107,7 +108,10 @@ export interface RecordedOutcome {
   readonly handler: string
   readonly answer: Answer | { readonly late: number }
   readonly effects: readonly RecordedEffect[]
+  readonly failure: Failure | undefined
 }
+/** What a plain actor would report of a turn: what its handler threw, or that it has no such handler. */
+export type Failure = { readonly kind: 'fault'; readonly error: unknown } | { readonly kind: 'unknown' }
 
 interface Timer {
   readonly method: string
@@ -129,6 +133,8 @@ interface Plain {
   readonly origin: number
   /** What it has said, and who follows it; nothing where nobody ever has. */
   readonly feed?: unknown
+  /** The objects of `state` that have no prototype, if there are any. */
+  readonly bare?: readonly object[]
 }
 
 /** How many of the latest events count for the hash of the state. The whole history would make each state large. */
@@ -182,6 +188,14 @@ export class RecordedActor {
       return builtIn.handler(ctx, ...args)
     })
   }
+  /** The handlers that its timers and watches call, and that its behavior lacks. */
+  get missingHandlers(): string[] {
+    const called = [...this.timers.values(), ...this.watches.values()].map(({ method }) => method)
+    return [...new Set(called)].filter(method => !this.#hasHandler(method))
+  }
+  #hasHandler(name: string): boolean {
+    return Object.hasOwn(this.#behavior.handlers, name) || this.core.feeds.methodNamed(name) !== undefined
+  }
   isReadonly(method: string): boolean {
     return this.#behavior.options?.[handlerIn(method)]?.readonly === true
   }
@@ -218,6 +232,11 @@ export class RecordedActor {
 
   /** All that it is; valid until its next turn. */
   snapshot(): Plain {
+    const plain = this.#plain()
+    const bare = bareObjectsIn(plain.state)
+    return bare.length === 0 ? plain : { ...plain, bare }
+  }
+  #plain(): Plain {
     const { state } = this.cell
     const plain = this.#behavior.snapshot === undefined ? state : this.#behavior.snapshot(state)
     const { timers, watches, made, origin } = this
@@ -232,7 +251,8 @@ export class RecordedActor {
    * Takes over what a snapshot has become in other hands: its own copy. `version`: of the behavior that made the
    * snapshot. Throws if that is newer than this one, and what `restore` or `upgrade` throws.
    */
-  restore({ state, timers, watches, made, origin, feed }: Plain, version = this.version): void {
+  restore({ state, timers, watches, made, origin, feed, bare = [] }: Plain, version = this.version): void {
+    for (const object of bare) Object.setPrototypeOf(object, null)
     this.cell.state = this.#stateFrom(state, version)
     this.timers.clear()
     this.watches.clear()
@@ -256,7 +276,7 @@ export class RecordedActor {
   // ── hashes, which replicas compare ────────────────────────────────────────────────────────────────────────────
 
   /** The hash of a turn's answer and effects. Log lines do not count. */
-  hashOutcome({ answer, effects }: Omit<RecordedOutcome, 'handler'>): number {
+  hashOutcome({ answer, effects }: Pick<RecordedOutcome, 'answer' | 'effects'>): number {
     const hasher = new ValueHasher(this.core)
     let hash = 'value' in answer ? hasher.hash(answer.value) : hasher.hash(answer)
     for (const effect of effects) {
@@ -269,7 +289,7 @@ export class RecordedActor {
   }
   /** The hash of the state, timers, watches and latest events, and how many values that covers. */
   hashState(): { readonly hash: number; readonly size: number } {
-    const { state, timers, watches, feed } = this.snapshot()
+    const { state, timers, watches, feed } = this.#plain()
     const [, count = 0, events = []] = (feed ?? []) as Partial<FeedData>
     const hasher = new ValueHasher(this.core)
     const hash = hasher.hash([state, timers, watches, count, events.slice(-HASHED_EVENTS)])
@@ -277,7 +297,7 @@ export class RecordedActor {
   }
   /** Whether `upgrade` from that version would leave the present state as it is. Throws what the hooks throw. */
   survivesUpgrade(from: number): boolean {
-    const { state } = this.snapshot()
+    const { state } = this.#plain()
     const upgraded = this.#stateFrom(this.core.copyFor(state, this.cell), from)
     const plain = this.#behavior.snapshot === undefined ? upgraded : this.#behavior.snapshot(upgraded)
     return new ValueHasher(this.core).hash(plain) === new ValueHasher(this.core).hash(state)
@@ -290,6 +310,8 @@ export class RecordedActor {
     this.#context = new RecordingContext(this, call)
     const method = handlerIn(call.method)
     let answer: RecordedOutcome['answer']
+    let failure: Failure | undefined
+    let hasReturned = false
     try {
       let value = run(this.#context)
       if (value instanceof Settled) value = value.value
@@ -297,16 +319,21 @@ export class RecordedActor {
         Promise.resolve(value).catch(() => {}) // nobody waits for it
         throw this.refused(`${method} returned a promise`, 'its handlers must be synchronous')
       }
+      hasReturned = true
       answer =
         value instanceof LateReply
           ? { late: LateReply.parts(value)[1] }
           : { value: this.core.copyFor(value, undefined, `the reply of ${method}`) }
     } catch (error) {
       answer = { error: this.#failure(error, method) }
+      if (error instanceof UnknownMethod && !this.#hasHandler(method)) failure = { kind: 'unknown' }
+      // a reply that cannot travel is the asker's error, and nothing at all for a tell
+      else if (!hasReturned && !(error instanceof Refusal))
+        failure = { kind: 'fault', error: this.core.failures.portable(error) }
     }
     this.#tellFollowers(answer, this.isReadonly(method))
     this.#context.end()
-    return { handler: method, answer, effects: this.effects }
+    return { handler: method, answer, effects: this.effects, failure }
   }
   #tellFollowers(answer: RecordedOutcome['answer'], isReadonly: boolean): void {
     const { feed } = this.cell.extra!
@@ -345,7 +372,7 @@ export class RecordedActor {
   }
   /** A timer or watch calls one of these. */
   checkHandler(name: string): void {
-    if (Object.hasOwn(this.#behavior.handlers, name) || this.core.feeds.methodNamed(name) !== undefined) return
+    if (this.#hasHandler(name)) return
     const { id } = this.cell.more.as!
     throw new InvalidCall(`${id} has no handler '${name}'`, { actor: id })
   }

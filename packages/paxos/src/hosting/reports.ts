@@ -1,0 +1,67 @@
+// What a plain actor reports to its system, for a replicated one: faults and dead letters.
+//
+// Each replica runs each call, and so does each replay, but users want to hear of it once. So a replica keeps its
+// reports until it leads, and drops those that another leader, or an earlier life, has answered for.
+//
+// Invariant: a report is lost or repeated only if the leader is killed between a call and its checksum.
+import type { ActorId, Context } from '@troupe/actors'
+import { announce, deadLetter } from '@troupe/actors/hosting'
+
+export type Report =
+  | { readonly kind: 'fault'; readonly method: string; readonly error: unknown }
+  | { readonly kind: 'deadLetter'; readonly method: string; readonly reason: 'unknown' | 'unreadable' | 'refused' }
+  /** Stored timers or watches call these handlers, which this code lacks. */
+  | { readonly kind: 'missingHandlers'; readonly methods: readonly string[] }
+
+/** A replica that does not lead keeps so many. Only a long replay without checksums has more. */
+const MAX_KEPT_REPORTS = 1_000
+const NO_REPORTS: readonly Report[] = []
+
+export class ReportQueue {
+  /** Whether this replica leads and has caught up. */
+  readonly #isAuthor: () => boolean
+  #queued: { readonly slot: number; readonly report: Report }[] = []
+  #reportedUpTo = 0
+
+  constructor(isAuthor: () => boolean) {
+    this.#isAuthor = isAuthor
+  }
+  /** `slot`: of the entry that has caused it. */
+  add(slot: number, report: Report): void {
+    if (this.#isAuthor() || (!this.wasReported(slot) && this.#queued.length < MAX_KEPT_REPORTS))
+      this.#queued.push({ slot, report })
+  }
+  wasReported(slot: number): boolean {
+    return slot <= this.#reportedUpTo
+  }
+  /** A leader has run the entries up to this slot, as its checksum shows. */
+  markReported(upTo: number): void {
+    this.#reportedUpTo = Math.max(this.#reportedUpTo, upTo)
+    if (this.#queued.length > 0) this.#queued = this.#queued.filter(({ slot }) => slot > upTo)
+  }
+  /** Another replica leads, and has made these reports itself. */
+  clear(): void {
+    if (this.#queued.length > 0) this.#queued = []
+  }
+  /** The reports that this replica has to publish. */
+  take(): readonly Report[] {
+    if (this.#queued.length === 0 || !this.#isAuthor()) return NO_REPORTS
+    return this.#queued.splice(0).map(({ report }) => report)
+  }
+}
+
+/** Makes events of this node's system from them. `key` is empty unless the group is the actor of a key. */
+export function publish(ctx: Pick<Context, 'lookup'>, group: string, key: string, reports: readonly Report[]): void {
+  const actor = group as ActorId
+  for (const report of reports) {
+    if (report.kind === 'fault') {
+      const { method, error } = report
+      announce(ctx, 'fault', { actor, ...(key !== '' && { key }), method, error, decision: 'resume' })
+    } else if (report.kind === 'deadLetter') deadLetter(ctx, group, report.method, report.reason)
+    else announce(ctx, 'log', { actor, level: 'warn', text: missingText(group, report.methods), data: undefined })
+  }
+}
+function missingText(group: string, methods: readonly string[]): string {
+  const names = methods.map(name => `'${name}'`).join(', ')
+  return `${group}: its stored timers or watches call ${names}, but this code has no such handler. Each such call becomes a dead letter: keep the handler under its old name`
+}
