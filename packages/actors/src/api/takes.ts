@@ -110,8 +110,13 @@ export function bytes(max: number): Schema<Uint8Array | Blob, Uint8Array<ArrayBu
  * `interrupted`.
  */
 export function chunks(max: number): Schema<Blob | ReadableStream<Uint8Array>, AsyncIterable<Uint8Array<ArrayBuffer>>> {
-  return raw('chunks', max, value => value !== undefined)
+  return raw('chunks', max, value => Symbol.asyncIterator in Object(value) || isListOfBytes(value, max))
 }
+/** Pieces as JSON or msgpack can have them. */
+const isListOfBytes = (value: unknown, max: number): boolean =>
+  Array.isArray(value) &&
+  value.every(piece => piece instanceof Uint8Array) &&
+  value.reduce((sum, piece) => sum + piece.length, 0) <= max
 
 /** The same handler, which gets what comes in pieces as a loop that ends well only with the whole. */
 function reading(schemas: readonly unknown[], handler: Handler): Handler {

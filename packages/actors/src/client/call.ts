@@ -15,7 +15,7 @@ import type { Requests } from './requests.ts'
 import { fromJson, toJson } from './value.ts'
 
 /** Arguments, as they are sent. */
-export type Body = readonly [body: NonNullable<RequestInit['body']>, type: string]
+export type Body = readonly [body: NonNullable<RequestInit['body']>, type: string, query?: string]
 
 /** A text that nobody else has. (Pages that have come without TLS have no randomUUID.) */
 export const newId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-')
@@ -26,11 +26,18 @@ const WAY = 1_000
 /** ms: a timer that is set for more than 2 ** 31 goes off at once. */
 const LONGEST = 2 ** 30
 
-/** Throws TypeError where something has no form in JSON. Bytes go as they are if they are all. */
+/** Throws TypeError where something has no form in JSON. Bytes go as they are if they are all, and so does a file. */
 export function bodyOf(args: readonly unknown[]): Body {
-  const [first] = args
-  const isRaw = first instanceof Uint8Array || first instanceof Blob || first instanceof ReadableStream
-  return args.length === 1 && isRaw ? [first as Blob, 'application/octet-stream'] : [toJson(args), 'application/json']
+  const isAlone = args.length === 1
+  const at = args.findIndex(
+    arg => arg instanceof Blob || arg instanceof ReadableStream || (isAlone && arg instanceof Uint8Array),
+  )
+  if (at < 0) return [toJson(args), 'application/json']
+  const query = isAlone ? '' : queryOf(args.filter((_, other) => other !== at))
+  return [args[at] as Blob, 'application/octet-stream', query]
+}
+export function queryOf(args: readonly unknown[]): string {
+  return `args=${encodeURIComponent(toJson(args))}`
 }
 
 /** A key in a path. Slashes stay, as there are servers that take none in another form. */
@@ -43,7 +50,7 @@ export function segmentOf(key: string): string {
 export async function call(
   requests: Requests,
   path: string,
-  [body, type]: Body,
+  [body, type, query]: Body,
   { deadline = 5_000, signal }: CallOptions,
   began: number = performance.now(),
 ): Promise<unknown> {
@@ -52,6 +59,7 @@ export async function call(
   const late = setTimeout(() => over.abort(), left() + WAY)
   const ended = signal ? AbortSignal.any([over.signal, signal]) : over.signal
   const headers = { 'content-type': type, 'idempotency-key': newId() }
+  const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
   const date = Date.now() // the other clock may stand still while the machine sleeps
   const age = (): number => Math.ceil(Math.max(performance.now() - began, Date.now() - date)) + 1
@@ -65,7 +73,7 @@ export async function call(
         if (requests.isDown) await requests.probe(ended)
         ran = 'unknown'
         const all = { ...headers, ...again, prefer: `wait=${left() / 1_000}` }
-        const response = await requests.send(path, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
+        const response = await requests.send(target, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
         return await replyOf(response, ended, over)
       } catch (thrown) {
         const error = thrown as CallError

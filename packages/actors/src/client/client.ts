@@ -6,12 +6,11 @@
 // - What one client tells an actor arrives in order, and what it asks arrives behind that. Arguments are taken as they
 //   are at that moment.
 // - A tell that waits for others does not run out of time while these get through.
-import { type Body, bodyOf, call, segmentOf } from './call.ts'
+import { type Body, bodyOf, call, queryOf, segmentOf } from './call.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
 import { type ClientOptions, type Local, Requests } from './requests.ts'
-import { toJson } from './value.ts'
 
 /** What `client` returns without the type of a gateway. */
 export interface NeedsItsType {
@@ -98,7 +97,7 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
           tell(name, bodyOf(args)),
     ),
     live: (read: string, listener: (answer: unknown) => void, ...args: unknown[]) =>
-      follow(args.length === 0 ? read : `${read}?args=${encodeURIComponent(toJson(args))}`, listener, () => {}),
+      follow(args.length === 0 ? read : `${read}?${queryOf(args)}`, listener, () => {}),
     on: (event: string, listener: (data: unknown) => void, { past = 0, missed }: FollowOptions = {}) =>
       follow(
         `${event}?past=${past}`,

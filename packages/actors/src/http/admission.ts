@@ -16,7 +16,7 @@ import type { GatewayOptions } from './gateway-options.ts'
 import type { Incoming } from './incoming.ts'
 import type { Counts } from './limits.ts'
 import { checkOrigin } from './origins.ts'
-import { closingDown, Denied, nothingHere } from './problem.ts'
+import { closingDown, Denied, nothingHere, notRun } from './problem.ts'
 
 /** What Node.js takes in the head of a request. Other transports must not take more. */
 const MAX_PATH_LENGTH = 16_384
@@ -118,6 +118,13 @@ export class Admission {
 
   /** Finds the door, applies its rules, and counts the call. Rejects with Denied, or with what a rule throws. */
   async admit(incoming: Incoming, caller: IdentifiedCaller): Promise<Visit> {
+    try {
+      return await this.#admit(incoming, caller)
+    } catch (error) {
+      throw notRun(error)
+    }
+  }
+  async #admit(incoming: Incoming, caller: IdentifiedCaller): Promise<Visit> {
     if (this.isClosing) throw closingDown()
     const [path, query] = this.pathOf(incoming)
     const who = caller.identity

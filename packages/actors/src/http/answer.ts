@@ -1,9 +1,9 @@
 // What goes back to a caller, and how it is written: to Node.js' own server, or as the Response of a framework.
 //
-// Invariants: a stream is read no faster than the caller takes it, and ends with the caller. Who goes on sending what
-// nobody reads has LINGER ms to read the answer; then the connection ends.
-import type { IncomingMessage, ServerResponse } from 'node:http'
+// Invariants: a stream is read no faster than the caller takes it, and ends with the caller.
+import type { ServerResponse } from 'node:http'
 import { STALL_TIMEOUT_MS } from './outlet.ts'
+import { closeIfBodyPending, discardHttp2Body } from './unread-body.ts'
 
 interface Stream extends AsyncIterable<string | Uint8Array> {
   /** Set by the writer. The stream calls it to close the connection of a reader that does not read. */
@@ -24,8 +24,6 @@ export interface Answer {
 export const isStream = (body: Answer['body']): body is Stream =>
   typeof body === 'object' && Symbol.asyncIterator in body
 
-const LINGER = 1_000
-
 /** Does not throw. If the answer cannot be written, the connection closes. */
 export function write(answer: Answer, to: ServerResponse): void {
   try {
@@ -36,10 +34,12 @@ export function write(answer: Answer, to: ServerResponse): void {
     to.destroy()
   }
 }
-function writeOrThrow({ status, headers, cookies, body }: Answer, to: ServerResponse): void {
+function writeOrThrow(answer: Answer, to: ServerResponse): void {
+  const { status, headers, cookies, body } = answer
   const { req } = to
   if (to.destroyed) return void (isStream(body) && end(body))
-  if (!req.complete) to.once('finish', () => drain(req))
+  if (req.httpVersionMajor === 1) closeIfBodyPending(req, req.socket ?? to.socket, answer)
+  else if (!req.complete) to.once('finish', () => discardHttp2Body(req))
   for (const cookie of cookies ?? []) to.appendHeader('set-cookie', cookie)
   if (isStream(body) && req.method === 'HEAD') {
     end(body)
@@ -53,11 +53,6 @@ function writeOrThrow({ status, headers, cookies, body }: Answer, to: ServerResp
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body))
   to.writeHead(status, headers)
   to.end(req.method === 'HEAD' ? undefined : body)
-}
-/** The rest of a request that is answered already. */
-function drain(req: IncomingMessage): void {
-  req.resume()
-  setTimeout(() => req.complete || req.socket.destroy(), LINGER).unref()
 }
 async function flow(body: Stream, to: ServerResponse): Promise<void> {
   const pieces = body[Symbol.asyncIterator]()

@@ -13,10 +13,11 @@ import { bounded, joined, steady, unsupportedType } from './body.ts'
 import { type Form, readForm } from './form.ts'
 import type { Incoming } from './incoming.ts'
 import { fromMsgpack } from './msgpack.ts'
-import { Denied } from './problem.ts'
+import { Denied, notRun } from './problem.ts'
 import { Upload } from './upload.ts'
 
 const FORM = 'multipart/form-data'
+const BYTES = 'application/octet-stream'
 /** In characters of base64: 96 bits. */
 const DIGEST_LENGTH = 16
 
@@ -52,24 +53,47 @@ export async function readInput(
 ): Promise<Input> {
   const { method } = incoming
   if (method === 'GET' || method === 'HEAD') return completeInput(inQuery(query), schemas, undefined)
-  const raw = rawIn(schemas?.[0])
   const type = mediaTypeOf(incoming)
-  if (raw === undefined || (raw['~raw'] === 'bytes' && type !== FORM)) {
-    const body = await incoming.read(raw === undefined || /json|msgpack/.test(type) ? maxBytes : raw.max)
+  // the body is the file, and the query has the other arguments
+  const others = type === BYTES ? (query?.get('args') ?? undefined) : undefined
+  const fileAt = others === undefined ? 0 : (schemas?.findIndex(schema => rawIn(schema) !== undefined) ?? -1)
+  const raw = incoming.isMessage === true && type === 'application/json' ? undefined : rawIn(schemas?.[fileAt])
+  if (raw === undefined && others !== undefined)
+    throw new Denied(415, 'unsupported-media-type', 'this handler takes no file')
+  if (raw !== undefined && isFormWithoutFile(incoming, type))
+    throw new Denied(415, 'unsupported-media-type', `this form has sent no file; give it enctype="${FORM}"`)
+  if (raw === undefined || (raw['~raw'] === 'bytes' && type !== FORM && others === undefined)) {
+    const isEncoded = raw === undefined || /json|msgpack/.test(type)
+    const body = await incoming.read(isEncoded ? maxBytes + base64Length(raw?.max ?? 0) : raw.max)
     const digest = needsDigest ? hash('sha256', body, 'base64url').slice(0, DIGEST_LENGTH) : undefined
     return completeInput(decoded(type, body, raw !== undefined), schemas, digest)
   }
+  const given = others === undefined ? [] : inQuery(query)
   const { file, fields }: Form =
     type === FORM
       ? await readForm(incoming, raw.max, maxBytes)
-      : { file: bounded(steady(incoming.body), raw.max), fields: {} }
+      : { file: bounded(steady(incoming.body), raw.max), fields: others === undefined ? {} : { others } }
   const digest: Input['digest'] = { value: undefined }
   const pieces = needsDigest ? hashed(file, fields, digest) : file
   // the fields of a form are the second argument, if the handler takes one
-  const rest = (): unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : [])
-  if (raw['~raw'] === 'chunks') return streamedInput(pieces, rest(), schemas!, digest)
+  const rest = (): readonly unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : given)
+  if (raw['~raw'] === 'chunks') return streamedInput(pieces, rest().toSpliced(fileAt, 0, pieces), schemas!, digest)
   const bytes = new Uint8Array(await joined(pieces))
-  return completeInput([bytes, ...rest()], schemas, digest.value)
+  return completeInput(rest().toSpliced(fileAt, 0, bytes), schemas, digest.value)
+}
+const base64Length = (bytes: number): number => 4 * Math.ceil(bytes / 3)
+
+/**
+ * Such a form sends only the name of its file. `curl --data-binary @file` has the same type by default, but none of
+ * the headers that browsers and `fetch` add.
+ */
+function isFormWithoutFile(incoming: Incoming, type: string): boolean {
+  const mode = incoming.header('sec-fetch-mode')
+  if (type === 'text/plain') return mode === 'navigate'
+  if (type !== 'application/x-www-form-urlencoded') return false
+  return (
+    mode === 'navigate' || incoming.header('origin') !== undefined || /charset/i.test(incoming.header('content-type')!)
+  )
 }
 
 function completeInput(
@@ -83,18 +107,19 @@ function completeInput(
     skip: async () => {},
   }
 }
+/** `pieces` is one of `args`. */
 function streamedInput(
   pieces: AsyncIterable<Uint8Array>,
-  rest: readonly unknown[],
+  args: readonly unknown[],
   schemas: readonly Schema[],
   digest: Input['digest'],
 ): Input {
   return {
     digest,
     async arguments(system) {
-      const [, ...others] = rest.length === 0 ? [] : await checked([pieces, ...rest], schemas)
+      const values = await checked(args, schemas)
       const upload = new Upload(system, pieces)
-      return { args: [upload.receiver, ...others], upload }
+      return { args: values.map(value => (value === pieces ? upload.receiver : value)), upload }
     },
     async skip() {
       for await (const _ of pieces);
@@ -131,7 +156,7 @@ function decoded(type: string, body: Buffer, isRaw: boolean): readonly unknown[]
       return body.length === 0 ? [] : listed(read(() => fromJson(textOf(body), DEEPEST)))
     case 'application/msgpack':
       return body.length === 0 ? [] : listed(read(() => fromMsgpack(body)))
-    case 'application/octet-stream':
+    case BYTES:
       return [new Uint8Array(body)] // a Buffer is another kind of value to actors
     default:
       if (body.length === 0 && !isRaw) return []
@@ -162,10 +187,14 @@ async function checked(args: readonly unknown[], schemas: readonly Schema[] | un
   const issues: NonNullable<Problem['issues']>[number][] = []
   const values: unknown[] = []
   for (const [at, schema] of schemas.entries()) {
-    const validated = schema['~standard'].validate(args[at])
-    const said = validated instanceof Promise ? await validated : validated
-    if (said.issues === undefined) values.push(said.value)
-    else for (const issue of said.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })
+    try {
+      const validated = schema['~standard'].validate(args[at])
+      const said = validated instanceof Promise ? await validated : validated
+      if (said.issues === undefined) values.push(said.value)
+      else for (const issue of said.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })
+    } catch (error) {
+      throw notRun(error)
+    }
   }
   const [first] = issues
   if (first !== undefined)

@@ -5,7 +5,7 @@
 // requests is at once: so a short body costs no timer, and no iterator.
 import type { IncomingMessage } from 'node:http'
 import { InvalidCall } from '../core/errors.ts'
-import { Denied } from './problem.ts'
+import { Denied, notRun } from './problem.ts'
 
 /** ms for which nothing may come in the middle of a body. */
 const SILENCE = 10_000
@@ -88,12 +88,14 @@ function unlessSilent<T>(next: Promise<T>): Promise<T> {
 // ── bodies that a framework has read ──────────────────────────────────────────────────────────────────────────────
 
 /** A mistake in the program, so it is logged, and the caller gets a 500. */
-export const consumed = (): InvalidCall =>
-  new InvalidCall(
-    'gateway: other code has read the body of this request and has not kept it; mount the gateway before the body parsers (docs/mounts.md)',
+export const consumed = (): Error =>
+  notRun(
+    new InvalidCall(
+      'gateway: other code has read the body of this request and has not kept it; mount the gateway before the body parsers (docs/mounts.md)',
+    ),
   )
 
-/** The body from what a parser has left on the request, as those of Express do. Throws Denied or InvalidCall. */
+/** The body from what a parser has left on the request, as those of Express do. Throws Denied, or `consumed()`. */
 export function parsedBodyOf(from: IncomingMessage): Buffer {
   const { body, rawBody } = from as { body?: unknown; rawBody?: unknown }
   const { 'content-length': length = '0', 'transfer-encoding': encoding, 'content-type': type = '' } = from.headers

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { ActorFault } from '../core/errors.ts'
@@ -32,6 +32,7 @@ import { openapi } from './openapi.ts'
 import { preflightHeaders } from './origins.ts'
 import { closingDown, Denied, nothingHere, problemAnswer, problemOf } from './problem.ts'
 import { STREAM } from './streamed-reply.ts'
+import { closeIfBodyPending, isBodyPending } from './unread-body.ts'
 import { Upgrades } from './upgrades.ts'
 
 /** What `gateway` returns. */
@@ -124,7 +125,12 @@ export class OpenGateway implements ObservedGateway {
   }
 
   readonly fetch = async (request: Request, context?: unknown): Promise<Response> => {
-    const answer = await this.#respondVia(nodeRequestIn(context), new WebIncoming(request, context))
+    const [incoming, nodeRequest] = [new WebIncoming(request, context), nodeRequestIn(context)]
+    const socket = nodeRequest?.socket
+    const answer = await this.#respondVia(nodeRequest, incoming)
+    if (socket) closeIfBodyPending(nodeRequest!, socket, answer)
+    // a server skips a body that nobody has touched, but not the rest of one
+    else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
     if (request.method !== 'HEAD') return responseOf(answer, request.signal)
     if (isStream(answer.body)) void answer.body[Symbol.asyncIterator]().return?.()
     return responseOf({ ...answer, body: undefined }, request.signal)
@@ -177,6 +183,7 @@ export class OpenGateway implements ObservedGateway {
   async #respondVia(request: IncomingMessage | undefined, incoming: Incoming): Promise<Answer> {
     if (request === undefined) return await this.#respond(incoming, false)
     const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
+    if (isBodyPending(request)) await nextTurn() // a short body is there by then, and its connection can stay
     // a server that closes waits for each connection that is kept alive
     if (request.httpVersionMajor === 1 && this.#isClosing(request)) answer.headers['connection'] = 'close'
     return answer

@@ -96,8 +96,7 @@ export class Idempotency {
     checkBody()
     const { answer } = await known.outcome
     if (isStream(answer.body)) {
-      // a stream can be read only once
-      if (!call.isSafe) throw inDoubt()
+      if (!call.isSafe) throw alreadyStreamed()
       return (await call.run(true)).answer
     }
     await call.input.skip()
@@ -159,6 +158,10 @@ const copyOf = (answer: Answer): Answer => ({ ...answer, headers: { ...answer.he
 export const inDoubt = (): Denied =>
   new Denied(503, 'in-doubt', 'this call is a repeat, and it is not known here what became of the first one', {
     ran: 'unknown',
+  })
+const alreadyStreamed = (): Denied =>
+  new Denied(409, 'already-streamed', 'this call has run, and its reply was a stream, which can be read only once', {
+    ran: 'yes',
   })
 export const KEY_REUSED = 'idempotency-key-reused'
 export const keyReused = (): Denied =>

@@ -17,6 +17,8 @@ export interface Incoming {
   readonly address: string | undefined
   /** Whether the client of this process calls, without a network. */
   readonly isLocal?: boolean | undefined
+  /** It has come by a WebSocket or NATS, where JSON is always the arguments, and never a file. */
+  readonly isMessage?: boolean
   /** Set once `identify` has returned: a hash of who calls, by which a client notices a login. */
   callerTag?: string
   /** In pieces. Throws if other code has read it. */
@@ -122,6 +124,8 @@ export class WebIncoming implements Incoming {
   readonly target: string
   readonly address: string | undefined
   readonly isLocal: boolean
+  /** Whether the gateway has begun to read the body, and has not reached its end. */
+  isPartlyRead = false
 
   /** `context` is what the framework passes beside the request. */
   constructor(request: Request, context: unknown) {
@@ -134,7 +138,13 @@ export class WebIncoming implements Incoming {
   }
   get body(): AsyncIterable<Uint8Array> | undefined {
     if (this.#request.bodyUsed) throw consumed()
-    return (this.#request.body ?? undefined) as AsyncIterable<Uint8Array> | undefined
+    const { body } = this.#request
+    return body === null ? undefined : this.#tracked(body as AsyncIterable<Uint8Array>)
+  }
+  async *#tracked(body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    this.isPartlyRead = true
+    yield* body
+    this.isPartlyRead = false
   }
   read(most: number): Promise<Buffer> {
     return gathered(this.body, most)
@@ -174,6 +184,7 @@ function peerAddress(request: Request, context: unknown): string | undefined {
 
 /** One of several that a request, or a WebSocket, carries: with the headers of that, and some of its own. */
 export class InnerIncoming implements Incoming {
+  readonly isMessage = true
   readonly #outer: Incoming
   readonly #headers: Readonly<Record<string, string>>
   readonly #signal: AbortSignal

@@ -40,6 +40,11 @@ export const nothingHere = (): Denied =>
 export const closingDown = (): Denied =>
   new Denied(503, 'system-closed', 'this server is about to end: ask again', { retryAfter: 1 })
 
+/** Carries an error that came before the handler, such as one that a schema or a door's rule has thrown. */
+class NotRun extends Error {}
+export const notRun = (error: unknown): Error =>
+  error instanceof Denied ? error : new NotRun('the handler has not run', { cause: error })
+
 /** What HTTP calls a mistake of the caller's: a refusal of that name has its status. */
 const named = new Map([
   ...Object.entries(STATUS_CODES)
@@ -72,6 +77,7 @@ export function problemOf(error: unknown, log: (number: string, error: unknown) 
     const { status, code, message: detail, ran, issues, retryAfter } = error
     return { status, code, detail, ran, ...(issues && { issues }), ...(retryAfter !== undefined && { retryAfter }) }
   }
+  if (error instanceof NotRun) return { ...problemOf(error.cause, log), ran: 'no' }
   const failedStart = startFailureOf(error)
   if (failedStart?.cause instanceof Refusal) return { ...problemOf(failedStart.cause, log), ran: 'no' }
   if (error instanceof TroupeError && failedStart === undefined) {

@@ -187,6 +187,7 @@ function respond(message: Msg, answer: Uint8Array): void {
 
 /** A request of another cluster, as the gateway sees it. */
 class NatsIncoming implements Incoming {
+  readonly isMessage = true
   readonly method = 'POST'
   readonly target: string
   readonly address: string

@@ -17,7 +17,11 @@ export async function createApi() {
       allow: anyone,
     }),
     talk: door(await system.spawn(room), { calls: ['say'], events: { said }, allow: user }),
-    archive: door(await system.spawn(archive), { calls: ['put', 'stream'], reads: ['files'], allow: anyone }),
+    archive: door(await system.spawn(archive), {
+      calls: ['put', 'stream', 'titledStream', 'peek'],
+      reads: ['files'],
+      allow: anyone,
+    }),
   }
   // each caller is called by its address
   const api = gateway(system, doors, { base: '/api', identify: (_, { address }) => user({ name: address ?? '' }) })

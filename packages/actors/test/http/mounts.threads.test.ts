@@ -2,7 +2,7 @@
 // test/outside.
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import fastifyCompress from '@fastify/compress'
 import { serve as serveHono } from '@hono/node-server'
@@ -86,6 +86,34 @@ test.each(Object.entries(mounts))(
     await server.close()
   },
 )
+
+const FILE_PART = '--b\r\nContent-Disposition: form-data; name="file"; filename="a"\r\n\r\n'
+test.each(Object.entries(mounts).filter(([name]) => !name.includes('raw')))(
+  '%s: an answer that comes before the end of the body ends the connection, without a reset',
+  async (_, mount) => {
+    const server = await mount((await createApi()).api)
+    const { host, port } = new URL(server.url)
+    for (const [handler, status] of Object.entries({ put: 413, titledStream: 422, peek: 204, missing: 404 })) {
+      const socket = connect(Number(port), '127.0.0.1')
+      const head = `Host: ${host}\r\nContent-Type: multipart/form-data; boundary=b\r\nContent-Length: 900000`
+      socket.write(`POST /api/archive/${handler} HTTP/1.1\r\n${head}\r\n\r\n${FILE_PART}${'x'.repeat(300_000)}`)
+      const answer = String(await buffer(socket))
+      expect(answer).toMatch(`HTTP/1.1 ${status}`)
+      expect(answer).toMatch(/^connection: close/im)
+    }
+    const short = await fetch(`${server.url}/api/archive/missing`, json([1]))
+    expect([short.status, short.headers.get('connection')]).toEqual([404, 'keep-alive'])
+    await short.text()
+    await server.close()
+  },
+)
+
+test('a server that is known only by its Request is told not to reuse a connection with half a body', async () => {
+  const { api } = await createApi()
+  const post = (body: string) => api.fetch(new Request('http://localhost/api/archive/put', { method: 'POST', body }))
+  expect((await post('x'.repeat(2_000))).headers.get('connection')).toBe('close')
+  expect((await post('x')).headers.get('connection')).toBe(null)
+})
 
 test('close() lets a running call finish, and takes no new one', async () => {
   const { api } = await createApi()

@@ -1,5 +1,6 @@
 // Files from HTML forms, and files that arrive slowly.
 import { createSystem } from '@troupe/actors'
+import { client } from '@troupe/actors/client'
 import { anyone, door, gateway } from '@troupe/actors/http'
 import { expect, onTestFinished, test } from 'vitest'
 import { archive } from '../fixtures/uploads.ts'
@@ -9,7 +10,10 @@ async function open() {
   onTestFinished(() => system.close())
   const ref = await system.spawn(archive)
   const api = gateway(system, {
-    it: door(ref, { calls: ['put', 'stream', 'titled', 'titledStream', 'refuse'], allow: anyone }),
+    it: door(ref, {
+      calls: ['put', 'stream', 'titled', 'titledStream', 'refuse', 'named', 'sized', 'parse'],
+      allow: anyone,
+    }),
   })
   const post = async (path: string, body: NonNullable<RequestInit['body']>, headers: Record<string, string> = {}) => {
     const init = { method: 'POST', body, headers, duplex: 'half' } as const
@@ -17,7 +21,7 @@ async function open() {
     const reply = response.body === null ? undefined : ((await response.json()) as { code?: string })
     return [response.status, reply?.code ?? reply]
   }
-  return { ref, post }
+  return { ref, post, remote: client(api).it }
 }
 function form(...parts: (readonly [name: string, value: string | File])[]): FormData {
   const data = new FormData()
@@ -90,4 +94,46 @@ test('a file that its handler refuses is given up', async () => {
   })
   expect(await post('refuse', body)).toEqual([403, 'forbidden'])
   await cancelled.promise
+})
+
+test.each(['titled', 'titledStream', 'named'])('no kind of body gets past the schemas of %s', async handler => {
+  const { ref, post } = await open()
+  await post('put', 'kept')
+  for (const type of ['octet-stream', 'json', 'x-www-form-urlencoded']) {
+    const [status] = await post(handler, '[1,2]', { 'content-type': `application/${type}` })
+    expect([415, 422]).toContain(status)
+  }
+  expect(await ref.ask.files()).toEqual(['kept'])
+})
+
+test('the client sends a file together with other arguments, and schemas fill in what is left out', async () => {
+  const { remote } = await open()
+  const [blob, fields] = [new Blob(['abc']), { title: 'a/b?&', file: 'ä' }]
+  expect(await remote.ask.titled(blob, fields)).toEqual({ size: 3, ...fields })
+  expect(await remote.ask.titledStream(blob.stream(), fields)).toEqual({ size: 3, ...fields })
+  expect(await remote.ask.named(2, blob)).toEqual([2, 'abc'])
+  expect(await remote.ask.sized(blob)).toEqual([7, 'abc'])
+  await expect(remote.ask.sized(blob, 0.5)).rejects.toMatchObject({ code: 'invalid-arguments' })
+})
+
+test('an Idempotency-Key stands for the arguments beside a file, too', async () => {
+  const { post } = await open()
+  const headers = { 'idempotency-key': 'a', 'content-type': 'application/octet-stream' }
+  expect(await post('sized?args=1', 'abc', headers)).toEqual([200, [1, 'abc']])
+  expect(await post('sized?args=2', 'abc', headers)).toEqual([422, 'idempotency-key-reused'])
+})
+
+test.each(['put', 'stream'])('%s refuses a form without enctype, and takes a file from curl', async handler => {
+  const { ref, post } = await open()
+  const curl = { 'content-type': 'application/x-www-form-urlencoded' }
+  const refused = [415, 'unsupported-media-type']
+  expect(await post(handler, new URLSearchParams({ photo: 'cat.png' }))).toEqual(refused)
+  expect(await post(handler, 'photo=cat.png', { ...curl, origin: 'http://localhost' })).toEqual(refused)
+  await post(handler, 'a=b', curl)
+  expect(await ref.ask.files()).toEqual(['a=b'])
+})
+
+test('a schema that throws has not run the handler', async () => {
+  const { remote } = await open()
+  await expect(remote.ask.parse('{')).rejects.toMatchObject({ code: 'fault', ran: 'no' })
 })
