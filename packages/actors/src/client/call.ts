@@ -33,8 +33,8 @@ export function bodyOf(args: readonly unknown[]): Body {
     arg => arg instanceof Blob || arg instanceof ReadableStream || (isAlone && arg instanceof Uint8Array),
   )
   if (at < 0) return [toJson(args), 'application/json']
-  const query = isAlone ? '' : queryOf(args.filter((_, other) => other !== at))
-  return [args[at] as Blob, 'application/octet-stream', query]
+  const file = [args[at] as Blob, 'application/octet-stream'] as const
+  return isAlone ? file : [...file, queryOf(args.filter((_, other) => other !== at))]
 }
 export function queryOf(args: readonly unknown[]): string {
   return `args=${encodeURIComponent(toJson(args))}`
@@ -42,7 +42,8 @@ export function queryOf(args: readonly unknown[]): string {
 
 /** A key in a path. Slashes stay, as there are servers that take none in another form. */
 export function segmentOf(key: string): string {
-  if (/^$|(^|\/)\.\.?(\/|$)/.test(key)) throw failure('invalid-call', `the key '${key}' cannot be part of a URL`, 'no')
+  if (/^$|(^|\/)\.\.?(\/|$)|\p{Cs}/u.test(key))
+    throw failure('invalid-call', `the key '${key}' cannot be part of a URL`, 'no')
   return encodeURIComponent(key).replaceAll('%2F', '/')
 }
 

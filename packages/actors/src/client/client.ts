@@ -46,29 +46,22 @@ interface Parts {
 }
 
 /** Equal for all remotes of one actor from one client, each of which is a new object. The React hooks compare it. */
-export type Target = readonly [client: object, path: string]
+export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
 
-/** An actor or a group, whose doors' types say what can be called of this. */
-function remote(parts: Parts, path: string, how: CallOptions): object {
+/**
+ * An actor or a group, whose doors' types say what can be called of this. With `invalid`, each call and feed fails with
+ * that error: `at` must not throw, as pages call it while they render.
+ */
+function remote(parts: Parts, path: string, how: CallOptions, invalid?: Error): object {
   const { requests, feeds, told } = parts
   // what the program throws there is its own, and stops nothing here
   const problem = (error: Error): void => queueMicrotask(() => (how.problem ?? parts.problem)(error))
   const tell = (name: string, body: Body): void => {
-    const called = performance.now()
-    const before = told.get(path) ?? Promise.resolve(called)
-    const arrived = before.then(async progress => {
-      try {
-        await call(requests, `${path}/${name}?tell`, body, how, Math.max(called, progress))
-        return performance.now()
-      } catch (error) {
-        problem(error as Error)
-        return progress
-      }
-    })
-    told.set(path, arrived)
-    void arrived.then(() => told.get(path) === arrived && told.delete(path))
+    if (invalid) return problem(invalid)
+    tellInOrder(parts, path, name, body, { ...how, problem })
   }
   const ask = async (name: string, body: Body): Promise<unknown> => {
+    if (invalid) throw invalid
     const called = performance.now()
     await told.get(path)
     return call(requests, `${path}/${name}`, body, how, called)
@@ -80,12 +73,22 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
       problem(error as Error)
     }
   }
-  const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop =>
-    feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
+  const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop => {
+    if (!invalid) return feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
+    state('refused', invalid)
+    problem(invalid)
+    return () => {}
+  }
   return {
-    '~target': [feeds, path] satisfies Target,
-    at: (key: string) => remote(parts, `${path}/${segmentOf(key)}`, how),
-    with: (more: CallOptions) => remote(parts, path, { ...how, ...more }),
+    '~target': [requests, path] satisfies Target,
+    at(key: string) {
+      try {
+        return remote(parts, `${path}/${segmentOf(key)}`, how)
+      } catch (error) {
+        return remote(parts, `${path}?${key}`, how, error as Error)
+      }
+    },
+    with: (more: CallOptions) => remote(parts, path, { ...how, ...more }, invalid),
     ask: named(
       name =>
         async (...args: unknown[]) =>
@@ -105,6 +108,23 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
         missed ?? (() => problem(failure('missed', `events of ${path}/${event} may be missing`))),
       ),
   }
+}
+
+/** Sends it when the earlier tells to this actor have arrived. */
+function tellInOrder({ requests, told }: Parts, path: string, name: string, body: Body, how: CallOptions): void {
+  const called = performance.now()
+  const before = told.get(path) ?? Promise.resolve(called)
+  const arrived = before.then(async progress => {
+    try {
+      await call(requests, `${path}/${name}?tell`, body, how, Math.max(called, progress))
+      return performance.now()
+    } catch (error) {
+      how.problem!(error as Error)
+      return progress
+    }
+  })
+  told.set(path, arrived)
+  void arrived.then(() => told.get(path) === arrived && told.delete(path))
 }
 
 /** Has whatever it is asked for, but for the names that JavaScript and its tools look for on every object. */

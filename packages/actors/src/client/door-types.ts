@@ -70,7 +70,7 @@ export interface Remote<Calls, Reads extends keyof Calls, Events> {
 }
 /** The actors of a group, as seen from outside. */
 export interface Remotes<Calls, Reads extends keyof Calls, Events> {
-  /** The actor of this key. */
+  /** The actor of this key. If no URL can have the key, each call and feed fails with `invalid-call`. */
   at(key: string): Remote<Calls, Reads, Events>
 }
 type ReplyIn<F> = F extends (...args: never[]) => infer T ? T : never

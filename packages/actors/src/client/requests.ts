@@ -73,6 +73,8 @@ export class Requests {
   sockets: boolean
   /** Called when a response shows another caller than the one before: after a login or a logout. */
   onCallerChange = (): void => {}
+  /** Called in the same case. The React hooks then try refused feeds again. */
+  onLogin?: () => void
 
   constructor(to: string | URL | Local, options: ClientOptions) {
     const local = typeof to === 'object' && 'fetch' in to ? to : undefined
@@ -114,7 +116,10 @@ export class Requests {
     const before = this.#caller
     this.#caller = headers.get('troupe-caller') ?? (status === 401 ? 'refused' : before)
     const isNewStream = path === ALL_FEEDS && init.body // it belongs to the new caller already
-    if (before && before !== this.#caller && !isNewStream) this.onCallerChange()
+    if (before && before !== this.#caller) {
+      if (!isNewStream) this.onCallerChange()
+      if (status !== 401) this.onLogin?.()
+    }
     const offer = headers.get('troupe-offer')
     if (offer === null) {
       const error = this.#proxyError(response)
@@ -139,7 +144,12 @@ export class Requests {
     const isProblem = headers.get('content-type') === 'application/problem+json'
     throw isProblem
       ? failureOf(fromJson(text) as Problem)
-      : failure(status === 401 ? 'unauthorized' : 'forbidden', text, 'no', status)
+      : failure(
+          status === 401 ? 'unauthorized' : status < 500 ? 'forbidden' : 'service-unavailable',
+          text,
+          'no',
+          status,
+        )
   }
 
   /**

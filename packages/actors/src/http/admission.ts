@@ -31,8 +31,11 @@ const NOT_IN_PATH = /[\t\n\r#]/
 class IdentifiedCaller {
   /** Undefined for an anonymous caller. */
   readonly identity: Identity | undefined
+  /** When `identify` was asked, by `performance.now()`. */
+  readonly identifiedAt: number
   readonly #json: string | undefined
-  constructor(identity: Identity | undefined) {
+  constructor(identity: Identity | undefined, identifiedAt: number) {
+    this.identifiedAt = identifiedAt
     this.identity = identity
     this.#json = identity === undefined ? undefined : toJson(identity)
   }
@@ -42,7 +45,7 @@ class IdentifiedCaller {
   }
 }
 export type { IdentifiedCaller }
-const ANONYMOUS = new IdentifiedCaller(undefined)
+const ANONYMOUS = new IdentifiedCaller(undefined, Infinity)
 
 export class Admission {
   /** While the gateway closes, it admits nobody. */
@@ -96,6 +99,7 @@ export class Admission {
     const { identify } = this.#options
     if (identify === undefined) return ANONYMOUS
     const request = incoming.request()
+    const askedAt = performance.now()
     const address = (): string | undefined => this.#addressOf(incoming)
     let who: Identity | Response | undefined
     try {
@@ -111,7 +115,7 @@ export class Admission {
       throw new Denied(401, 'unauthorized', 'the server could not find out who calls', { retryAfter: 1 })
     }
     if (who instanceof Response) throw new Turned(who)
-    const caller = new IdentifiedCaller(who ?? undefined)
+    const caller = new IdentifiedCaller(who ?? undefined, askedAt)
     incoming.callerTag = hash('sha256', caller.json ?? '', 'base64url').slice(0, 12)
     return caller
   }
@@ -136,7 +140,7 @@ export class Admission {
       await this.#quota.admit(ref)
     }
     const parsed = query === undefined ? undefined : new URLSearchParams(query)
-    return { name, door, key, shown, event, ref, who, counted, query: parsed }
+    return { name, door, key, shown, event, ref, who, counted, identifiedAt: caller.identifiedAt, query: parsed }
   }
 
   #addressOf(incoming: Incoming): string | undefined {

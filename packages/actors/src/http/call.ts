@@ -11,7 +11,7 @@ import type { Answer } from './answer.ts'
 import type { Shown } from './door.ts'
 import type { Incoming } from './incoming.ts'
 import { toMsgpack } from './msgpack.ts'
-import { isReceiver, streamedReply } from './streamed-reply.ts'
+import { discardReply, isReceiver, streamedReply } from './streamed-reply.ts'
 
 type Called = Record<string, (...args: readonly unknown[]) => Promise<unknown>>
 
@@ -52,11 +52,11 @@ async function ask(
   call: (to: ActorRef, isOld: boolean) => Promise<unknown>,
 ): Promise<unknown> {
   try {
-    return await call(ref.with({ ...limits, caller }), false)
+    return await call(ref.with({ ...limits, caller, onLateReply: discardReply }), false)
   } catch (error) {
     // a node of an earlier release knows of no callers, and neither do its handlers
     if (!(error instanceof UnknownMethod) || caller === undefined) throw error
-    return await call(ref.with(limits), true)
+    return await call(ref.with({ ...limits, onLateReply: discardReply }), true)
   }
 }
 /** What the schema of the reply lets out. */

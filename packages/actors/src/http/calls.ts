@@ -123,7 +123,7 @@ function asDenied(error: unknown): unknown {
   if (error.code === KEY_REUSED) return keyReused()
   return error.code === 'in-doubt' && error.ran === 'unknown' ? inDoubt() : error
 }
-/** An ask that is aborted loses its reply. If that is a stream, its producer would not learn that nobody reads it. */
+/** Aborted `ms` after `signal`. */
 function delayed(signal: AbortSignal, ms: number): AbortSignal {
   const later = new AbortController()
   const start = (): void => void setTimeout(() => later.abort(), ms).unref()

@@ -24,6 +24,8 @@ export interface Visit extends Route {
   readonly who: Identity | undefined
   /** As which the caller is counted; undefined where nothing is known. */
   readonly counted: string | undefined
+  /** When `identify` was asked, by `performance.now()`. */
+  readonly identifiedAt: number
   readonly query: URLSearchParams | undefined
 }
 
@@ -32,7 +34,9 @@ export class Turned extends Denied {
   readonly response: Response
   constructor(response: Response) {
     // where no response can be sent, as in a WebSocket, the caller gets this problem
-    super(401, 'unauthorized', 'this caller is not let in')
+    const isOutage = response.status >= 500
+    if (isOutage) super(503, 'service-unavailable', 'the server could not find out who calls', { retryAfter: 1 })
+    else super(401, 'unauthorized', 'this caller is not let in')
     this.response = response
   }
 }

@@ -4,6 +4,7 @@
 import type { WebSocket } from 'ws'
 import type { Problem } from '../client/door-types.ts'
 import { fromJson, toJson } from '../client/value.ts'
+import type { Identity } from '../core/actors/caller.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { Admission, IdentifiedCaller } from './admission.ts'
 import type { Answer } from './answer.ts'
@@ -28,6 +29,7 @@ export interface FeedDeps {
   readonly feeds: Feeds
   /** The path at which the gateway is mounted. */
   readonly base: string
+  readonly feedLifetimeMs: number | undefined
   /** The hash of the OpenAPI document. */
   offer(): string
   /** Admits and answers a call, as if it were a request of its own. Rejects only with Turned. */
@@ -46,7 +48,7 @@ export class FeedRoutes {
 
   constructor(deps: FeedDeps) {
     this.#deps = deps
-    this.#feeds = new GatewayFeeds(deps.feeds, deps.counts, this.#problemJson)
+    this.#feeds = new GatewayFeeds(deps.feeds, deps.counts, this.#problemJson, deps.feedLifetimeMs)
     this.#sockets = new Sockets(deps, this, this.#feeds)
   }
 
@@ -145,9 +147,13 @@ export class FeedRoutes {
     return await this.#feeds.follow(visit, incoming, args, outlet, send)
   }
 
-  /** If the answer is a streamed reply, `close` ends it in time. */
-  track({ body }: Answer): void {
-    if (body instanceof Values) this.#feeds.keepReply(body)
+  /** If the answer is a streamed reply, counts it and watches its reader. Throws Denied. */
+  track({ body }: Answer, incoming: Incoming, visit: Visit): void {
+    if (body instanceof Values) this.#feeds.keepReply(body, visit, incoming.isLocal === true)
+  }
+  /** Ends the feeds and streamed replies of these callers. */
+  dismiss(test: (who: Identity) => boolean): void {
+    this.#feeds.dismiss(test)
   }
   /** The door of each open feed. */
   get followed(): readonly string[] {

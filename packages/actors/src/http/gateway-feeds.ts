@@ -19,8 +19,7 @@ import { Denied } from './problem.ts'
 import { abandonStream, isReceiver, type Values } from './streamed-reply.ts'
 import type { Receiver } from '../api/channel.ts'
 
-/** ms for which somebody may follow before being asked again. */
-const RENEW = 300_000
+const DEFAULT_FEED_LIFETIME_MS = 300_000
 /** ms within which all come again that were told to by a gateway that closes. */
 const AGAIN = 1_000
 /** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
@@ -37,6 +36,7 @@ export class Streamed extends Error {
 
 interface Open {
   readonly door: string
+  readonly who: Identity | undefined
   /** ms, when it ends. */
   readonly until: number
   readonly say: Send
@@ -48,12 +48,21 @@ export class GatewayFeeds {
   readonly #problem: (error: unknown) => string
   readonly #actors = new Map<string, FollowedActor>()
   readonly #outlets = new Set<Outlet>()
-  readonly #replies = new Set<Values>()
+  /** Streamed replies, with their callers. */
+  readonly #replies = new Map<Values, Identity | undefined>()
   readonly #lines = new Map<string, Outlet>()
   readonly #open = new Set<Open>()
+  readonly #lifetimeMs: number
+  #dismissedAt = -Infinity
   #timer: NodeJS.Timeout | undefined
 
-  constructor(feeds: Feeds, counts: Counts, problem: (error: unknown) => string) {
+  constructor(
+    feeds: Feeds,
+    counts: Counts,
+    problem: (error: unknown) => string,
+    lifetimeMs: number = DEFAULT_FEED_LIFETIME_MS,
+  ) {
+    this.#lifetimeMs = lifetimeMs
     this.#feeds = feeds
     this.#counts = counts
     this.#problem = problem
@@ -71,12 +80,31 @@ export class GatewayFeeds {
       this.#lines.set(line, outlet)
       outlet.onEnd(() => this.#lines.get(line) === outlet && this.#lines.delete(line))
     }
-    this.#timer ??= setInterval(() => this.#beat(), HEARTBEAT_INTERVAL_MS).unref()
+    this.#timer ??= setInterval(() => this.#beat(), this.#beatIntervalMs).unref()
   }
-  /** Lets `close` end this streamed reply. */
-  keepReply(reply: Values): void {
-    this.#replies.add(reply)
-    reply.onEnd = () => this.#replies.delete(reply)
+  get #beatIntervalMs(): number {
+    return Math.min(HEARTBEAT_INTERVAL_MS, this.#lifetimeMs / 10)
+  }
+  /** Counts a streamed reply, and lets `close` and `dismiss` end it. Over a limit, it ends the reply and throws Denied. */
+  keepReply(reply: Values, { who, counted }: Visit, isLocal: boolean): void {
+    try {
+      const release = isLocal ? undefined : this.#counts.streams(counted)
+      reply.onEnd = () => {
+        release?.()
+        this.#replies.delete(reply)
+      }
+    } catch (error) {
+      reply.leave()
+      throw error
+    }
+    this.#replies.set(reply, who)
+    if (!isLocal) reply.watchReader()
+  }
+  /** Tells the feeds of these callers to reconnect, and cuts off their streamed replies. */
+  dismiss(test: (who: Identity) => boolean): void {
+    this.#dismissedAt = performance.now()
+    for (const { who, say } of [...this.#open]) if (who !== undefined && test(who)) say({ event: 'again', data: '0' })
+    for (const [reply, who] of [...this.#replies]) if (who !== undefined && test(who)) reply.cut()
   }
   #beat(): void {
     const now = performance.now()
@@ -119,10 +147,14 @@ export class GatewayFeeds {
     }
     try {
       const actor = this.#of(ref)
-      const open: Open = { door: visit.name, until: performance.now() + RENEW * (1 - Math.random() / 10), say }
+      // spread, so that feeds that began together do not reconnect together; and ended by the last beat before their time
+      const lifetimeMs = this.#lifetimeMs * (1 - Math.random() / 10) - this.#beatIntervalMs
+      const open: Open = { door: visit.name, who, until: performance.now() + lifetimeMs, say }
       this.#open.add(open)
       ends.push(actor.hold(say), () => this.#open.delete(open))
       ends.push(outlet.onEnd(stop))
+      // `identify` may have read a session that has been revoked since
+      if (who !== undefined && visit.identifiedAt < this.#dismissedAt) say({ event: 'again', data: '0' })
       await actor.ready
       const { dismissals } = actor
       const start = isStopped ? undefined : await this.#prepare(actor, visit, incoming, args)
@@ -178,7 +210,7 @@ export class GatewayFeeds {
     for (const { say } of [...this.#open]) say({ event: 'again', data: String(AGAIN) })
     for (const outlet of this.#outlets) outlet.end()
     for (const actor of this.#actors.values()) actor.close()
-    const [outlets, replies] = [[...this.#outlets], [...this.#replies]]
+    const [outlets, replies] = [[...this.#outlets], [...this.#replies.keys()]]
     const cutOff = (): void => {
       for (const outlet of outlets) if (!outlet.isOver) outlet.cut()
       for (const reply of replies) if (this.#replies.has(reply)) reply.cut()

@@ -17,14 +17,20 @@ export interface CallerInfo {
 export interface GatewayOptions {
   /**
    * Finds out who calls, `(request, { address }) => user(…)`, and returns nothing for an anonymous caller. To refuse
-   * the request, return a Response. It is called for each request, and again when a feed reconnects. If it throws, the
-   * request is refused.
+   * the request, return a Response. It is called for each request, and again when a feed reconnects. If it throws, a
+   * call gets a 401. When its database is down, return a Response with the status 503: then clients try again.
    * @default all callers are anonymous
    */
   identify?: (
     request: Request,
     caller: CallerInfo,
   ) => Identity | Response | undefined | Promise<Identity | Response | undefined>
+  /**
+   * How long a feed lasts, in ms. Then its client reconnects, and `identify`, `allow` and `enter` decide again. At least
+   * 1,000.
+   * @default 300,000
+   */
+  feedLifetime?: number
   /** The path at which it is mounted, if the framework leaves that path in the URL: `'/api'`. @default the root */
   base?: string
   /** Other origins whose pages may call: `['https://app.example']`. @default none */
@@ -44,11 +50,12 @@ export interface GatewayOptions {
   address?: (request: Request) => string
 }
 
-const OPTIONS = new Set(['identify', 'base', 'origins', 'limits', 'proxies', 'address'])
+const MIN_FEED_LIFETIME_MS = 1_000
+const OPTIONS = new Set(['identify', 'feedLifetime', 'base', 'origins', 'limits', 'proxies', 'address'])
 
 /** Throws InvalidCall. */
 export function checkOptions(options: GatewayOptions, doorNames: readonly string[]): void {
-  const { base = '', origins = [], proxies = 0 } = options
+  const { base = '', origins = [], proxies = 0, feedLifetime = MIN_FEED_LIFETIME_MS } = options
   const unknown = Object.keys(options).find(name => !OPTIONS.has(name))
   if (unknown !== undefined) throw wrong(`there is no option '${unknown}'; there are ${[...OPTIONS].join(', ')}`)
   if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
@@ -58,6 +65,8 @@ export function checkOptions(options: GatewayOptions, doorNames: readonly string
   }
   if (!Number.isInteger(proxies) || proxies < 0)
     throw wrong(`proxies is ${inWords(proxies)}; it is the number of proxies in front of the server`)
+  if (typeof feedLifetime !== 'number' || !(feedLifetime >= MIN_FEED_LIFETIME_MS))
+    throw wrong(`feedLifetime is ${inWords(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`)
   const name = doorNames.find(one => !/^[\w-]+$/.test(one))
   if (name !== undefined)
     throw wrong(`a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`)

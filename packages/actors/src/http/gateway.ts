@@ -10,6 +10,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import type { IdentityKind } from '../api/identity.ts'
 import type { AnyDoor, Problem } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { ActorFault } from '../core/errors.ts'
@@ -50,6 +51,12 @@ export interface Gateway<Doors> {
    * Describes what it offers, as `/openapi.json` does. Keep a snapshot in a test, to see changes that affect callers.
    */
   openapi(): object
+  /**
+   * Ends the feeds and streamed replies that these callers have at this gateway, of all actors:
+   * `api.dismiss(user, u => u.id === id)`. Their clients reconnect, and `identify` decides again. Call it after you
+   * have revoked a session.
+   */
+  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void
   /**
    * Takes no new calls, and tells clients with feeds to reconnect. Resolves when the running calls have ended, after
    * 10 s at the latest. For a gateway that is mounted in a framework: `serve` calls it by itself.
@@ -112,6 +119,7 @@ export class OpenGateway implements ObservedGateway {
       counts: this.#counts,
       feeds: this.#core.feeds,
       base,
+      feedLifetimeMs: options.feedLifetime,
       offer: () => this.offer,
       answer: incoming => this.answer(incoming),
       problem: error => this.#problem(error),
@@ -128,7 +136,7 @@ export class OpenGateway implements ObservedGateway {
     const [incoming, nodeRequest] = [new WebIncoming(request, context), nodeRequestIn(context)]
     const socket = nodeRequest?.socket
     const answer = await this.#respondVia(nodeRequest, incoming)
-    if (socket) closeIfBodyPending(nodeRequest!, socket, answer)
+    if (socket) closeIfBodyPending(nodeRequest, socket, answer)
     // a server skips a body that nobody has touched, but not the rest of one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
     if (request.method !== 'HEAD') return responseOf(answer, request.signal)
@@ -260,7 +268,7 @@ export class OpenGateway implements ObservedGateway {
     if (path.includes('.') && !path.includes('/')) return await this.#file(incoming, path, query)
     const visit = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
     const answer = await this.#visit(incoming, visit)
-    this.#feeds.track(answer)
+    this.#feeds.track(answer, incoming, visit)
     return answer
   }
   /** What the gateway serves besides its doors. */
@@ -301,6 +309,10 @@ export class OpenGateway implements ObservedGateway {
       new Promise(done => server.getConnections((_, open) => done(open)))
     const each = await Promise.all(Array.from(this.servers, count))
     return each.reduce((sum, open) => sum + open, 0)
+  }
+
+  dismiss<Who>(kind: IdentityKind<Who>, test: (who: Who) => boolean): void {
+    this.#feeds.dismiss(caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who))
   }
 
   /** Takes calls, also where it has been closed before. */

@@ -24,6 +24,8 @@ export interface Limits {
   actors?: number
   /** Feeds of one caller, and of all. @default `[32, 10_000]` */
   feeds?: readonly [each: number, all: number]
+  /** Streamed replies of one caller, and of all. @default `[1_000, 10_000]` */
+  streams?: readonly [each: number, all: number]
   /** Calls that may wait for their reply. @default 10,000 */
   waiting?: number
   /** Calls with an Idempotency-Key in 5 minutes. Each takes up to 32 bytes for that time. @default 5,000,000 */
@@ -35,6 +37,7 @@ const DEFAULTS: Required<Limits> = {
   keys: 300,
   actors: 100_000,
   feeds: [32, 10_000],
+  streams: [1_000, 10_000],
   waiting: 10_000,
   idempotencyKeys: 5_000_000,
 }
@@ -60,6 +63,8 @@ export class Counts {
   /** Calls that wait for their reply. */
   waiting = 0
   #feeds = 0
+  #streams = 0
+  readonly #streamsByCaller = new Map<string | undefined, number>()
   #sweptAt = 0
 
   constructor(limits: Limits) {
@@ -114,6 +119,24 @@ export class Counts {
       this.#feeds--
       if (caller !== undefined) caller.feeds--
     }
+  }
+
+  /** Counts a streamed reply until the returned function is called. Its handler has run already. Throws Denied. */
+  streams(who: string | undefined): () => void {
+    const [each, all] = this.limits.streams
+    const byCaller = this.#streamsByCaller
+    const more = { retryAfter: 5, ran: 'yes' } as const
+    if (this.#streams >= all) throw new Denied(503, 'too-many-streams', `${all} streams are open already`, more)
+    if (who !== undefined && (byCaller.get(who) ?? 0) >= each)
+      throw new Denied(429, 'too-many-requests', `${each} streams are the limit`, more)
+    const change = (by: number): void => {
+      const count = (byCaller.get(who) ?? 0) + by
+      this.#streams += by
+      if (count === 0) byCaller.delete(who)
+      else byCaller.set(who, count)
+    }
+    change(1)
+    return () => change(-1)
   }
 
   #of(who: string, now: number): Caller {

@@ -127,6 +127,7 @@ async function tell(
 ): Promise<void> {
   if (status >= 400) return say({ event: 'problem', data: body as string })
   if (!(body instanceof Values)) return say({ event: 'reply', ...(body !== undefined && { data: body as string }) })
+  body.onCut = () => outlet.cut()
   if (gone.aborted) body.leave()
   gone.addEventListener('abort', () => body.leave())
   for (let said = await body.next(); said !== undefined; said = await body.next()) {

@@ -2,6 +2,7 @@
 //
 // Invariants: the channel is asked for its next value only when the caller has taken the last one. However the reply
 // ends, its producer learns that nobody reads any more (core/channels/stream.ts). A quiet stream has heartbeats.
+// A caller that stops reading loses its connection, as it would hold the producer for ever.
 import type { Receiver } from '../api/channel.ts'
 import { toJson } from '../client/value.ts'
 import { End } from '../core/channels/ends.ts'
@@ -16,6 +17,9 @@ export const STREAM = {
   'x-accel-buffering': 'no',
 }
 
+/** Long, because the buffers of the network hide a slow reader's progress. */
+const READ_TIMEOUT_MS = 60_000
+
 export const isReceiver = (reply: unknown): reply is Receiver<unknown> => reply instanceof End && 'receive' in reply
 
 /** `problem` turns an error into the JSON that callers may see. */
@@ -29,6 +33,10 @@ export function streamedReply(
 export function abandonStream(values: Receiver<unknown>): void {
   readerOf(values).leave()
 }
+/** For any reply that nobody will read. */
+export function discardReply(reply: unknown): void {
+  if (isReceiver(reply)) abandonStream(reply)
+}
 const readerOf = (values: Receiver<unknown>): StreamReader => new StreamReader(End.chanOf(values as unknown as End))
 
 /** Each value as a message, then `end` or `problem`. */
@@ -36,6 +44,10 @@ export class Values implements AsyncIterable<string> {
   readonly #reader: StreamReader
   readonly #problem: (error: unknown) => string
   #isOver = false
+  /** Restarts with each message. */
+  #readTimer: NodeJS.Timeout | undefined
+  /** Whether the caller has yet to take the last message. */
+  #isUnread = false
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined
   /** Closes the connection. Set by whoever writes to it. */
@@ -47,6 +59,18 @@ export class Values implements AsyncIterable<string> {
   }
   /** Undefined after the last message, or once the caller has left. */
   async next(): Promise<Message | undefined> {
+    this.#isUnread = false
+    const message = await this.#receive()
+    this.#isUnread = message !== undefined
+    if (this.#isUnread) this.#readTimer?.refresh()
+    else this.leave()
+    return message
+  }
+  /** From now on, a caller that does not take a message in time is cut off. */
+  watchReader(): void {
+    this.#readTimer = setTimeout(() => this.#isUnread && this.cut(), READ_TIMEOUT_MS).unref()
+  }
+  async #receive(): Promise<Message | undefined> {
     if (this.#isOver) return undefined
     let last: Message = { event: 'end', data: 'true' }
     try {
@@ -56,10 +80,14 @@ export class Values implements AsyncIterable<string> {
       last = { event: 'problem', data: this.#problem(error) }
     }
     if (this.#isOver) return undefined
-    this.leave()
+    this.#end()
     return last
   }
   leave(): void {
+    clearTimeout(this.#readTimer)
+    this.#end()
+  }
+  #end(): void {
     this.#isOver = true
     this.#reader.leave()
     this.onEnd?.()

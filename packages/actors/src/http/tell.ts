@@ -11,7 +11,7 @@ import { Expired, TroupeError } from '../core/errors.ts'
 import type { Core } from '../core/thread/core.ts'
 import { hasActor, hasCensus } from '../extension/census.ts'
 import type { Visit } from './entrance.ts'
-import { abandonStream, isReceiver } from './streamed-reply.ts'
+import { discardReply } from './streamed-reply.ts'
 
 /** How long the message may wait in the mailbox before it becomes a dead letter. */
 const MAILBOX_TIMEOUT_MS = 3_600_000
@@ -35,12 +35,12 @@ export async function deliver(core: Core, { ref, shown, who }: Visit, tell: Tell
   if (ref instanceof RoutedRef && ref.remembers && !isRead && core.sites.keyedFor > 0) {
     const key: CallKey = { ...(tell.key ?? { key: randomUUID(), age: undefined }), isTell: true }
     const to = ref.with({ deadline: timeoutMs, caller: who }) as RoutedRef
-    return await to.askUnder(key, name, args).then(discard, unlessItRan)
+    return await to.askUnder(key, name, args).then(discardReply, unlessItRan)
   }
   if (tell.upload === undefined && isCertainToAccept(core, ref))
     return (ref.with({ caller: who }).tell as Methods<void>)[name]!(...args)
   const to = ref.with({ deadline: MAILBOX_TIMEOUT_MS, caller: who })
-  const handled = (to.ask as Methods<Promise<unknown>>)[name]!(...args).then(discard, unlessItRan)
+  const handled = (to.ask as Methods<Promise<unknown>>)[name]!(...args).then(discardReply, unlessItRan)
   await Promise.race([handled, Promise.all([arrival(core, ref, timeoutMs), tell.upload])])
 }
 
@@ -63,7 +63,4 @@ function isCertainToAccept(core: Core, ref: ActorRef): boolean {
 /** Who tells does not learn how the handler has ended. */
 function unlessItRan(error: unknown): void {
   if (!(error instanceof TroupeError) || error.ran !== 'yes') throw error
-}
-function discard(reply: unknown): void {
-  if (isReceiver(reply)) abandonStream(reply)
 }

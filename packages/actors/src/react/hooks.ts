@@ -16,7 +16,7 @@ export interface FeedResult {
   readonly error: Error | undefined
   /** `'connecting'` at first, then that of the feed. `'idle'` without an actor. */
   readonly state: FeedState | 'connecting' | 'idle'
-  /** Starts a refused feed again, for example after a login. Other interruptions mend themselves. */
+  /** Starts a refused feed again. A login that the client notices does that, too. Other interruptions mend themselves. */
   readonly retry: () => void
 }
 /** What `useLive` returns. */
@@ -121,10 +121,11 @@ function useFeed<Value>(
   return { ...snapshot, state: client ? snapshot.state : 'idle', retry }
 }
 
-function subscribeTo(client: object, key: string, follow: Follow<unknown>, notify: () => void): () => void {
+function subscribeTo(client: Target[0], key: string, follow: Follow<unknown>, notify: () => void): () => void {
   const own = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
   const store = own.get(key) ?? new FeedStore(follow)
   stores.set(client, own.set(key, store))
+  client.onLogin ??= () => own.forEach(one => one.retry())
   const unsubscribe = store.subscribe(notify)
   return () => {
     unsubscribe()

@@ -113,10 +113,20 @@ test('more than the gateway takes at once arrives all the same, in order', async
   expect(await room.ask.lines()).toEqual(lines)
 })
 
-test('a key that a URL would lose is refused', () => {
+test('a key that a URL would lose is refused', async () => {
   const { room } = client<{ '~doors': any }>('http://localhost') as any
-  expect(() => room.at('a/../b')).toThrow('cannot be part of a URL')
-  expect(() => room.at('')).toThrow('cannot be part of a URL')
+  for (const key of ['a/../b', '', '😀'.slice(0, 1)]) {
+    const refusal = { code: 'invalid-call', ran: 'no', message: expect.stringContaining('cannot be part of a URL') }
+    const states: unknown[] = []
+    const problems: Error[] = []
+    const one = room
+      .at(key)
+      .with({ state: (state: string) => states.push(state), problem: problems.push.bind(problems) })
+    one.tell.say('hi')
+    one.live('lines', () => {})
+    await expect(one.ask.say('hi')).rejects.toMatchObject(refusal)
+    expect([states, problems]).toMatchObject([['refused'], [refusal, refusal]])
+  }
 })
 
 test('awaiting a client, or printing it, calls nothing', async () => {

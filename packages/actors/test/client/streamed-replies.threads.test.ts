@@ -1,26 +1,30 @@
 // Streamed replies through a gateway: what the caller sees of their end, and what the producer sees of the caller's.
-import { createSystem } from '@troupe/actors'
+import { createSystem, thread } from '@troupe/actors'
 import { client } from '@troupe/actors/client'
-import { anyone, door, gateway, serve } from '@troupe/actors/http'
+import { anyone, door, gateway, type GatewayOptions, serve } from '@troupe/actors/http'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { agent, Spent } from '../fixtures/club.ts'
 import { hearing } from './open.ts'
 
-async function open(threads = 0) {
+async function open(threads = 0, options: GatewayOptions = {}) {
   const system = await createSystem({ threads })
   const log = hearing<string>()
   const faults: unknown[] = []
   system.on('log', ({ text }) => log.hear(text))
   system.on('fault', fault => void faults.push(fault))
-  const ref = await system.spawn(agent)
-  const api = gateway(system, {
-    agent: door(ref, {
-      calls: ['answer', 'careless', 'hesitate', 'team', 'shared', 'calls'],
-      allow: anyone,
-      unchecked: true,
-    }),
-  })
+  const ref = await system.spawn(agent, undefined, { on: thread(threads) })
+  const api = gateway(
+    system,
+    {
+      agent: door(ref, {
+        calls: ['answer', 'careless', 'hesitate', 'team', 'shared', 'calls', 'subscribe'],
+        allow: anyone,
+        unchecked: true,
+      }),
+    },
+    options,
+  )
   const server = await serve(api, 0)
   onTestFinished(async () => {
     vi.useRealTimers()
@@ -123,4 +127,70 @@ test('over a WebSocket, a long stream arrives whole, and closing ends the produc
   expect(messages.heard.filter(({ of }) => of === 2)).toHaveLength(1_001)
   socket.close()
   await ended(2)
+})
+
+test.for([0, 1])('a stream that is returned after the deadline ends its producer, with %i threads', async threads => {
+  const { system, ref, remote, log, ended, faults } = await open(threads)
+  const gate = system.channel<void>()
+  await ref.ask.setGate(gate.receiver)
+  // on a busy machine, a call may expire before its handler has begun
+  while (!log.heard.includes('hesitating')) {
+    await expect(remote.with({ deadline: 200 }).ask.hesitate()).rejects.toMatchObject({ code: 'expired' })
+  }
+  await gate.send()
+  await ended(1)
+  expect(faults).toEqual([])
+})
+
+test.for([
+  [0, 'restart'],
+  [1, 'restart'],
+  [1, 'stop'],
+] as const)('with %i threads, a %s fails the streams whose senders were in the state', async ([threads, how]) => {
+  const { ref, remote } = await open(threads)
+  const words = await remote.ask.subscribe()
+  if (how === 'stop') await ref.stop()
+  else ref.tell.crash()
+  expect(await readAll(words)).toMatchObject([0, { code: 'stopped', ran: 'yes' }])
+})
+
+const endless = (): Request =>
+  new Request('http://localhost/agent/answer', {
+    method: 'POST',
+    body: '[1e9,"close"]',
+    headers: { 'content-type': 'application/json' },
+  })
+
+test('a caller that stops reading is cut off after a minute, and one that reads slowly is not', async () => {
+  const { api, log, ended } = await open()
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const reader = (await api.fetch(endless())).body!.getReader()
+  for (let n = 0; n < 3; n++) {
+    await vi.advanceTimersByTimeAsync(50_000)
+    await reader.read()
+  }
+  expect(log.heard).toEqual([])
+  await vi.advanceTimersByTimeAsync(61_000)
+  await expect(reader.read()).rejects.toThrow('cut off')
+  await ended(1)
+})
+
+test('streams beyond the limits are refused and their producers end, until one has ended', async () => {
+  const { api, ended } = await open(0, { limits: { streams: [1, 2] } })
+  const from = (hostname: string) => api.fetch(endless(), { remoteAddr: { hostname } })
+  const first = await from('192.0.2.1')
+  expect(await (await from('192.0.2.1')).json()).toMatchObject({ status: 429, ran: 'yes' })
+  expect(await from('192.0.2.2')).toMatchObject({ status: 200 })
+  expect(await (await from('192.0.2.3')).json()).toMatchObject({ status: 503, code: 'too-many-streams' })
+  await ended(2)
+  await first.body!.cancel()
+  expect(await from('192.0.2.1')).toMatchObject({ status: 200 })
+})
+
+test('the repeat of a streamed call says that it has run', async () => {
+  const { api } = await open()
+  const init = { method: 'POST', headers: { 'idempotency-key': crypto.randomUUID() } }
+  const call = () => api.fetch(new Request('http://localhost/agent/subscribe', init))
+  await (await call()).body!.cancel()
+  expect(await (await call()).json()).toMatchObject({ status: 409, code: 'already-streamed', ran: 'yes' })
 })

@@ -1,7 +1,8 @@
 // An ask from the asker's side, and the same ask as the asked actor sees it.
 //
 // Invariants: an Ask settles once, by whichever comes first of reply, failure, deadline, abort and the asker's end;
-// what comes later finds `settled`. It has a number in the thread's table only while something outside this thread's
+// what comes later finds `settled`, and only `onLateReply` sees it.
+// It has a number in the thread's table only while something outside this thread's
 // heap (a frame, a late reply) may refer to it; a late reply may refer to it for ever, so the numbers count up and come
 // again only after 2^31 others. The chain lists who waits for whom, innermost first; entries name (actor, turn), so an
 // ended turn is no cycle.
@@ -57,8 +58,11 @@ export class Ask extends TimerNode implements Asker {
   settled = false
   /** Whether the handler has begun, where this thread can know it. */
   ran: Ran = 'no'
+  onLateReply: ((value: unknown) => void) | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
+  /** Its number while a late reply is expected. */
+  #lateNumber = -1
   #unfollow: (() => void) | undefined = undefined
 
   constructor(
@@ -87,7 +91,7 @@ export class Ask extends TimerNode implements Asker {
   follow(signal: AbortSignal): void {
     const abort = (): void => {
       const about = { actor: this.target.id, method: this.method, ran: this.ran, cause: signal.reason }
-      this.fail(new Aborted(`${this.target.id}.${this.method}: the ask's signal was aborted`, about))
+      this.#giveUp(new Aborted(`${this.target.id}.${this.method}: the ask's signal was aborted`, about))
     }
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
@@ -104,18 +108,18 @@ export class Ask extends TimerNode implements Asker {
 
   handle(): { thread: number; number: number } {
     if (this.number < 0 && !this.settled) this.number = this.core.asks.add(this)
-    return { thread: this.core.platform.thread, number: this.number }
+    return { thread: this.core.platform.thread, number: this.settled ? this.#lateNumber : this.number }
   }
 
   /** The value must already belong to the asker. */
   settle(value: unknown): void {
-    if (this.settled) return
+    if (this.settled) return this.#late(value)
     this.#close()
     this.#resolve(value)
   }
 
   reply(value: unknown, from: Address): void {
-    if (this.settled) return
+    if (this.settled) return this.#late(value)
     const type = typeof value
     if ((type === 'object' && value !== null) || type === 'function' || type === 'symbol') {
       try {
@@ -129,6 +133,10 @@ export class Ask extends TimerNode implements Asker {
     this.settle(value)
   }
 
+  #late(value: unknown): void {
+    if (this.#lateNumber >= 0) this.onLateReply!(value)
+  }
+
   fail(error: TroupeError): void {
     if (this.settled) return
     this.#close()
@@ -140,7 +148,14 @@ export class Ask extends TimerNode implements Asker {
     const whom = this.sender === undefined ? '' : ` to ${this.sender.id}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
     const text = `${this.target.id}.${this.method}: no reply${whom} within ${waited} ms; ${hint}`
-    this.fail(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
+    this.#giveUp(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
+  }
+  /** Fails although a reply may still come. */
+  #giveUp(error: TroupeError): void {
+    if (this.settled) return
+    const number = this.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
+    this.fail(error)
+    if (number >= 0) this.core.asks.expectLate((this.#lateNumber = number), this)
   }
   begun = 0
 
@@ -155,6 +170,7 @@ export class Ask extends TimerNode implements Asker {
 
 const FEWEST_SLOTS = 64
 const LAST_NUMBER = 2 ** 31 - 1
+const MAX_LATE_ASKS = 10_000
 
 /**
  * The asks of a thread that have a number. An ask's slot is the low bits of its number; a number whose slot is taken,
@@ -164,6 +180,8 @@ export class Asks {
   #slots: (Ask | undefined)[] = new Array<Ask | undefined>(FEWEST_SLOTS).fill(undefined)
   #mask = FEWEST_SLOTS - 1
   #last = -1
+  /** Asks that have given up and want to see a late reply, the oldest first. Nothing waits for them. */
+  readonly #late = new Map<number, Ask>()
   /** How many are waiting for another thread. */
   size = 0
 
@@ -180,6 +198,17 @@ export class Asks {
   find(number: number): Ask | undefined {
     const ask = this.#slots[number & this.#mask]
     return ask !== undefined && ask.number === number ? ask : undefined
+  }
+
+  expectLate(number: number, ask: Ask): void {
+    this.#late.set(number, ask)
+    if (this.#late.size > MAX_LATE_ASKS) this.#late.delete(this.#late.keys().next().value!)
+  }
+  /** The ask that a reply has come for, also if the reply is late. */
+  forReply(number: number): Ask | undefined {
+    const ask = this.find(number) ?? this.#late.get(number)
+    if (ask?.settled === true) this.#late.delete(number)
+    return ask
   }
 
   remove(ask: Ask): void {

@@ -23,6 +23,8 @@ export interface AskLimits {
   lasting?: boolean
   /** Who calls: of tells, too. */
   caller?: Identity | undefined
+  /** Gets a reply that comes after the deadline or the abort, to release what it holds. It is not a copy. */
+  onLateReply?: (value: unknown) => void
 }
 
 export class ActorRef {

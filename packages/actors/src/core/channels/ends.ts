@@ -40,7 +40,14 @@ export abstract class End {
   declare readonly [travel]: TravelKind<End>
 }
 
+const senderOwners = new WeakSet<Cell>()
+export const hasHeldSender = (cell: Cell): boolean => senderOwners.has(cell)
+
 export class Sender extends End {
+  constructor(chan: Chan, owner: Cell | undefined) {
+    super(chan, owner)
+    if (owner !== undefined) senderOwners.add(owner)
+  }
   send(value: unknown): Promise<unknown> {
     return this.chan.send(value, this.owner)
   }

@@ -142,6 +142,7 @@ export abstract class Messaging implements Receiver {
     const promise = ask.promise()
     const now = this.platform.now()
     ask.begun = now
+    ask.onLateReply = limits?.onLateReply
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
     // who asks on behalf of an ask waits no longer than that one does
     const outer = limits?.lasting === true ? undefined : turn?.asker
@@ -239,7 +240,7 @@ export abstract class Messaging implements Receiver {
 
   replyTo(thread: number, number: number, value: unknown): void {
     if (thread !== this.platform.thread) return this.outbound.reply(thread, number, value)
-    const ask = this.asks.find(number)
+    const ask = this.asks.forReply(number)
     if (ask !== undefined) ask.settle(this.copyFor(value, ask.sender?.present, 'the late reply'))
   }
   failTo(thread: number, number: number, error: Error, inOrder = false): void {

@@ -50,7 +50,7 @@ export class RemoteAsk implements Asker {
     this.settled = true
     const { outbound, failures, asks, platform } = this.#core
     // one that has come back to where it was asked
-    if (this.#thread === platform.thread) return asks.find(this.#number)?.reply(value, from)
+    if (this.#thread === platform.thread) return asks.forReply(this.#number)?.reply(value, from)
     try {
       outbound.reply(this.#thread, this.#number, value)
     } catch (error) {

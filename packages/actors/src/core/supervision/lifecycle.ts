@@ -7,6 +7,7 @@
 // Invariants: a life begins with fresh state from the init, which is kept as it was; it ends with its turns revoked,
 // its timers and watches gone and its children stopped, before the next one begins. The mailbox outlives a restart.
 // `stopped` is reached once, and whoever waits for start, stop or room, or watches, is told then at the latest.
+import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
@@ -87,6 +88,7 @@ function begin(cell: Cell, why: Started): void {
   } finally {
     core.scheduler.begins(NO_TURN)
   }
+  failDroppedSenders(cell, cell.extra?.before, cell.state)
   if (cell.extra !== undefined) cell.extra.before = undefined
   core.closeStages.track(cell)
   const { started } = behavior
@@ -429,6 +431,7 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   const core = threadOf(cell)
   const { address, extra } = cell
   cell.status = 'stopped'
+  failDroppedSenders(cell, cell.state === NO_STATE ? extra?.before : cell.state)
   turns.endContext(cell)
   extra?.feed?.over()
   core.removed(cell)

@@ -55,7 +55,7 @@ export class Inbound {
       case frame.HANDOFF:
         return this.#handoff(bytes, words, base, end, from)
     }
-    const ask = this.#core.asks.find(words[base + 5]!)
+    const ask = this.#core.asks.forReply(words[base + 5]!)
     if (ask === undefined) return // it has ended meanwhile: by deadline, abort, or its actor's end
     const body = start + frame.HEADER_WORDS * 4
     if ((head & 3) === frame.PACKED) this.#answer(ask, kind, bytes, body, end)
