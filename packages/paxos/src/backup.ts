@@ -7,6 +7,8 @@
 //
 // Invariants: the replicas of a group get the same state with nothing promised beyond it, or what they all had at one
 // moment: so whichever of them meet later agree. A group that is saved at rest has sent nothing while others were saved.
+// Tells between groups are paused meanwhile (hosting/tell-pause.ts), so a restore loses and repeats none of them.
+import { randomUUID } from 'node:crypto'
 import { after, BehaviorUnavailable, InvalidCall, type Ref, select, type System } from '@troupe/actors'
 import { announce, clock, copyDataDirs, type DataCopy, replicasKnowKeys, surroundings } from '@troupe/actors/hosting'
 import { BackupFolder } from './disk/backup-folder.ts'
@@ -14,10 +16,11 @@ import { NO_DATA_NODES, writeDataNodes } from './hosting/data-nodes.ts'
 import { GroupRefused, isPassing } from './hosting/group-errors.ts'
 import { replicasOf, revivedReplicas } from './hosting/group-status.ts'
 import { nodeReplicasOf, nodesOf } from './hosting/node-replicas.ts'
-import type { Copied, CopyFor } from './hosting/replica-actor.ts'
+import type { Copied, CopiedLog, CopyFor } from './hosting/replica-actor.ts'
 import { nodeOf } from './hosting/replica-spec.ts'
 import { askStore, nodesWithQueries, type StoredReplica } from './hosting/store-queries.ts'
 import { specName, specRecord } from './hosting/stored-values.ts'
+import { type PauseRequest, whilePaused } from './hosting/tell-pause.ts'
 import { writeWakeNote } from './hosting/wake-notes.ts'
 import type { StoreEffect } from './log/storage.ts'
 
@@ -34,11 +37,16 @@ export interface Backup {
    * not be read. Absent if the backup has everything.
    */
   readonly omitted?: readonly { readonly path: string; readonly why: string }[]
+  /**
+   * The nodes that did not pause the tells between their groups: they have an earlier release, or they failed, joined or
+   * restarted meanwhile. A restore may then lose such a tell, or have it without its cause. Absent if all nodes did.
+   */
+  readonly unpaused?: readonly string[]
 }
 type By = Pick<System, 'lookup'>
 /** A replica, as the backup asks it. */
 interface Source {
-  status(copy: CopyFor): Copied | undefined
+  status(copy: CopyFor): Copied | CopiedLog | undefined
 }
 /** ms for which the leader of a group is looked for; and between two looks. */
 const [PATIENCE, AGAIN] = [30_000, 100]
@@ -47,7 +55,7 @@ const GROUPS_AT_ONCE = 16
 /**
  * Writes what the cluster has on disk into a new folder, while it continues to run: replicated actors, available actors,
  * and every other store in a `dataDir`. The backup has all that was acknowledged before the call, and each group as it
- * was at one moment. The result and the log name whatever it lacks. Rejects with InvalidCall if the folder exists, and
+ * was at one moment. Tells between groups wait meanwhile, so that a restore loses none. The result and the log name whatever it lacks. Rejects with InvalidCall if the folder exists, and
  * with GroupRefused if a group or node does not answer, or a node has the first release of Troupe.
  */
 export async function backup(system: Pick<System, 'lookup'>, folder: string): Promise<Backup> {
@@ -60,25 +68,49 @@ export async function backup(system: Pick<System, 'lookup'>, folder: string): Pr
   if (target.isThere) throw new InvalidCall(`backup: ${target.path} exists already: name a new folder`)
   try {
     target.begin()
-    const groups = await groupsOf(system)
-    await saveGroups(system, groups, target)
+    const { groups, unpaused } = await savePaused(system, target)
     const copy = await copyDataDirs(system, target.part, ['replicas'])
     const omitted = await omittedFrom(system, copy, target)
     for (const node of target.nodes)
       writeDataNodes(await target.storeOf(node), { ...NO_DATA_NODES, nodes: target.nodes })
     await target.finish()
-    if (omitted.length > 0) warn(system, target.path, omitted)
+    if (omitted.length > 0)
+      warn(system, `${target.path} lacks the files of ${omitted.map(({ path, why }) => `${path} (${why})`).join(', ')}`)
+    if (unpaused.length > 0)
+      warn(system, `${target.path} may lack tells between groups, as ${unpaused.join(', ')} did not pause them`)
     const nodes = [...new Set([...target.nodes, ...copy.nodes])].toSorted()
     return {
       groups,
       nodes,
       ...(copy.stores.length > 0 && { stores: copy.stores }),
       ...(omitted.length > 0 && { omitted }),
+      ...(unpaused.length > 0 && { unpaused }),
     }
   } catch (error) {
     await target.discard()
     throw error
   }
+}
+
+async function savePaused(system: By, target: BackupFolder): Promise<{ groups: string[]; unpaused: string[] }> {
+  const id = randomUUID()
+  const send = async (name: string, step: PauseRequest['step']): Promise<boolean> => {
+    try {
+      const onNode = await nodeReplicasOf(system, name || undefined)
+      return await askStore(onNode.with({ deadline: PATIENCE }), { for: 'pause', backup: id, step })
+    } catch (error) {
+      return error instanceof BehaviorUnavailable
+    }
+  }
+  const nodes = nodesWithQueries(system)
+  let groups: string[] = []
+  const unconfirmed = await whilePaused(nodes, send, async () => {
+    // only now: a group that is founded later sends nothing, and what it is told stays with the senders
+    groups = await groupsOf(system)
+    await saveGroups(system, groups, target)
+  })
+  for (const name of nodesOf(system)) if (!nodes.includes(name ?? '')) unconfirmed.add(name ?? '')
+  return { groups, unpaused: groups.length > 1 ? [...unconfirmed].toSorted() : [] }
 }
 
 /** All that some node has on disk. One whose program does without this package has nothing. */
@@ -100,7 +132,10 @@ async function saveGroups(system: By, groups: readonly string[], target: BackupF
   let running = groups.filter(group => !saved.has(group))
   do {
     // one at a time, as a state may have many megabytes
-    for (const group of running) await saveCopy(await copyOf(system, group), target)
+    for (const group of running) {
+      const copy = await copyOf(system, group)
+      await ('log' in copy ? saveCopiedLog(copy, target) : saveCopy(copy, target))
+    }
     // one that has started meanwhile may have told others something, and would use those numbers again after a restore
     running = await filterAsync(atRest, async group => (await replicasOf(system, group)).length > 0)
     const started = new Set(running)
@@ -130,17 +165,18 @@ async function saveAtRest(system: By, group: string, target: BackupFolder): Prom
   )
   const all = answers.flatMap(one => one ?? [])
   if (answers.includes(undefined) || !hasAllVoters(all)) return false
-  for (const { spec, log, wake } of all) {
-    const { promised, snapshot, first, votes, decided } = log
-    const store = await target.storeOf(nodeOf(spec.member))
-    const effects: StoreEffect<unknown>[] = snapshot === undefined ? [] : [{ do: 'snapshot', snapshot, first }]
-    effects.push({ do: 'persist', record: { ...(promised && { promised }), from: first, votes, decided } })
-    store.write(specName(spec.member), [specRecord(spec)])
-    store.write(spec.member, effects)
-    if (wake !== undefined) writeWakeNote(store, spec.member, wake)
-    await store.sync()
-  }
+  for (const replica of all) await saveLog(replica, target)
   return true
+}
+async function saveLog({ spec, log, wake }: StoredReplica, target: BackupFolder): Promise<void> {
+  const { promised, snapshot, first, votes, decided } = log
+  const store = await target.storeOf(nodeOf(spec.member))
+  const effects: StoreEffect<unknown>[] = snapshot === undefined ? [] : [{ do: 'snapshot', snapshot, first }]
+  effects.push({ do: 'persist', record: { ...(promised && { promised }), from: first, votes, decided } })
+  store.write(specName(spec.member), [specRecord(spec)])
+  store.write(spec.member, effects)
+  if (wake !== undefined) writeWakeNote(store, spec.member, wake)
+  await store.sync()
 }
 /** Whether they agree on who votes, and each voter is among them. */
 function hasAllVoters(all: readonly StoredReplica[]): boolean {
@@ -155,12 +191,12 @@ function hasAllVoters(all: readonly StoredReplica[]): boolean {
 }
 
 /** From whoever leads. */
-async function copyOf(system: By, group: string): Promise<Copied> {
+async function copyOf(system: By, group: string): Promise<Copied | CopiedLog> {
   const { node } = surroundings(system)
   for (const until = clock(system) + PATIENCE; clock(system) < until; await select({ later: after(AGAIN) })) {
     for (const { ref } of await revivedReplicas(system, group)) {
       try {
-        const copy = await (ref as unknown as Ref<Source>).ask.status({ to: node })
+        const copy = await (ref as unknown as Ref<Source>).ask.status({ to: node, takesLog: true })
         if (copy !== undefined) return copy
       } catch (error) {
         if (!isPassing(error)) throw error
@@ -184,6 +220,15 @@ async function saveCopy({ seat: spec, snapshot, wake }: Copied, target: BackupFo
   }
 }
 
+async function saveCopiedLog({ seat, log, voters }: CopiedLog, target: BackupFolder): Promise<void> {
+  const { vacancies: _, ...filled } = seat
+  for (const member of voters) {
+    const store = await target.storeOf(nodeOf(member))
+    store.forget(member) // it may have been saved at rest
+    await saveLog({ spec: { ...filled, member }, log, wake: { slot: 0, at: 0 } }, target)
+  }
+}
+
 /** With the nodes that have replicas and are not up: groups that are only there are missing, too. */
 async function omittedFrom(system: By, { omitted }: DataCopy, target: BackupFolder): Promise<DataCopy['omitted']> {
   const here = await askStore(await nodeReplicasOf(system, surroundings(system).node), { for: 'data nodes' })
@@ -191,7 +236,7 @@ async function omittedFrom(system: By, { omitted }: DataCopy, target: BackupFold
   const absent = [...new Set([...target.nodes, ...(here?.list.nodes ?? [])])].filter(node => !named.has(node))
   return [...omitted, ...absent.map(path => ({ path, why: 'this node is not up' }))]
 }
-function warn(system: By, folder: string, omitted: DataCopy['omitted']): void {
-  const text = `backup: ${folder} lacks the files of ${omitted.map(({ path, why }) => `${path} (${why})`).join(', ')}`
+function warn(system: By, what: string): void {
+  const text = `backup: ${what}`
   announce(system, 'log', { actor: 'backup' as never, level: 'warn', text, data: undefined })
 }

@@ -25,6 +25,7 @@ import type { PackedEffect } from './packed-votes.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { answerQuery, askStore, nodesWithQueries, type StoreQuery } from './store-queries.ts'
 import { firstRecords, resealedLog, specName, specRecord, storedSpecs } from './stored-values.ts'
+import type { Pauses } from './tell-pause.ts'
 import { wakeName, type WakeNote, writeWakeNote } from './wake-notes.ts'
 
 /**
@@ -54,6 +55,7 @@ interface State {
   /** Whoever runs the node knows that it is a copy. */
   isCopyTold: boolean
   dataNodes?: DataNodes
+  pauses?: Pauses
 }
 type ReplicasContext = Context<State, 'gone' | 'broken'>
 
@@ -82,7 +84,7 @@ export const nodeReplicas = behavior(import.meta, {
     /** Those that have something on disk here, running or not: of a group, or of all. Or the answer to a query. */
     seats(ctx, group: string | undefined, query?: StoreQuery): readonly ReplicaSpec[] {
       const { seats } = ctx.state
-      if (query !== undefined) return answerQuery(ctx.state, query) as never
+      if (query !== undefined) return answerQuery(ctx, ctx.state, query) as never
       return group === undefined ? [...seats.keys()].flatMap(one => allOf(seats, one)) : allOf(seats, group)
     },
     /** Where they had best stand. */

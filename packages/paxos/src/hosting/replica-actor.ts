@@ -41,6 +41,8 @@ import { publish } from './reports.ts'
 import { namesOf } from './stored-values.ts'
 import { SideEffects } from './side-effects.ts'
 import { type GroupSupervisor, supervisorOf } from './group-supervisor.ts'
+import { askStore } from './store-queries.ts'
+import type { PauseFor } from './tell-pause.ts'
 import { type WakeNote, wakeNoteOf } from './wake-notes.ts'
 
 interface State {
@@ -57,6 +59,8 @@ interface State {
   close: ((hook: ReplicaContext) => Promise<void>) | undefined
   /** A client has asked it who leads, as each one does. */
   isCalled?: true
+  /** Until when a backup has paused its tells, by `clock`. */
+  pausedUntil?: number | undefined
   /** The next tick, if that is known: one that has come along takes the place of any other. */
   next: Timer | undefined
 }
@@ -96,7 +100,7 @@ interface Handlers extends Record<string, (ctx: ReplicaContext, ...args: never[]
   warden(ctx: ReplicaContext): Ref<GroupSupervisor> | undefined
   guard(ctx: ReplicaContext): void
   guarded(ctx: ReplicaContext, supervisor: Ref<GroupSupervisor> | undefined): void
-  status(ctx: ReplicaContext, copy?: CopyFor): ReplicaReport
+  status(ctx: ReplicaContext, request?: CopyFor | PauseFor): ReplicaReport
   flush(ctx: ReplicaContext): void
   tick(ctx: ReplicaContext): void
   gone(ctx: ReplicaContext, member: string): void
@@ -145,6 +149,14 @@ export interface ReplicaReport {
 /** A backup asks for the state, from this node; undefined where the process is none. */
 export interface CopyFor {
   readonly to: string | undefined
+  /** It takes a `CopiedLog`, too. Release 8 does not. */
+  readonly takesLog?: true
+}
+/** Of a group whose state cannot be stored, or that refuses to open. */
+export interface CopiedLog {
+  readonly seat: ReplicaSpec
+  readonly log: Stored<Sealed>
+  readonly voters: readonly string[]
 }
 export interface Copied {
   readonly seat: ReplicaSpec
@@ -215,10 +227,16 @@ const handlers: Handlers = {
     else ctx.watch(supervisor, 'guard')
   },
   /**
-   * How it is; or its state, for a backup: a handler more would be another protocol, and nodes of the first release
+   * How it is; or, for a backup, its state or a pause: a handler more would be another protocol, and nodes of the first release
    * could not have replicas.
    */
-  status: (ctx, copy) => (copy === undefined ? report(ctx.state) : (copied(ctx, copy) as never)),
+  status(ctx, request) {
+    if (request === undefined) return report(ctx.state)
+    if (!('pauseMs' in request)) return copied(ctx, request) as never
+    pause(ctx, request.pauseMs)
+    after(ctx)
+    return true as never
+  },
   flush(ctx) {
     ctx.state.driver!.flush()
     after(ctx)
@@ -226,6 +244,7 @@ const handlers: Handlers = {
   /** Also whenever a node has come or gone. */
   tick(ctx) {
     const { state } = ctx
+    if (state.pausedUntil !== undefined && state.pausedUntil <= clock(ctx)) pause(ctx, 0)
     const lost = state.peers!.takeLost()
     if (lost !== undefined) state.driver!.step({ on: 'gone', member: lost })
     ctx.cancel(state.next)
@@ -276,7 +295,10 @@ export const replica = composed<undefined, ReplicaBehavior>(import.meta, 'replic
       ctx.log.warn(text)
       return ctx.stop()
     }
+    // after `begins`, so that its node tells it of any later pause; release 8 answers with something else
+    const pauseMs = spec.isDurable && (await askStore(onNode.with({ deadline: DISK }), { for: 'remaining pause' }))
     begin(ctx, inner, onNode, known ?? stored)
+    if (typeof pauseMs === 'number') pause(ctx, pauseMs)
     if (why !== 'moved') {
       await meet(ctx)
       ctx.after(0, 'tick')
@@ -412,28 +434,30 @@ async function meet({ state: { spec, driver, peers } }: ReplicaContext): Promise
 }
 
 /** The state with all that was acknowledged before; undefined: it does not lead. */
-function copied(ctx: ReplicaContext, { to }: CopyFor): Later<Copied | undefined> {
+function copied(ctx: ReplicaContext, { to, takesLog }: CopyFor): Later<Copied | CopiedLog | undefined> {
   const { spec, driver } = ctx.state
-  const reply = ctx.later<Copied | undefined>()
-  driver!.copy(seal(ctx, ['heard', []] satisfies Command), (snapshot, refusal) => {
-    if (refusal !== undefined) reply.reject(new GroupRefused(refusal))
-    else if (snapshot === undefined || to === nodeOf(spec.member) || fitsLink(snapshot))
-      reply.resolve(
-        snapshot && {
-          seat: spec,
-          snapshot: { ...snapshot, state: driver!.machine.forBackup(snapshot.state as Sealed) },
-          wake: wakeNoteAt(snapshot, spec, driver!, ctx.now()),
-        },
-      )
-    else
-      reply.reject(
-        new GroupRefused(
-          `${spec.group}: its state is too large to send to another node: call backup on ${nodeOf(spec.member)}`,
-        ),
-      )
+  const reply = ctx.later<Copied | CopiedLog | undefined>()
+  const refuse = (why: string): void => reply.reject(new GroupRefused(why))
+  driver!.copy(seal(ctx, ['heard', []] satisfies Command), (log, refusal) => {
+    if (log === undefined) return reply.resolve(undefined)
+    const { snapshot, votes } = log
+    if (to !== nodeOf(spec.member) && !fitsLink(snapshot, votes))
+      refuse(`${spec.group}: its state is too large to send to another node: call backup on ${nodeOf(spec.member)}`)
+    else if (refusal === undefined && snapshot !== undefined && votes.length === 0)
+      reply.resolve({
+        seat: spec,
+        snapshot: { ...snapshot, state: driver!.machine.forBackup(snapshot.state as Sealed) },
+        wake: wakeNoteAt(snapshot, spec, driver!, ctx.now()),
+      })
+    else if (takesLog === true) reply.resolve({ seat: spec, log, voters: driver!.replica.status.voters })
+    else refuse(refusal ?? `${spec.group}: its state cannot be stored: call backup on ${nodeOf(spec.member)}`)
   })
   after(ctx)
   return reply
+}
+function pause(ctx: ReplicaContext, ms: number): void {
+  ctx.state.pausedUntil = ms > 0 ? clock(ctx) + ms : undefined
+  ctx.state.effects!.pause(ms > 0)
 }
 
 /** What a turn has brought about beyond the replica itself. */

@@ -515,13 +515,15 @@ export class ReplicaDriver {
   }
   /**
    * Gives its state when `command`, which changes nothing, has been decided: so all is in it that was acknowledged
-   * before. Undefined where it does not lead, or its state has diverged; `refusal` says so if that will not pass.
+   * before. A state that cannot be stored, or has diverged for good, comes as the last snapshot and the decided entries
+   * behind it; `refusal` says the latter. Undefined where it does not lead, or may soon be repaired.
    */
-  copy(command: Sealed, done: (snapshot: Snapshot | undefined, refusal: string | undefined) => void): void {
+  copy(command: Sealed, done: (stored: Stored<Sealed> | undefined, refusal: string | undefined) => void): void {
     const give = ({ kind }: Outcome<Sealed>): void => {
-      const snapshot = kind === 'done' && this.#checked.isVerified ? this.replica.stored.snapshot : undefined
       const refusal = this.#guard.repair.refusal(this.#port.now())
-      this.#whenReleased(() => done(snapshot, refusal))
+      const all = kind === 'done' && (this.#checked.isVerified || refusal !== undefined) && this.replica.stored
+      const stored = all ? { ...all, votes: all.votes.slice(0, all.decided + 1 - all.first) } : undefined
+      this.#whenReleased(() => done(stored, refusal))
     }
     this.#calls.push(this.#ownCall(command, give))
     this.flush()
@@ -582,8 +584,9 @@ export class ReplicaDriver {
 }
 
 /** Whether another node can be given it. */
-export function fitsLink(snapshot: Snapshot): boolean {
-  return bytesOf(snapshot) <= MOST
+export function fitsLink(snapshot: Snapshot | undefined, votes: Stored<Sealed>['votes'] = []): boolean {
+  const logged = votes.reduce((sum, { value }) => sum + (value.kind === 'command' ? value.command.bytes.length : 0), 0)
+  return (snapshot === undefined ? 0 : bytesOf(snapshot)) + logged <= MOST
 }
 function bytesOf({ state, sessions }: Snapshot): number {
   const replies = sessions.flatMap(one => one.replies.map(([, reply]) => reply as Sealed))

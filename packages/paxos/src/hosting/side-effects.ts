@@ -9,7 +9,7 @@ import { seal, type Sealed, watchAs } from '@troupe/actors/hosting'
 import type { Command } from './command.ts'
 import type { GroupMachine, Outgoing } from './machine.ts'
 import type { Client } from './replica-driver.ts'
-import { TellSender } from './tell-sender.ts'
+import { routeOf, TellSender } from './tell-sender.ts'
 
 export class SideEffects {
   readonly #group: string
@@ -24,6 +24,9 @@ export class SideEffects {
   #told = 0
   #awaited = 0
   #isArriving = false
+  /** A backup saves the groups (tell-pause.ts); and the next tell is one that has to wait for its end. */
+  #isPaused = false
+  #isBlocked = false
   /** Of this term, from its first tell on. */
   #sender: TellSender | undefined = undefined
   readonly #watched = new Map<string, AnyRef>()
@@ -56,6 +59,7 @@ export class SideEffects {
     this.#told = 0
     this.#awaited = 0
     this.#isArriving = false
+    this.#isBlocked = false
     this.#sender?.stop()
     this.#sender = undefined
     if (isLeading) return
@@ -66,6 +70,12 @@ export class SideEffects {
     this.#ctx.cancel(this.#timer)
     this.#timer = undefined
     this.#timerDue = Infinity
+  }
+
+  /** While it is paused, it sends no tell to a group, nor any behind such a tell, and forgets none. */
+  pause(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    this.#isBlocked = false
   }
 
   /** After a turn: whatever is new. */
@@ -83,12 +93,16 @@ export class SideEffects {
   #tell(): void {
     const { outgoing } = this.#machine
     const last = outgoing.at(-1)?.number ?? 0
-    if (last > this.#told) {
+    if (last > this.#told && !this.#isBlocked) {
       const from = outgoing.findLastIndex(({ number }) => number <= this.#told) + 1
-      for (const { number, wanted } of outgoing.slice(from)) this.#send(number, wanted)
-      this.#told = last
+      for (const { number, wanted } of outgoing.slice(from)) {
+        this.#isBlocked = this.#isPaused && wanted.do === 'tell' && routeOf(wanted.to) === 'replicated'
+        if (this.#isBlocked) break
+        this.#send(number, wanted)
+        this.#told = number
+      }
     }
-    if (!this.#isArriving && this.#awaited < this.#told) this.#await()
+    if (!this.#isPaused && !this.#isArriving && this.#awaited < this.#told) this.#await()
   }
   #await(): void {
     this.#isArriving = true
@@ -103,7 +117,8 @@ export class SideEffects {
   arrived(upTo: number): void {
     if (upTo === 0) return
     this.#isArriving = false
-    if (this.#isLeading) this.#propose(['arrived', upTo])
+    if (this.#isPaused) this.#awaited = 0
+    else if (this.#isLeading) this.#propose(['arrived', upTo])
   }
 
   /** A client waits for these; it is told of those that are there already, or at least that somebody has heard. */
@@ -166,7 +181,7 @@ export class SideEffects {
     if (wanted.do === 'tell') {
       const { to, method, args } = wanted
       this.#sender ??= new TellSender(this.#group, this.#ctx)
-      return this.#sender.send(to, [number, method, args])
+      return this.#sender.send(to, [number, method, args, this.#self])
     }
     const { reply, outcome } = wanted
     if ('error' in outcome) reply.reject(outcome.error)

@@ -9,6 +9,7 @@ import type { Stored } from '../log/storage.ts'
 import { type DataNodes, isSameList, readDataNodes, unionOf, without, writeDataNodes } from './data-nodes.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { resealedLog } from './stored-values.ts'
+import { applyPause, type PauseRequest, type Pauses, remainingPauseMs } from './tell-pause.ts'
 import { storedWakeNote, type WakeNote, wakeTime } from './wake-notes.ts'
 
 /** A replica on disk, and when it has to start, in ms since 1970. */
@@ -30,20 +31,28 @@ export type StoreQuery =
   | { readonly for: 'schedule'; readonly group?: string }
   | { readonly for: 'logs'; readonly group: string }
   | { readonly for: 'data nodes'; readonly add?: DataNodes; readonly remove?: string }
+  | ({ readonly for: 'pause' } & PauseRequest)
+  | { readonly for: 'remaining pause' }
 interface Answers {
   schedule: ScheduledStart[]
   /** Undefined: one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
   /** Undefined: this node has no store. */
   'data nodes': NodeData | undefined
+  /** Whether the pause has had no gap. */
+  pause: boolean
+  /** In ms. */
+  'remaining pause': number
 }
 /** What the node's replicas know. */
 interface Holdings {
   readonly store: Store | undefined
   readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
-  readonly running: ReadonlyMap<string, unknown>
+  readonly running: ReadonlyMap<string, ReadonlyMap<string, { readonly seat: ReplicaSpec; readonly ref: object }>>
   /** Once it has been read. */
   dataNodes?: DataNodes
+  /** Once a backup has come. */
+  pauses?: Pauses
 }
 
 const FIRST_RELEASE_WITH_QUERIES = 9
@@ -60,7 +69,11 @@ export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promis
 }
 
 /** By the node's replicas. */
-export async function answerQuery(holdings: Holdings, query: StoreQuery): Promise<Answers[keyof Answers]> {
+export async function answerQuery(
+  by: Pick<Context, 'lookup'>,
+  holdings: Holdings,
+  query: StoreQuery,
+): Promise<Answers[keyof Answers]> {
   const { store, seats } = holdings
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   switch (query.for) {
@@ -82,9 +95,19 @@ export async function answerQuery(holdings: Holdings, query: StoreQuery): Promis
       }
       return { list, hasReplicas: seats.size > 0 }
     }
+    case 'pause':
+      return (
+        store === undefined || (await applyPause(by, (holdings.pauses ??= new Map()), durableRefs(holdings), query))
+      )
+    case 'remaining pause':
+      return holdings.pauses === undefined ? 0 : remainingPauseMs(by, holdings.pauses)
     default:
       return query satisfies never
   }
+}
+function durableRefs({ running }: Holdings): object[] {
+  const all = [...running.values()].flatMap(members => [...members.values()])
+  return all.filter(({ seat }) => seat.isDurable).map(({ ref }) => ref)
 }
 async function logsAtRest(store: Store, { seats, running }: Holdings, group: string): Promise<Answers['logs']> {
   await store.ready()
