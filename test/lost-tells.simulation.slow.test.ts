@@ -137,3 +137,19 @@ test('a group without a state refuses a plain tell, and gets that of a replicate
     expect(await payee.ask.add(0)).toBe(10)
   })
 })
+
+test('a tell of a replicated actor to a plain key whose node is lost', async () => {
+  await simulateNodes(1, async cluster => {
+    const { a, letters } = listen(cluster)
+    const payer = await a.spawn(replicated(account, { ...inMemory, name: 'payer', replicas: 1, nodes: ['a'] }), 0)
+    const payees = await a.spawn(sharded(account, { init: 0, shards: 8 }))
+    const keys = Array.from({ length: 12 }, (_, n) => payees.at(String(n)))
+    for (const key of keys) await key.ask.add(0)
+    cluster.block('c', 1)
+    for (const key of keys) await payer.ask.pay(key, 0)
+    await a.sleep(100)
+    cluster.kill('c')
+    await a.sleep(10_000)
+    expect(letters).toContainEqual(expect.objectContaining({ reason: 'unconfirmed', detail: saying('is lost') }))
+  })
+})

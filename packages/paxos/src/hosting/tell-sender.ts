@@ -15,7 +15,7 @@ import {
   SystemClosed,
   ThreadLost,
 } from '@troupe/actors'
-import { type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
+import { deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
 
 /** How a tell travels: to an address, to the key of a plain group, or to the log of a replicated actor. */
 type Route = 'direct' | 'keyed' | 'replicated'
@@ -39,6 +39,7 @@ const [FIRST_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS] = [50, 5_000]
 
 export class TellSender {
   readonly #from: string
+  readonly #ctx: Context
   readonly #signal: AbortSignal
   readonly #log: Context['log']
   readonly #queues = new Map<string, Queue>()
@@ -47,10 +48,11 @@ export class TellSender {
   #isStopped = false
 
   /** `from`: the name by which receivers know the numbers of this group. */
-  constructor(from: string, { signal, log }: Pick<Context, 'signal' | 'log'>) {
+  constructor(from: string, ctx: Context) {
     this.#from = from
-    this.#signal = signal
-    this.#log = log
+    this.#ctx = ctx
+    this.#signal = ctx.signal
+    this.#log = ctx.log
   }
 
   send(to: AnyRef, tell: NumberedTell): void {
@@ -122,8 +124,12 @@ export class TellSender {
     return results.flatMap((result, at) => {
       if (result.status === 'fulfilled') return []
       const error = result.reason as Error
+      const one = tells[at]!
+      if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one, error }]
       // the lost actor of that key may have handled it, and the next one cannot know
-      return error instanceof NodeLost || error instanceof ThreadLost ? [] : [{ one: tells[at]!, error }]
+      const detail = `${one.to.id}: its thread or node is lost; it is not known whether the call was applied`
+      if (!this.#signal.aborted) deadLetter(this.#ctx, one.to.id, one.tell[1], 'unconfirmed', detail)
+      return []
     })
   }
   #tell({ to, tell: [number, method, args] }: Addressed): Promise<void> | undefined {
