@@ -34,6 +34,8 @@ const account = behavior(import.meta, {
     self: (ctx): unknown => ctx.self,
     introduce: (ctx, to: Ref<Payer>) => to.tell.keep(ctx.self as unknown as Ref<Payee>),
     keep: (ctx, ref: Ref<Payee>) => void ctx.state.refs.push(ref),
+    acknowledge: (ctx, n: number) => (ctx.sender as unknown as Ref<Payee>).tell.credit(ctx.sender!.id, n),
+    request: (_, to: Ref<{ acknowledge(n: number): void }>, n: number) => to.tell.acknowledge(n),
     kept: ctx => ctx.state.refs.length,
     pay(ctx, from: string, payments: Payment[]) {
       for (const [through, n] of payments)
@@ -161,5 +163,15 @@ test('stale() and replicas() of a key mean the replicas of that key', async () =
     await a.sleep(2_000)
     expect((await stale(bob).credits()).value).toEqual({ ann: [1] })
     expect((await replicas(bob).inspect()).voters).toHaveLength(3)
+  })
+})
+
+test('a replicated key answers another one through `ctx.sender`', async () => {
+  await simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const all = await a.spawn(sharded(replicated(account, inMemory), { name: 'all', shards: 2 }))
+    for (const n of upTo(3)) await patient(all.at('ann')).ask.request(all.at('bob'), n)
+    await a.sleep(5_000)
+    expect(await all.at('ann').ask.credits()).toEqual({ 'all/ann': upTo(3) })
   })
 })

@@ -48,6 +48,7 @@ export {
   ONCE,
   remembersCalls,
   replicasKnowKeys,
+  replicasKnowSenders,
   replicasTakeRuns,
   resides,
   routes,

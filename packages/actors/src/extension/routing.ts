@@ -11,7 +11,7 @@ import { groupOf } from '../core/groups/groups.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
 import { Refusal } from '../core/errors.ts'
 import { nameOf } from '../core/peers/places.ts'
-import { BUILT_IN, ENTRY_RUNS, KEYED_REPLICAS } from '../core/peers/release.ts'
+import { BUILT_IN, ENTRY_RUNS, KEYED_REPLICAS, RELEASE_9 } from '../core/peers/release.ts'
 import type { Site } from '../core/peers/sites.ts'
 import type { Keyed } from './hosted.ts'
 import type { AnyRef } from '../api/ref.ts'
@@ -45,6 +45,10 @@ export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
  */
 export function replicasKnowKeys(ctx: Sends, nodes?: readonly string[]): boolean {
   return sites(ctx).every(({ name, release }) => release >= KEYED_REPLICAS || nodes?.includes(name) === false)
+}
+/** Whether all replicas give a `NumberedTell`'s sender to its handler. One that did not would make another state. */
+export function replicasKnowSenders(ctx: Sends): boolean {
+  return sites(ctx).every(({ release }) => release >= RELEASE_9)
 }
 /**
  * Whether all of these replicas are on other nodes, of a release that takes entries in runs. One that has just moved to

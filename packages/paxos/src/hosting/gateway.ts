@@ -18,6 +18,7 @@ import {
   ONCE,
   patience,
   remembersCalls,
+  replicasKnowSenders,
   seal,
   type Sealed,
   TELL_BATCH,
@@ -118,8 +119,11 @@ export const gateway = behavior(import.meta, {
       const { state } = ctx
       if (isIdle(state)) state.heardAt = clock(ctx)
       const arrived = ctx.later<void>()
-      const tells = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args] as const]
-      const commands = tells.map(tell => seal(ctx, ['once', from, ...tell] satisfies Command))
+      const tells: NumberedTell[] = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args]]
+      const hasSenders = replicasKnowSenders(ctx)
+      const commands = tells.map(([own, name, values, sender]) =>
+        seal(ctx, ['once', from, own, name, values, hasSenders ? sender : undefined] satisfies Command),
+      )
       enqueueNumbered(ctx, { commands, arrived })
       soon(ctx)
       beat(ctx)
