@@ -56,8 +56,8 @@ test.for(['group', 'key'])('a tell to a %s without a majority says whether it ma
     ref.tell.add(10)
     await a.sleep(35_000)
     expect(letters).toMatchObject([
-      { to: ref.id, reason: 'unconfirmed', detail: saying('not known whether'), count: 1 },
-      { to: ref.id, reason: 'refused', detail: saying('has not been applied'), count: 1 },
+      { to: ref.id, reason: 'expired', ran: 'unknown', detail: saying('not known whether'), count: 1 },
+      { to: ref.id, reason: 'expired', ran: 'no', detail: saying('has not been applied'), count: 1 },
     ])
     unblock()
     expect([0, 1]).toContain(await ref.with({ deadline: 20_000 }).ask.add(0))
@@ -81,9 +81,9 @@ test('a tell to a key that cannot be opened', async () => {
     }
     expect(logged.filter(text => text.startsWith('debts/bob could not'))).toEqual([saying('with debts')])
     expect(letters).toMatchObject([
-      { to: 'many/ann', reason: 'refused', detail: saying('nodes') },
-      { to: 'debts/bob', reason: 'refused', detail: saying('could not be opened') },
-      { to: 'debts/bob', reason: 'refused' },
+      { to: 'many/ann', reason: 'lost', ran: 'no', detail: saying('nodes') },
+      { to: 'debts/bob', reason: 'lost', ran: 'no', detail: saying('could not be opened') },
+      { to: 'debts/bob', reason: 'lost', ran: 'no' },
     ])
   })
 })
@@ -101,7 +101,12 @@ test('tells beyond the limit of a gateway', async () => {
         if (n % 8_192 === 0) await a.sleep(1)
       }
       await a.sleep(2_000)
-      expect(letters[0]).toMatchObject({ to: 'account', reason: 'refused', detail: saying('which is the limit') })
+      expect(letters[0]).toMatchObject({
+        to: 'account',
+        reason: 'lost',
+        ran: 'no',
+        detail: saying('which is the limit'),
+      })
       expect(total(letters)).toBe(3)
     },
     { steps: 5_000_000 },
@@ -116,7 +121,9 @@ test('a tell to an available actor with fewer nodes than `least`', async () => {
     ref.tell.add(1)
     await expect(ref.ask.add(1)).rejects.toMatchObject({ code: 'too-few-copies' })
     await a.sleep(100)
-    expect(letters).toMatchObject([{ to: ref.id, reason: 'refused', detail: saying('1 of the 2 nodes'), count: 1 }])
+    expect(letters).toMatchObject([
+      { to: ref.id, reason: 'lost', ran: 'no', detail: saying('1 of the 2 nodes'), count: 1 },
+    ])
     expect(await ref.ask.count()).toBe(0)
   })
 })
@@ -131,7 +138,7 @@ test('a group without a state refuses a plain tell, and gets that of a replicate
     payee.tell.add(1)
     await payer.ask.pay(payee, 10)
     await a.sleep(5_000)
-    expect(letters).toMatchObject([{ to: 'payee', reason: 'refused', detail: saying('no state yet') }])
+    expect(letters).toMatchObject([{ to: 'payee', reason: 'lost', ran: 'no', detail: saying('no state yet') }])
     await a.spawn(kind, 0)
     await a.sleep(5_000)
     expect(await payee.ask.add(0)).toBe(10)
@@ -150,6 +157,6 @@ test('a tell of a replicated actor to a plain key whose node is lost', async () 
     await a.sleep(100)
     cluster.kill('c')
     await a.sleep(10_000)
-    expect(letters).toContainEqual(expect.objectContaining({ reason: 'unconfirmed', detail: saying('is lost') }))
+    expect(letters).toContainEqual(expect.objectContaining({ ran: 'unknown', detail: saying('is lost') }))
   })
 })

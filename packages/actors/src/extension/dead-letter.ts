@@ -1,11 +1,11 @@
 // How a host reports a tell that it gives up.
 //
 // Invariant: the report is counted together with alike ones, as all dead letters are.
-import type { DeadReason } from '../core/actors/dead-letters.ts'
+import type { DeadReason, GivenUp } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
 
-/** Reports a tell to the actor `to` that will not be delivered. `detail` says why, in words. */
-export function deadLetter(by: Sends, to: string, method: string, reason: DeadReason, detail?: string): void {
-  receiver(by).core.deadLetters.add(to as ActorId, method, reason, detail)
+/** Reports a tell to the actor `to` that will not be delivered. `givenUp` says why, and whether it may be applied. */
+export function deadLetter(by: Sends, to: string, method: string, reason: DeadReason, givenUp?: GivenUp): void {
+  receiver(by).core.deadLetters.add(to as ActorId, method, reason, givenUp)
 }

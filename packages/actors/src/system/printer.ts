@@ -12,8 +12,6 @@ const missed: Partial<Record<DeadReason, string>> = {
   full: 'its mailbox, or the way to it, is full; wait for ref.ready(), or send less',
   unknown: 'it has no such method',
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
-  refused: 'its group has refused it',
-  unconfirmed: 'its group has not confirmed it',
 }
 const MOST_DEAD_LETTERS = 100
 
@@ -89,13 +87,13 @@ export class Printer {
     )
   }
 
-  #deadLetter({ to, method, reason, detail, count }: DeadLetter): void {
-    const why = missed[reason]
-    const key = `${to} ${method} ${reason}`
+  #deadLetter({ to, method, reason, detail, ran, count }: DeadLetter): void {
+    const why = detail ?? missed[reason]
+    const key = `${to} ${method} ${reason} ${ran}`
     if (why === undefined || this.#deadLetters.has(key) || this.#deadLetters.size >= MOST_DEAD_LETTERS) return
     this.#deadLetters.add(key)
     const which = to === '' ? 'many actors' : `${to}.${method}`
-    console.error(`${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${detail ?? why}`)
+    console.error(`${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
   }
 }
 

@@ -128,7 +128,7 @@ export class TellSender {
       if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one, error }]
       // the lost actor of that key may have handled it, and the next one cannot know
       const detail = `${one.to.id}: its thread or node is lost; it is not known whether the call was applied`
-      if (!this.#signal.aborted) deadLetter(this.#ctx, one.to.id, one.tell[1], 'unconfirmed', detail)
+      if (!this.#signal.aborted) deadLetter(this.#ctx, one.to.id, one.tell[1], 'lost', { detail, ran: 'unknown' })
       return []
     })
   }

@@ -109,7 +109,7 @@ function checkReach(ctx: Context, host: CopyHost, method: string): void {
   const there = host.withinReach(ctx.key ?? '')
   if (there >= host.least) return
   const refused = tooFew(ctx.self.id, there, host.least, 'no')
-  if (patience(ctx) === Infinity) deadLetter(ctx, ctx.self.id, method, 'refused', refused.message)
+  if (patience(ctx) === Infinity) deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
   throw refused
 }
 /** A hook runs however few nodes can be reached: else the actor could not start for a `readonly` call. */

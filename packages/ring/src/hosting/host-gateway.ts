@@ -92,7 +92,7 @@ async function first(ctx: Ctx, how: string, method: string, args: unknown[]): Pr
     // a throw would report it under this actor's name, not under the key's
     const to = `${state.group}/${state.key}`
     if (isClosing()) return deadLetter(ctx, to, method, 'stopped')
-    return deadLetter(ctx, to, method, 'refused', (error as Error).message)
+    return deadLetter(ctx, to, method, 'lost', { detail: (error as Error).message, ran: 'no' })
   }
   return pass(ctx, state.to, how, method, args)
 }

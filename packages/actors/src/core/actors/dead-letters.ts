@@ -12,28 +12,31 @@ import type { Platform } from '../platform.ts'
  * stopped: the actor has ended. expired: its asker had stopped waiting. full: its mailbox, or the way there, was at its
  * limit. overflow: a channel has
  * dropped it, as it was told to. unknown: it has no such method. unreadable: its arguments could not be decoded, or
- * said to the node that its actor has moved to. lost: its thread or node has ended. refused: its group could not take
- * it, and has not applied it. unconfirmed: its group has not confirmed it, but may have applied it, or may still.
+ * said to the node that its actor has moved to. lost: its thread or node has ended, or its group could not take it.
  */
-export type DeadReason = 'stopped' | 'expired' | 'full' | 'overflow' | 'unknown' | 'unreadable' | 'lost' | GroupReason
-type GroupReason = 'refused' | 'unconfirmed'
+export type DeadReason = 'stopped' | 'expired' | 'full' | 'overflow' | 'unknown' | 'unreadable' | 'lost'
 
 /**
  * What can happen to a message that an actor was to get. `doubt`: the actor was to move to a node that cannot be
  * reached; only asks end so.
  */
-export type Undelivered = Exclude<DeadReason, 'overflow' | GroupReason> | 'doubt'
+export type Undelivered = Exclude<DeadReason, 'overflow'> | 'doubt'
 
 /** Messages that could not be delivered. */
 export interface DeadLetter {
   readonly to: ActorId
   readonly method: string
   readonly reason: DeadReason
-  /** With `refused` and `unconfirmed`: why, in words. It describes the first of those that are counted together. */
+  /** If a group has given a tell up: why, in words. It describes the first of those that are counted together. */
   readonly detail?: string
+  /** If a group has given a tell up: `'unknown'` if it may have been applied, or may still be. */
+  readonly ran?: 'no' | 'unknown'
   /** How many alike. */
   count: number
 }
+
+/** What a group says of a tell that it gives up. */
+export type GivenUp = Required<Pick<DeadLetter, 'detail' | 'ran'>>
 
 const MOST = 1_000
 
@@ -64,13 +67,13 @@ export class DeadLetters {
     this.#platform = platform
   }
 
-  add(to: ActorId, sent: string, reason: DeadReason, detail?: string): void {
+  add(to: ActorId, sent: string, reason: DeadReason, givenUp?: GivenUp): void {
     const method = handlerIn(sent)
-    const key = `${to} ${method} ${reason}`
+    const key = `${to} ${method} ${reason} ${givenUp?.ran}`
     const known = this.#letters.get(key)
     if (known !== undefined) known.count++
     else if (this.#letters.size >= MOST) this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
-    else this.#addTo(key, { to, method, reason, ...(detail !== undefined && { detail }), count: 1 })
+    else this.#addTo(key, { to, method, reason, ...givenUp, count: 1 })
   }
 
   #addTo(key: string, letter: DeadLetter): void {

@@ -8,7 +8,7 @@
 import type { Asker, Chain } from '../actors/ask.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE, routedTo } from '../actors/keyed-ref.ts'
-import { type ActorId, Expired, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
+import { type ActorId, Expired, inWords, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
 import { type Extra, KINDS, MESSAGES, OWN_BESIDE } from './extra.ts'
 import { LateReply } from '../actors/late-reply.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
@@ -316,7 +316,11 @@ export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error
   const name = String(routedTo(argument))
   if (error === undefined || (error instanceof Refusal && error.code === 'closing'))
     core.deadLetters.add(to as ActorId, name, 'stopped')
-  else core.deadLetters.add(to as ActorId, name, 'refused', error instanceof Error ? error.message : undefined)
+  else
+    core.deadLetters.add(to as ActorId, name, 'lost', {
+      detail: error instanceof Error ? error.message : inWords(error),
+      ran: 'no',
+    })
 }
 
 function reply(turn: Turn, value: unknown): void {
