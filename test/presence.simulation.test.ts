@@ -13,7 +13,6 @@ import { gatewayTo } from '../packages/actors/test/fixtures/follower.ts'
 const seeds = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 25) / 25) }, (_, n) => n + 1)
 type Club = Ref<typeof club>
 
-}
 const hosts: Record<string, (system: System) => Promise<Club>> = {
   plain: async system => (await system.lookup(club, 'club')) ?? (await system.spawn(club, undefined, { name: 'club' })),
   sharded: async system => (await system.spawn(sharded(club, { idle: 1_000 }))).at('lobby'),
