@@ -1,4 +1,6 @@
 // An admitted call, from its body to its answer: asked or told, once under its Idempotency-Key.
+//
+// Invariants: a call counts as waiting from its start to its answer. A file in pieces is given up when its call fails.
 import { hash } from 'node:crypto'
 import type { Problem } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'

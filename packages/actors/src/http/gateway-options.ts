@@ -1,4 +1,6 @@
 // The options of `gateway`, and the check that they can work.
+//
+// Invariant: an option that is unknown, or can never work, is refused when the gateway is made.
 import type { Identity } from '../api/identity.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import type { Limits } from './limits.ts'

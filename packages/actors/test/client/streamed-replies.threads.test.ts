@@ -154,6 +154,16 @@ test.for([
   expect(await readAll(words)).toMatchObject([0, { code: 'stopped', ran: 'yes' }])
 })
 
+test('an actor that stops itself fails no stream, as it may have handed its senders on', async () => {
+  const { ref, remote } = await open()
+  const words = await remote.ask.subscribe()
+  const [first] = await ref.ask.resign()
+  await ref.stop()
+  await first!.out.send(1)
+  first!.out.close()
+  expect(await readAll(words)).toEqual([0, 1])
+})
+
 const endless = (): Request =>
   new Request('http://localhost/agent/answer', {
     method: 'POST',

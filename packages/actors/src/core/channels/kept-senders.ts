@@ -8,9 +8,18 @@ import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
 import { End, hasHeldSender, Sender } from './ends.ts'
 
+const selfStopped = new WeakSet<Cell>()
+/**
+ * An actor that calls `ctx.stop()` is like a goroutine that returns: it fails no stream. It may have done its part of
+ * one, or have handed its state on, as an idle key does.
+ */
+export function noteSelfStop(cell: Cell): void {
+  if (hasHeldSender(cell)) selfStopped.add(cell)
+}
+
 /** The actor has given up the state `dropped`, and goes on with `kept`, if with any. */
 export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown): void {
-  if (dropped === undefined || !hasHeldSender(cell)) return
+  if (dropped === undefined || !hasHeldSender(cell) || selfStopped.has(cell)) return
   const { id } = cell.address
   for (const chan of channelsIn(dropped).difference(channelsIn(kept))) {
     const error = new ActorStopped(`${id} has stopped or restarted with a stream open`, { actor: id, ran: 'yes' })

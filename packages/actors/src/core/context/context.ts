@@ -4,6 +4,7 @@
 // any use throws TurnEnded, so a handler that runs on after its end changes nothing. One context serves all turns that
 // hold the actor; turns that run beside others have one each, so that `sender` is theirs. Timers, watches and pipes
 // call a handler by name with data, never a closure.
+import { noteSelfStop } from '../channels/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { type Identity, seen } from '../actors/caller.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -234,6 +235,7 @@ export class Context extends ActorScope {
   }
   stop(): void {
     const cell = this[host]()
+    noteSelfStop(cell)
     cell.requestStop()
   }
 
