@@ -259,6 +259,7 @@ onBoth((the, threads) => {
       await by.ask.watch(ref, 'two')
       await by.ask.watchOtherwise(ref)
       await ref.stop()
+      await read(book, 1) // else the next watch may replace the one whose notice is still on its way
       await by.ask.watch(ref, 'later')
       expect(await read(book, 2)).toEqual(['otherwise stopped', 'later 1 stopped'])
     })

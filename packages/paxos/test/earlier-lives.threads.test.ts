@@ -9,9 +9,10 @@ import { expect, onTestFinished, test } from 'vitest'
 const guest = behavior(import.meta, { name: 'guest', state: () => 0, handlers: { hi: () => 'hi' } })
 const hall = behavior(import.meta, {
   name: 'hall',
-  state: () => ({ left: [] as string[] }),
+  state: () => ({ guests: [] as Ref<typeof guest>[], left: [] as string[] }),
   handlers: {
-    enter: (ctx, who: Ref<typeof guest>) => ctx.watch(who, 'leaves'),
+    enter: (ctx, who: Ref<typeof guest>) => void ctx.state.guests.push(who),
+    watch: ctx => ctx.state.guests.forEach(who => ctx.watch(who, 'leaves')),
     leaves: (ctx, { why }: Ended) => void ctx.state.left.push(why),
     left: ctx => ctx.state.left,
   },
@@ -31,6 +32,7 @@ test('a watch of one of them answers at once, and nothing is a dead letter', asy
   await first.close()
 
   const [second, ref] = await open()
+  await ref.ask.watch() // a watch from before the close would hear in that close that its actor has stopped
   const begun = performance.now()
   await expect.poll(() => ref.ask.left()).toEqual(['lost'])
   expect(performance.now() - begun).toBeLessThan(4_000) // after 5,000 any unknown node is given up

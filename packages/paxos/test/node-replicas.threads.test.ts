@@ -3,7 +3,7 @@ import fs, { mkdtempSync, rmSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createSystem, type System } from '@troupe/actors'
+import { behavior, createSystem, type System } from '@troupe/actors'
 import { backup, replicated } from '@troupe/paxos'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Store } from '../src/disk/store.ts'
@@ -217,13 +217,20 @@ test('a store that fails while a replica begins is opened again', async () => {
   expect(said).toEqual(['broken'])
 })
 
+/** Its state cannot be stored, so its calls stay in the log after a close, as they do after a kill. */
+const journal = behavior(import.meta, {
+  name: 'journal',
+  state: (balance: number) => ({ balance, format: String }),
+  handlers: { deposit: (ctx, amount: number) => (ctx.state.balance += amount) },
+})
+
 test('what the disk has lost is told, with its place; a group of one replica says that nobody else has it', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'troupe-replicas-'))
   onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }))
   const open = () => createSystem({ threads: 0, dataDir, node: { name: 'a', cluster: `damage-${process.pid}` } })
   {
     await using system = await open()
-    const ref = await system.spawn(replicated(account, { replicas: 1 }), 5)
+    const ref = await system.spawn(replicated(journal, { replicas: 1 }), 5)
     for (let n = 0; n < 20; n++) await ref.ask.deposit(1_000_000 + n)
   }
   const file = join(dataDir, 'replicas/0000000001.log')
@@ -236,10 +243,10 @@ test('what the disk has lost is told, with its place; a group of one replica say
   await using system = await open()
   const said: string[] = []
   system.on('log', ({ text }) => said.push(text))
-  await expect(system.spawn(replicated(account, { replicas: 1 }), 5)).rejects.toMatchObject({
+  await expect(system.spawn(replicated(journal, { replicas: 1 }), 5)).rejects.toMatchObject({
     code: 'group-refused',
     message: expect.stringMatching(
-      /^replicated account: the disk has lost the votes up to slot \d+ .* restore .*replicas from a backup/,
+      /^journal: the disk has lost the votes up to slot \d+ .* restore .*replicas from a backup/,
     ),
   })
   expect(said).toContainEqual(expect.stringMatching(/replicas\/0000000001\.log, byte \d+: the disk has not returned/))
