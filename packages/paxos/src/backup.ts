@@ -8,7 +8,6 @@
 // Invariants: the replicas of a group get the same state with nothing promised beyond it, or what they all had at one
 // moment: so whichever of them meet later agree. A group that is saved at rest has sent nothing while others were saved.
 // Tells between groups are paused meanwhile (hosting/tell-pause.ts), so a restore loses and repeats none of them.
-import { randomUUID } from 'node:crypto'
 import { after, BehaviorUnavailable, InvalidCall, type Ref, select, type System } from '@troupe/actors'
 import { announce, clock, copyDataDirs, type DataCopy, replicasKnowKeys, surroundings } from '@troupe/actors/hosting'
 import { BackupFolder } from './disk/backup-folder.ts'
@@ -93,7 +92,7 @@ export async function backup(system: Pick<System, 'lookup'>, folder: string): Pr
 }
 
 async function savePaused(system: By, target: BackupFolder): Promise<{ groups: string[]; unpaused: string[] }> {
-  const id = randomUUID()
+  const id = `${surroundings(system).node} ${target.path}`
   const send = async (name: string, step: PauseRequest['step']): Promise<boolean> => {
     try {
       const onNode = await nodeReplicasOf(system, name || undefined)
@@ -105,7 +104,7 @@ async function savePaused(system: By, target: BackupFolder): Promise<{ groups: s
   const nodes = nodesWithQueries(system)
   let groups: string[] = []
   const unconfirmed = await whilePaused(nodes, send, async () => {
-    // only now: a group that is founded later sends nothing, and what it is told stays with the senders
+    // within the pause: a group that is founded later sends nothing, and what it is told stays with the senders
     groups = await groupsOf(system)
     await saveGroups(system, groups, target)
   })

@@ -185,7 +185,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
       }
       case 'once': {
         const [, from, number, method, args, sender] = command
-        if (!this.#hasBegun) this.onReport?.({ kind: 'deadLetter', method, reason: 'refused' }, false)
+        if (!this.#hasBegun) this.onReport?.({ kind: 'deadLetter', method, reason: 'lost' }, false)
         if (!this.#hasBegun || number <= (this.#heard.get(from) ?? 0)) return { value: undefined }
         this.#heard.set(from, number)
         return this.#note(this.#actor.call({ method, args, sender, asked: false }, at)).answer

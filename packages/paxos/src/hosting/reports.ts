@@ -9,7 +9,7 @@ import { announce, deadLetter } from '@troupe/actors/hosting'
 
 export type Report =
   | { readonly kind: 'fault'; readonly method: string; readonly error: unknown }
-  | { readonly kind: 'deadLetter'; readonly method: string; readonly reason: 'unknown' | 'unreadable' | 'refused' }
+  | { readonly kind: 'deadLetter'; readonly method: string; readonly reason: 'unknown' | 'unreadable' | 'lost' }
   /** Stored timers or watches call these handlers, which this code lacks. */
   | { readonly kind: 'missingHandlers'; readonly methods: readonly string[] }
 
