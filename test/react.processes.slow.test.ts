@@ -75,8 +75,6 @@ test('hooks follow their actors through a login, a restart of the server and a c
   await shows('count-0', 'b: 0 open')
   await rooms.at('b').ask.say(new Error('no JSON'), 'six')
   await shows('lines', 'six (5) missed')
-  await page.fill('input', '..')
-  await shows('count-0', '..: undefined refused')
 
   // a new feed shows the client who is logged in
   await page.context().clearCookies()

@@ -48,20 +48,13 @@ interface Parts {
 /** Equal for all remotes of one actor from one client, each of which is a new object. The React hooks compare it. */
 export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
 
-/**
- * An actor or a group, whose doors' types say what can be called of this. With `invalid`, each call and feed fails with
- * that error: `at` must not throw, as pages call it while they render.
- */
-function remote(parts: Parts, path: string, how: CallOptions, invalid?: Error): object {
+/** An actor or a group, whose doors' types say what can be called of this. */
+function remote(parts: Parts, path: string, how: CallOptions): object {
   const { requests, feeds, told } = parts
   // what the program throws there is its own, and stops nothing here
   const problem = (error: Error): void => queueMicrotask(() => (how.problem ?? parts.problem)(error))
-  const tell = (name: string, body: Body): void => {
-    if (invalid) return problem(invalid)
-    tellInOrder(parts, path, name, body, { ...how, problem })
-  }
+  const tell = (name: string, body: Body): void => tellInOrder(parts, path, name, body, { ...how, problem })
   const ask = async (name: string, body: Body): Promise<unknown> => {
-    if (invalid) throw invalid
     const called = performance.now()
     await told.get(path)
     return call(requests, `${path}/${name}`, body, how, called)
@@ -73,22 +66,12 @@ function remote(parts: Parts, path: string, how: CallOptions, invalid?: Error): 
       problem(error as Error)
     }
   }
-  const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop => {
-    if (!invalid) return feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
-    state('refused', invalid)
-    problem(invalid)
-    return () => {}
-  }
+  const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop =>
+    feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
   return {
     '~target': [requests, path] satisfies Target,
-    at(key: string) {
-      try {
-        return remote(parts, `${path}/${segmentOf(key)}`, how)
-      } catch (error) {
-        return remote(parts, `${path}?${key}`, how, error as Error)
-      }
-    },
-    with: (more: CallOptions) => remote(parts, path, { ...how, ...more }, invalid),
+    at: (key: string) => remote(parts, `${path}/${segmentOf(key)}`, how),
+    with: (more: CallOptions) => remote(parts, path, { ...how, ...more }),
     ask: named(
       name =>
         async (...args: unknown[]) =>

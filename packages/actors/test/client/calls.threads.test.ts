@@ -113,20 +113,9 @@ test('more than the gateway takes at once arrives all the same, in order', async
   expect(await room.ask.lines()).toEqual(lines)
 })
 
-test('a key that a URL would lose is refused', async () => {
+test('a key that a URL would lose is refused', () => {
   const { room } = client<{ '~doors': any }>('http://localhost') as any
-  for (const key of ['a/../b', '', '😀'.slice(0, 1)]) {
-    const refusal = { code: 'invalid-call', ran: 'no', message: expect.stringContaining('cannot be part of a URL') }
-    const states: unknown[] = []
-    const problems: Error[] = []
-    const one = room
-      .at(key)
-      .with({ state: (state: string) => states.push(state), problem: problems.push.bind(problems) })
-    one.tell.say('hi')
-    one.live('lines', () => {})
-    await expect(one.ask.say('hi')).rejects.toMatchObject(refusal)
-    expect([states, problems]).toMatchObject([['refused'], [refusal, refusal]])
-  }
+  for (const key of ['a/../b', '', '😀'.slice(0, 1)]) expect(() => room.at(key)).toThrow('cannot be part of a URL')
 })
 
 test('awaiting a client, or printing it, calls nothing', async () => {
