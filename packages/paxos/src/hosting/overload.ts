@@ -37,8 +37,8 @@ export function review(ctx: GatewayContext, now: number): void {
   const { state } = ctx
   const { flood, window } = state
   // in a flood the queues are short as they are kept so
-  state.writeSpeed.measure(flood.isOn || state.pending.size > window.writes, now)
-  state.readSpeed.measure(flood.isOn || state.reading.size > window.reads, now)
+  state.writeSpeed.measure(flood.isOn || state.pending.size > window.writes, now, window.writes)
+  state.readSpeed.measure(flood.isOn || state.reading.size > window.reads, now, window.reads)
   state.refusal = undefined
   const mailbox = intake(ctx)
   const answered = flood.measure(mailbox.refused + state.refused, now)

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { Throughput } from './throughput.ts'
 
 /** `rate` calls a ms are answered, for so many ms. */
-function run(throughput: Throughput, isCrowded: boolean, rate: number, from: number, to: number): void {
+function run(throughput: Throughput, isCrowded: boolean, rate: number, from: number, to: number, window = 50): void {
   for (let now = from; now <= to; now += 50) {
     for (let n = 0; n < rate * 50; n++) throughput.answered()
-    throughput.measure(isCrowded, now)
+    throughput.measure(isCrowded, now, window)
   }
 }
 
@@ -40,4 +40,12 @@ test('nor does one slow round trip', () => {
   run(throughput, true, 0, 50, 350)
   run(throughput, true, 20, 400, 400)
   expect(throughput.msFor(20_000)).toBe(0)
+})
+
+test('nor do two in a row; a group that stays slow is known after a second', () => {
+  const throughput = new Throughput()
+  run(throughput, true, 3, 0, 600, 1_024)
+  expect(throughput.msFor(20_000)).toBe(0)
+  run(throughput, true, 3, 650, 1_050, 1_024)
+  expect(throughput.msFor(3_000)).toBeCloseTo(1_000)
 })

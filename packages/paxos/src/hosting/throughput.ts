@@ -7,6 +7,8 @@
 
 /** ms that are measured before anything is known; and after which what was measured counts a third. */
 const [ENOUGH, MEMORY] = [500, 1_000]
+/** Where round trips are slow, ENOUGH holds too few of them. Then it takes so many, or all of MEMORY. */
+const MIN_ROUND_TRIPS = 4
 /** ms without an answer after which it is no matter of speed. */
 const OUTAGE = 1_000
 
@@ -15,6 +17,8 @@ export class Throughput {
   #calls = 0
   #ms = 0
   #measured = 0
+  /** All round trips that were measured: each is a window of calls. */
+  #roundTrips = 0
   /** Since the last measure. */
   #answered = 0
   #since = 0
@@ -24,16 +28,17 @@ export class Throughput {
   answered(): void {
     this.#answered++
   }
-  /** To be called all the time while calls wait. `isCrowded`: more than the leader gets at a time. */
-  measure(isCrowded: boolean, now: number): void {
+  /** To be called all the time while calls wait. `isCrowded`: more than `window`, which the leader gets at a time. */
+  measure(isCrowded: boolean, now: number, window: number): void {
     const ms = now - this.#since
-    if (!isCrowded) this.#calls = this.#ms = this.#measured = 0
+    if (!isCrowded) this.#calls = this.#ms = this.#measured = this.#roundTrips = 0
     else if (this.#answered === 0 && ms < OUTAGE) return
     else if (ms < OUTAGE && this.#isBusy) {
       const kept = Math.exp(-ms / MEMORY)
       this.#calls = kept * this.#calls + this.#answered
       this.#ms = kept * this.#ms + ms
       this.#measured += ms
+      this.#roundTrips += this.#answered / window
     }
     this.#isBusy = isCrowded && this.#answered > 0
     this.#answered = 0
@@ -41,6 +46,7 @@ export class Throughput {
   }
   /** How long so many calls take; 0 while that is not known. */
   msFor(calls: number): number {
-    return this.#measured < ENOUGH ? 0 : (calls * this.#ms) / this.#calls
+    const isKnown = this.#measured >= (this.#roundTrips < MIN_ROUND_TRIPS ? MEMORY : ENOUGH)
+    return isKnown ? (calls * this.#ms) / this.#calls : 0
   }
 }
