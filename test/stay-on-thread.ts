@@ -1,7 +1,7 @@
 // A setup file of Vitest. It fails a test file that starts a thread or a process although its name does not say so.
 // Otherwise `pnpm test:quick` would grow slow unnoticed.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { afterAll, expect } from 'vitest'
+import { afterAll } from 'vitest'
 
 const KINDS = { worker_threads: 'threads', child_process: 'processes' }
 
@@ -11,5 +11,6 @@ for (const [channel, listener] of listeners) subscribe(channel, listener)
 
 afterAll(() => {
   for (const [channel, listener] of listeners) unsubscribe(channel, listener)
-  expect([...started], 'call this file NAME.threads.test.ts or NAME.processes.test.ts, as it starts them').toEqual([])
+  const kind = started.has('processes') ? 'processes' : 'threads'
+  if (started.size > 0) throw new Error(`this file starts ${kind}, so call it NAME.${kind}.test.ts`)
 })

@@ -1,5 +1,5 @@
 // The whole command, as a process of its own: what it prints, where, and its exit code. What is lost, fails or is
-// interrupted in the midst of many flights is in interrupted.processes.slow.test.ts.
+// interrupted in the midst of many flights is in interrupted.processes.long.test.ts.
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

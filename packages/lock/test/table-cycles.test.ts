@@ -86,7 +86,8 @@ test('a search goes through each line once, however many wait there', () => {
   for (const request of table.requests.values()) {
     let { behind } = request
     const get = (): typeof behind => (steps++, behind)
-    Object.defineProperty(request, 'behind', { get, set: (next: typeof behind) => void (behind = next) })
+    const set = (next: typeof behind): void => void (behind = next)
+    Object.defineProperty(request, 'behind', { get, set })
   }
   expect(ask('owner 0', 'own of owner 299')).toBe('owner 0 for own of owner 299, owner 299 for common')
   expect(steps).toBeGreaterThan(owners.length)

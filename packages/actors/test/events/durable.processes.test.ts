@@ -1,5 +1,5 @@
 // Durable events on a real NATS server: what a turn emits is stored before anybody hears that it has ended, and readers
-// get it once and in order. What happens when something fails is in durable-faults.processes.slow.test.ts.
+// get it once and in order. What happens when something fails is in durable-faults.processes.long.test.ts.
 import { behavior, createSystem, event, type System } from '@troupe/actors'
 import { jetstream, nats, reader } from '@troupe/actors/nats'
 import { assertDeterministic, simulate } from '@troupe/actors/testing'

@@ -1,5 +1,5 @@
 // Clusters of more than five nodes, of which five vote: what an idle node sends, who votes, and how a cluster goes over
-// to that while it is updated node by node. Simulated; membership-rules.simulation.slow.test.ts has the faults.
+// to that while it is updated node by node. Simulated; membership-rules.simulation.long.test.ts has the faults.
 import { expect, test } from 'vitest'
 import { nameOf } from '../../src/core/membership/roster.ts'
 import { earlierMembership, NO_HISTORY } from './earlier-membership.ts'

@@ -49,7 +49,7 @@ describe('behaviors on other threads', () => {
     const { aliased } = await aliasedModule()
     const { system, events } = await stage({ threads: 1 })
     for (const [what, file, advice] of [
-      [inTestFile, 'programs.processes.test.ts', 'put the behavior into a file of its own, or use threads: 0'],
+      [inTestFile, 'programs.processes.slow.test.ts', 'put the behavior into a file of its own, or use threads: 0'],
       [aliased, 'aliased.ts', 'is an alias, import the file by its relative path'],
     ] as const) {
       for (let i = 0; i < 2; i++) {
