@@ -50,15 +50,14 @@ describe.each<[Deed, string | undefined]>([
 describe('what is blocked without a message is named too', () => {
   test.each(['state', 'started', 'stopping'] as const)('%s', async where => {
     const on = await stage({ threads: 1, blockedAfter: 200, endBlockedAfter: 400 })
-    const quarantined = new Promise(resolve => on.system.on('quarantined', resolve))
     const spawned = on.system.spawn(sleeper, where)
     spawned.then(ref => ref.stop()).catch(() => {})
     const { actor, method } = await on.until('threadBlocked')
     expect([actor, method]).toEqual([expect.stringMatching(/^sleeper#1\./), where])
     if (where !== 'stopping') expect(await thrown(spawned)).toBeInstanceOf(ThreadLost)
     await on.until('threadReplaced')
-    // the revived actor blocks again, and a close meanwhile would report its hook as cut off
-    if (where === 'started') await quarantined
+    // the actor is revived twice and blocks again; a close meanwhile would report its hook as cut off
+    if (where === 'started') await on.until('threadLost', ({ thread }) => thread === 3)
   })
 
   test('a goroutine', async () => {
