@@ -60,12 +60,12 @@ export class Context extends ActorScope {
   /** Its turn, or its actor's life, is over. */
   end(): void {
     this.#cell = undefined
-    for (const layer of this.#kept?.layers?.values() ?? []) layer.end()
+    this.#kept?.layers?.forEach(layer => layer.end())
   }
   /** The same, while a handler may still run: its signal tells it. */
   revoke(): void {
     this.#kept?.abort?.abort(new TurnEnded(OVER))
-    for (const layer of this.#kept?.layers?.values() ?? []) layer.revoke()
+    this.#kept?.layers?.forEach(layer => layer.revoke())
     this.end()
   }
   /** Its actor is to end: the signal tells, also whoever looks at it only now. */

@@ -23,6 +23,8 @@ type LogLevel = 'info' | 'warn' | 'error'
 /** Gives who hosts: an actor, or a thread's core. Throws when that is over. */
 export const host: unique symbol = Symbol('host')
 
+const NO_OPTIONS: SpawnOptions = {}
+
 abstract class Scope {
   abstract [host](): Host
 
@@ -74,7 +76,7 @@ export abstract class SystemScope extends Scope {
       what[opened]?.(this, handle)
       return handle
     }
-    const address = await threadOf(this[host]()).spawning.root(what, init, options ?? {})
+    const address = await threadOf(this[host]()).spawning.root(what, init, options ?? NO_OPTIONS)
     return new ActorRef(address, undefined)
   }
 }
@@ -83,12 +85,14 @@ export abstract class SystemScope extends Scope {
 export abstract class ActorScope extends Scope {
   abstract override [host](): Cell
 
-  spawn(behavior: BehaviorValue, init?: unknown, options: SpawnOptions & { as?: unknown } = {}): ActorRef {
+  spawn(behavior: BehaviorValue, init?: unknown, options?: SpawnOptions & { as?: unknown }): ActorRef {
     const cell = this[host]()
     if (isHosted(behavior)) {
       const text = `${cell.address.id}: spawn: a behavior with a host, such as sharded or available, cannot be a child: open it with system.spawn, and pass its ref or handle to this actor`
       throw new InvalidCall(text, { actor: cell.address.id })
     }
+    if (options === undefined)
+      return new ActorRef(threadOf(cell).spawning.child(cell, behavior, init, NO_OPTIONS), cell)
     const { as, ...rest } = options
     const routed = as === undefined ? undefined : checkedRoute(cell, as, rest)
     const core = threadOf(cell)

@@ -23,7 +23,7 @@ import { type FarBehavior, farBehavior, nearSource, protocolOf } from '../behavi
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
 import { checkStart, Running } from './goroutine-run.ts'
 import { sealed } from '../channels/value.ts'
-import { send, flush } from '../actors/gate.ts'
+import { send, flush, outboxOf } from '../actors/gate.ts'
 import type { Loaded } from '../behaviors/protocol.ts'
 import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
@@ -247,7 +247,12 @@ export class Spawning {
     cell.status = 'placed'
     const { checkpoints, scheduler } = this.#core
     checkpoints.placed(cell)
-    send(by, 0, () => scheduler.enqueue(cell))
+    if (by === undefined) scheduler.enqueue(cell)
+    else if (outboxOf(by) === undefined) scheduler.enqueueChild(cell, by)
+    else this.#enqueueAfterCheckpoint(cell, by)
+  }
+  #enqueueAfterCheckpoint(cell: Cell, by: Cell): void {
+    send(by, 0, () => this.#core.scheduler.enqueueChild(cell, by))
   }
 
   /** A spawn that came from another thread; resolves when the actor has started, or the goroutine ended. */

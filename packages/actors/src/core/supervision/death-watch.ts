@@ -45,7 +45,7 @@ export function watched(core: SupervisionThread, address: Address, cell: Cell | 
 
 /** Ends all watches of a life that ends. */
 export function forget(cell: Cell): void {
-  for (const watch of cell.extra?.watching?.values() ?? []) cancel(watch)
+  cell.extra?.watching?.forEach(cancel)
   cell.extra?.watching?.clear()
 }
 
@@ -58,9 +58,11 @@ export function ended(cell: Cell, how: Ended): void {
 }
 
 export function tellWatchers(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
+  const watchers = cell.extra?.watchers
+  if (watchers === undefined) return
   const actor = cell.address.id
   const how: Ended = error === undefined ? { actor, why } : { actor, why, error: error.message }
-  for (const watcher of cell.extra?.watchers?.values() ?? []) threadOf(cell).calls.ended(watcher, how, cell)
+  for (const watcher of watchers.values()) threadOf(cell).calls.ended(watcher, how, cell)
 }
 
 /** How an actor has ended whose thread was lost. */

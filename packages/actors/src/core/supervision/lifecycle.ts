@@ -277,7 +277,8 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
   more.attention = true
   // Between two lives there is nothing to wait for.
   if (cell.status === 'waiting' && cell.state === NO_STATE && !drain) beginStopping(cell, 'stopped', undefined)
-  else cell.core.scheduler.enqueue(cell)
+  // An actor whose handler runs at this moment is attended to when that turn ends.
+  else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
 }
 
 /** The same; resolves when it has stopped, or at once where it is gone. */
@@ -346,9 +347,25 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   cell.status = 'stopping'
   cell.extra?.idleStop?.(true)
   returnMessages(cell, error)
-  const finish = (): void => finishStopping(cell, why, error)
-  if (begun) endLife(cell, why, error, finish)
-  else finish()
+  if (!begun) return finishStopping(cell, why, error)
+  if (!hasPlainEnd(cell)) return endLife(cell, why, error, finisher(cell, why, error))
+  turns.endContext(cell)
+  endOwnCalls(cell)
+  if (hasChildren(cell)) stopChildren(cell, finisher(cell, why, error))
+  else finishStopping(cell, why, error)
+}
+
+/** Whether it has no open turn, no feed and no `stopping` hook, like most actors that stop. */
+function hasPlainEnd({ turn, extra, loaded }: Cell): boolean {
+  if (turn !== undefined || loaded!.behavior.stopping !== undefined) return false
+  return extra === undefined || (!extra.beside?.size && extra.feed === undefined)
+}
+function hasChildren({ extra }: Cell): boolean {
+  return extra !== undefined && (extra.firstChild !== undefined || (extra.away?.size ?? 0) > 0)
+}
+/** A function of its own, so that a stop that waits for nothing allocates no closure. */
+function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
+  return () => finishStopping(cell, why, error)
 }
 
 /** Ends a life: open turns, timers, watches, children, then the behavior's own hook, and what that has begun. */
@@ -384,24 +401,31 @@ function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then
 
 /** Ends timers, watches and what they were about to call, then the children. */
 function letGo(cell: Cell, then: () => void): void {
-  if (cell.extra !== undefined) cell.extra.side = cell.extra.sideAside = cell.extra.endNotices = undefined
-  for (const timer of cell.extra?.timers?.values() ?? []) {
-    cell.core.timers.clear(timer)
-    timer.cancelled = true
-  }
-  cell.extra?.timers?.clear()
-  deathWatch.forget(cell)
-  threadOf(cell).feeds.stopHearing(cell)
+  endOwnCalls(cell)
   stopChildren(cell, then)
 }
 
+function endOwnCalls(cell: Cell): void {
+  const { extra } = cell
+  if (extra === undefined) return
+  extra.side = extra.sideAside = extra.endNotices = undefined
+  if (extra.timers !== undefined) {
+    for (const timer of extra.timers.values()) {
+      cell.core.timers.clear(timer)
+      timer.cancelled = true
+    }
+    extra.timers.clear()
+  }
+  deathWatch.forget(cell)
+  threadOf(cell).feeds.stopHearing(cell)
+}
+
 function stopChildren(cell: Cell, then: () => void): void {
-  const { extra, core } = cell
-  if (extra === undefined || (extra.firstChild === undefined && extra.away === undefined)) return then()
+  if (!hasChildren(cell)) return then()
+  const { core, more: extra } = cell
   const children = extra.children()
   const away = [...(extra.away?.values() ?? [])]
   let left = children.length + away.length
-  if (left === 0) return then()
   const one = (): void => {
     if (--left === 0) then()
   }
@@ -411,20 +435,25 @@ function stopChildren(cell: Cell, then: () => void): void {
 
 /** What waits for a turn that will not come. What the system calls by itself (timers, notices) ends with the actor. */
 function returnMessages(cell: Cell, error: TroupeError | undefined): void {
-  const { core, mailbox, address, extra } = cell
-  const message: Taken = { head: 0, from: undefined, argument: undefined }
-  for (const queue of [extra?.aside, mailbox]) {
-    while (queue !== undefined && queue.count > 0) {
-      queue.take(message)
-      if (error !== undefined && (message.head & ASKED) !== 0) {
-        const method = core.platform.methods.text(message.head >> METHOD_SHIFT)
-        ;(message.from as Asker).fail(core.failures.ended(address, method, error))
-      }
-      core.undeliverable(address, message.head, message.from, 'stopped')
-    }
+  const { core, mailbox, extra } = cell
+  if (extra?.aside !== undefined) returnQueue(cell, extra.aside, error)
+  if (mailbox !== undefined) {
+    returnQueue(cell, mailbox, error)
+    core.giveMailbox(mailbox)
   }
   if (extra !== undefined) extra.aside = extra.side = extra.sideAside = undefined
   cell.mailbox = undefined
+}
+function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError | undefined): void {
+  while (queue.count > 0) {
+    const message: Taken = { head: 0, from: undefined, argument: undefined }
+    queue.take(message)
+    if (error !== undefined && (message.head & ASKED) !== 0) {
+      const method = core.platform.methods.text(message.head >> METHOD_SHIFT)
+      ;(message.from as Asker).fail(core.failures.ended(address, method, error))
+    }
+    core.undeliverable(address, message.head, message.from, 'stopped')
+  }
 }
 
 function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
@@ -441,11 +470,16 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   if (extra === undefined) return
   extra.run?.finish(error)
-  for (const done of extra.onRoom ?? []) done(error ?? stoppedError(cell, 'no'))
+  if (extra.onRoom !== undefined) for (const done of extra.onRoom) done(error ?? stoppedError(cell, 'no'))
+  if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)
+}
+
+/** Answers the calls of `stop`, once the actor's name is free and its last messages are sent. */
+function confirmStop(cell: Cell, callbacks: readonly (() => void)[], freed: Promise<void> | undefined): void {
   const stopped = (): void => {
-    for (const done of extra.onStop ?? []) done()
+    for (const done of callbacks) done()
   }
-  const sent = (): void => core.handoffs.senders.afterHeld(cell, stopped)
+  const sent = (): void => threadOf(cell).handoffs.senders.afterHeld(cell, stopped)
   if (freed === undefined) sent()
   else void freed.then(sent)
 }

@@ -15,6 +15,7 @@ import type { Mailbox, Taken } from './mailbox.ts'
 import type { Loaded } from '../behaviors/protocol.ts'
 import { OwedReplies } from './owed-replies.ts'
 import type { OwnCall } from './own-calls.ts'
+import type { TreeLevel } from './spawn-tree.ts'
 import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
@@ -65,6 +66,8 @@ export class Cell implements LiveActor {
   /** Its siblings, in its parent's list (extra.ts). */
   elder: Cell | undefined = undefined
   younger: Cell | undefined = undefined
+  /** Its depth in the tree that it was spawned in, if any. */
+  level: TreeLevel | undefined = undefined
 
   constructor(core: TurnThread, address: Address, status: Status, init: unknown, parent: Address | undefined) {
     this.core = core
@@ -189,8 +192,19 @@ export class Cell implements LiveActor {
 
   /** The scheduler gives it its time. */
   run(): void {
-    if (this.status !== 'running') this.core.lifecycle.proceed(this)
+    if (this.status === 'placed') this.#start()
+    else if (this.status !== 'running') this.core.lifecycle.proceed(this)
     turns.run(this)
+  }
+  #start(): void {
+    // Its first turns follow at once, so its start must not queue it for them.
+    this.queued = true
+    try {
+      this.core.lifecycle.proceed(this)
+    } finally {
+      this.queued = false
+    }
+    this.core.scheduler.countStart()
   }
   /** A handler threw something that is no Refusal; whoever asked is told. */
   fault(error: unknown, method: string, asker: Asker | undefined): void {

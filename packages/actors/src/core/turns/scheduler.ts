@@ -1,5 +1,5 @@
 // Which actor's turn it is: one queue of the actors that have something to do, each served for a batch of turns, then
-// put at the end again.
+// put at the end again. The actors of a large tree that have not started share one place in it (spawn-tree.ts).
 //
 // Invariants: a cell is in the queue at most once (`cell.queued`); every cell that can run is in it. The platform says
 // until when a slice lasts, so that timers, sockets and other threads' frames are served; it is measured between turns.
@@ -7,6 +7,8 @@
 // the turn that begins next is looked at, and the clock right behind it.
 import type { Cell } from './cell.ts'
 import type { Platform } from '../platform.ts'
+import { RingQueue } from './ring-queue.ts'
+import { levelBelow, SpawnTree } from './spawn-tree.ts'
 import type { Turn, TurnContext } from './turn.ts'
 import { type Hook, hookWord, METHOD, NO_TURN, noteActor, TURN_WORDS } from './current-turn.ts'
 
@@ -19,6 +21,8 @@ export const BATCH = 64
  */
 const LOOK = 16
 const LONG = 0.25
+/** In a long queue, a tree gets one start for this many other entries. Parents need turns to end their branches. */
+const QUEUED_ACTORS_PER_START = 4
 
 /** Finds out what turns cost (core/balance/sampling.ts). */
 export interface Sampler {
@@ -33,14 +37,14 @@ export interface Sampler {
 
 export class Scheduler {
   readonly #platform: Platform
-  #queue: (Cell | undefined)[] = new Array<Cell | undefined>(64).fill(undefined)
-  #first = 0
-  #count = 0
+  readonly #queue = new RingQueue<Cell | SpawnTree>(64)
+  #ready = 0
   #until = 0
   #look = LOOK
   /** Turns from the last look to the next one, and those of them that are left. */
   #span = LOOK
   #untilLook = LOOK
+  #starts = 0
   #running = false
   #sole: Cell | undefined = undefined
   #several = false
@@ -54,6 +58,9 @@ export class Scheduler {
   readonly #words: Int32Array
   /** What they say of the message, where that is known to be so. */
   #noted = NO_TURN
+  /** The words of the turns that hooks have interrupted, reused from one hook to the next. */
+  readonly #outerWords: Int32Array[] = []
+  #hookDepth = 0
 
   constructor(platform: Platform, after: () => void) {
     this.#platform = platform
@@ -68,36 +75,43 @@ export class Scheduler {
   }
   /** How many actors wait for their turn. */
   get ready(): number {
-    return this.#count
+    return this.#ready
   }
 
   enqueue(cell: Cell): void {
     if (cell.queued) return
     cell.queued = true
-    if (this.#count === this.#queue.length) this.#grow()
-    this.#queue[(this.#first + this.#count) & (this.#queue.length - 1)] = cell
-    this.#count++
-    if (this.#count === 1 && !this.#running) this.#platform.wake()
+    this.#ready++
+    this.#push(cell)
+  }
+  /** Queues a child for its start. In a large tree, deeper actors start before it. */
+  enqueueChild(cell: Cell, parent: Cell): void {
+    const level = (cell.level = levelBelow(parent))
+    if (level === undefined || cell.queued || !level.tree.add(cell, level)) return this.enqueue(cell)
+    cell.queued = true
+    this.#ready++
+    if (level.tree.queued) return
+    level.tree.queued = true
+    this.#push(level.tree)
+  }
+  #push(entry: Cell | SpawnTree): void {
+    this.#queue.push(entry)
+    if (this.#queue.count === 1 && !this.#running) this.#platform.wake()
   }
 
   /** Runs turns until none is ready or the clock says `until`; true when more are ready. */
   run(until: number): boolean {
+    const queue = this.#queue
     this.#running = true
     this.now = this.#platform.now()
     this.#until = until
     if (this.sampler === undefined) this.#untilLook = this.#look
     else this.#lookAfter(this.#span - this.#untilLook, this.sampler)
     try {
-      while (this.#count > 0) {
-        const cell = this.#queue[this.#first]!
-        this.#queue[this.#first] = undefined
-        this.#first = (this.#first + 1) & (this.#queue.length - 1)
-        this.#count--
-        cell.queued = false
-        this.#note(cell)
-        noteActor(this.#words, cell.address)
-        this.#noted = NO_TURN
-        cell.run()
+      while (queue.count > 0) {
+        const entry = queue.shift()
+        if (entry instanceof SpawnTree) this.#serveTree(entry)
+        else this.#serve(entry)
         if (this.now >= until) break
       }
     } finally {
@@ -105,7 +119,26 @@ export class Scheduler {
       this.#words[METHOD] = this.#noted = NO_TURN
       this.#after()
     }
-    return this.#count > 0
+    return queue.count > 0
+  }
+  #serve(cell: Cell): void {
+    this.#ready--
+    cell.queued = false
+    this.#note(cell)
+    noteActor(this.#words, cell.address)
+    this.#noted = NO_TURN
+    cell.run()
+  }
+  /** Starts a batch of the tree's actors. The batch grows with the queue, so that busy actors cannot starve a tree. */
+  #serveTree(tree: SpawnTree): void {
+    let left = Math.max(BATCH, this.#queue.count / QUEUED_ACTORS_PER_START)
+    try {
+      do this.#serve(tree.take())
+      while (--left > 0 && tree.count > 0 && this.now < this.#until)
+    } finally {
+      tree.queued = tree.count > 0
+      if (tree.queued) this.#queue.push(tree)
+    }
   }
 
   /** The only actor that has run since `settled`, if there is only one: whose a stray rejection must be. */
@@ -136,12 +169,14 @@ export class Scheduler {
   }
   /** Runs a hook, perhaps in the middle of somebody's turn. */
   inHook(cell: Cell, hook: Hook, run: (ctx: TurnContext) => unknown): unknown {
-    const outer = this.#words.slice()
+    const outer = (this.#outerWords[this.#hookDepth++] ??= new Int32Array(TURN_WORDS))
+    copyWords(this.#words, outer)
     this.#says(cell, hook)
     try {
       return run(cell.context!)
     } finally {
-      this.#words.set(outer)
+      this.#hookDepth--
+      copyWords(outer, this.#words)
       this.#noted = outer[METHOD]!
     }
   }
@@ -157,6 +192,12 @@ export class Scheduler {
     return now >= this.#until
   }
 
+  /** Counts the start of an actor. A tree that grows in `started` hooks has no turns, and its slice must end, too. */
+  countStart(): void {
+    this.#starts = (this.#starts + 1) % LOOK
+    if (this.#starts === 0) this.now = this.#platform.now()
+  }
+
   /** Chooses when to look at the clock next; so many turns have passed since that was last done. */
   #lookAfter(passed: number, sampler: Sampler): void {
     sampler.turns += passed
@@ -165,12 +206,8 @@ export class Scheduler {
     this.sampling = sampler.until <= 0
     this.#span = this.#untilLook = this.sampling ? 1 : Math.min(this.#look, sampler.until)
   }
+}
 
-  #grow(): void {
-    const old = this.#queue
-    const grown = new Array<Cell | undefined>(old.length * 2).fill(undefined)
-    for (let i = 0; i < old.length; i++) grown[i] = old[(this.#first + i) & (old.length - 1)]
-    this.#queue = grown
-    this.#first = 0
-  }
+function copyWords(from: Int32Array, to: Int32Array): void {
+  for (let index = 0; index < TURN_WORDS; index++) to[index] = from[index]!
 }
