@@ -16,6 +16,7 @@ import {
   type Source,
   source,
 } from '../behaviors/definition.ts'
+import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { Cell } from '../turns/cell.ts'
 import { link } from '../turns/extra.ts'
 import { InvalidCall, inWords, isLoss, NameTaken, TroupeError } from '../errors.ts'
@@ -181,23 +182,24 @@ export class Spawning {
 
   #spawn(order: Order): Started {
     const loaded = this.#check(order.call, order.behavior, order.options)
-    return this.#spawnOn(this.#homeOf(order), loaded, order)
+    return this.#spawnOn(this.#homeOf(order, loaded), loaded, order)
   }
 
   /** The thread that is meant, or suits. */
-  #homeOf({ options: { on }, by }: Order): number {
-    const { platform } = this.#core
+  #homeOf({ options: { on }, by, behavior }: Order, { protocol }: Loaded): number {
+    const { platform, scheduler } = this.#core
     if (on !== undefined) return threadOf(this.#core, on, 'spawn')
-    return by === undefined ? platform.place() : platform.thread
+    if (by !== undefined || isDispatcher(behavior)) return platform.thread
+    return scheduler.balancer?.place(protocol) ?? platform.place()
   }
 
   /** Where a thread is being replaced, the spawn waits for that as long as an ask would. */
   #spawnInTime(order: Order): Started | Promise<Started> {
     const { platform, replacements, limits } = this.#core
     const loaded = this.#check(order.call, order.behavior, order.options)
-    const home = this.#homeOf(order)
+    const home = this.#homeOf(order, loaded)
     if (!platform.awaited(home)) return this.#spawnOn(home, loaded, order)
-    const settled = replacements.settled(() => this.#homeOf(order), platform.now() + limits.askDeadline)
+    const settled = replacements.settled(() => this.#homeOf(order, loaded), platform.now() + limits.askDeadline)
     return settled.then(home => this.#spawnOn(home, this.#check(order.call, order.behavior, order.options), order))
   }
 

@@ -12,6 +12,7 @@ import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type Started, stateOf, type Stopping } from '../behaviors/definition.ts'
+import { isDispatcher } from '../behaviors/dispatcher.ts'
 import {
   ActorStopped,
   InvalidCall,
@@ -429,8 +430,9 @@ function stopChildren(cell: Cell, then: () => void): void {
   const one = (): void => {
     if (--left === 0) then()
   }
-  for (const child of children) requestStop(child, false, one)
-  for (const child of away) core.stop(child, false).then(one, one)
+  const drain = extra.draining && !extra.stopping && isDispatcher(cell.loaded!.behavior)
+  for (const child of children) requestStop(child, drain, one)
+  for (const child of away) core.stop(child, drain).then(one, one)
 }
 
 /** What waits for a turn that will not come. What the system calls by itself (timers, notices) ends with the actor. */

@@ -52,6 +52,10 @@ export class Mailbox {
   peek(): number {
     return this.#slots[this.#first] as number
   }
+  /** The sender of the oldest message; there must be one. */
+  peekFrom(): From {
+    return this.#slots[this.#first + 1] as From
+  }
 
   /** Whether the test holds for any message. `index` counts the messages ahead of it. */
   some(test: (argument: unknown, from: From, index: number) => boolean): boolean {

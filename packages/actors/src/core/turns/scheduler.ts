@@ -5,6 +5,7 @@
 // until when a slice lasts, so that timers, sockets and other threads' frames are served; it is measured between turns.
 // A batch ends after BATCH turns, so that a full mailbox delays the next actor by no more than those. While `sampling`,
 // the turn that begins next is looked at, and the clock right behind it.
+import type { Balancer } from './balancer.ts'
 import type { Cell } from './cell.ts'
 import type { Platform } from '../platform.ts'
 import { RingQueue } from './ring-queue.ts'
@@ -39,6 +40,8 @@ export class Scheduler {
   readonly #platform: Platform
   readonly #queue = new RingQueue<Cell | SpawnTree>(64)
   #ready = 0
+  /** The tree whose batch runs. It is not in the queue meanwhile. */
+  #servedTree: SpawnTree | undefined = undefined
   #until = 0
   #look = LOOK
   /** Turns from the last look to the next one, and those of them that are left. */
@@ -53,6 +56,8 @@ export class Scheduler {
   /** Finds out what actors cost, where somebody wants to know. */
   sampler: Sampler | undefined = undefined
   sampling = false
+  /** Moves actors between batches, if the system has asked for that. */
+  balancer: Balancer | undefined = undefined
   /** Runs when a slice ends: what was put off to then. */
   readonly #after: () => void
   readonly #words: Int32Array
@@ -76,6 +81,15 @@ export class Scheduler {
   /** How many actors wait for their turn. */
   get ready(): number {
     return this.#ready
+  }
+  /** The actors that wait for their turn, in the order of the queue. Those of a tree come shallowest first. */
+  *waiting(): Iterable<Cell> {
+    for (let index = 0; index < this.#queue.count; index++) {
+      const entry = this.#queue.at(index)
+      if (entry instanceof SpawnTree) yield* entry.waiting()
+      else yield entry
+    }
+    if (this.#servedTree !== undefined) yield* this.#servedTree.waiting()
   }
 
   enqueue(cell: Cell): void {
@@ -127,15 +141,18 @@ export class Scheduler {
     this.#note(cell)
     noteActor(this.#words, cell.address)
     this.#noted = NO_TURN
-    cell.run()
+    if (this.balancer === undefined) cell.run()
+    else this.balancer.run(cell)
   }
   /** Starts a batch of the tree's actors. The batch grows with the queue, so that busy actors cannot starve a tree. */
   #serveTree(tree: SpawnTree): void {
     let left = Math.max(BATCH, this.#queue.count / QUEUED_ACTORS_PER_START)
+    this.#servedTree = tree
     try {
       do this.#serve(tree.take())
       while (--left > 0 && tree.count > 0 && this.now < this.#until)
     } finally {
+      this.#servedTree = undefined
       tree.queued = tree.count > 0
       if (tree.queued) this.#queue.push(tree)
     }
@@ -190,6 +207,12 @@ export class Scheduler {
     if (this.sampler === undefined) this.#untilLook = this.#look
     else this.#lookAfter(this.#span, this.sampler)
     return now >= this.#until
+  }
+
+  /** The next turn may be long, so the clock is read right after it. */
+  expectLongTurn(): void {
+    this.#span -= this.#untilLook - 1
+    this.#untilLook = 1
   }
 
   /** Counts the start of an actor. A tree that grows in `started` hooks has no turns, and its slice must end, too. */
