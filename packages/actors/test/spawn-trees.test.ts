@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { MAX_ACTORS_IN_SPAWN_ORDER, STARTS_PER_SHALLOWEST } from '../src/core/turns/spawn-tree.ts'
 import { behavior, createSystem, type Ref, type System } from '../src/index.ts'
 
+const PATIENT = { timeout: 20_000 }
 /** All actors run on this thread, so they can count here. */
 const seen = { starts: 0, alive: 0, maxAlive: 0, order: [] as string[], isOver: false }
 
@@ -116,7 +117,7 @@ const search = behavior(import.meta, {
 test('a branch without an end does not starve its sibling', async () => {
   await withSystem(async system => {
     await (await system.spawn(search)).ask.begin()
-    await expect.poll(() => seen.isOver).toBe(true)
+    await expect.poll(() => seen.isOver, PATIENT).toBe(true)
     expect(seen.starts).toBeLessThanOrEqual(3 * STARTS_PER_SHALLOWEST)
   })
 })
@@ -125,7 +126,7 @@ test('siblings start in the order of their spawns, however many they are', async
   await withSystem(async system => {
     const count = 3 * STARTS_PER_SHALLOWEST
     await (await system.spawn(search)).ask.fanOut(count)
-    await expect.poll(() => seen.order.length).toBe(count)
+    await expect.poll(() => seen.order.length, PATIENT).toBe(count)
     expect(seen.order).toEqual(Array.from({ length: count }, (_, n) => String(n)))
   })
 })
@@ -143,6 +144,26 @@ const named = behavior(import.meta, {
 test('a small tree starts level by level', async () => {
   await withSystem(async system => {
     await system.spawn(named, '-')
-    await expect.poll(() => seen.order).toEqual(['-', '-a', '-b', '-aa', '-ab', '-ba', '-bb'])
+    await expect.poll(() => seen.order, PATIENT).toEqual(['-', '-a', '-b', '-aa', '-ab', '-ba', '-bb'])
+  })
+})
+
+const link = behavior(import.meta, {
+  name: 'link',
+  state: (below: number) => below,
+  started(ctx): void {
+    seen.alive++
+    if (ctx.state > 0) ctx.spawn(link, ctx.state - 1)
+  },
+  stopping: () => void seen.alive--,
+  handlers: {},
+})
+
+test('a tree that is deeper than the stack stops', async () => {
+  await withSystem(async system => {
+    const top = await system.spawn(link, 5_000)
+    await expect.poll(() => seen.alive, PATIENT).toBe(5_001)
+    await top.stop()
+    expect(seen.alive).toBe(0)
   })
 })

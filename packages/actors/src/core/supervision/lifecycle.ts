@@ -26,6 +26,7 @@ import { decideIdleStop } from './idle.ts'
 import { endLost } from '../turns/pipes.ts'
 import { type Decision, supervise } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
+import { runUnnested } from './trampoline.ts'
 import { Alarm } from '../timers.ts'
 import type { Lifecycle } from '../turns/thread.ts'
 import type { Turn } from '../turns/turn.ts'
@@ -428,7 +429,7 @@ function stopChildren(cell: Cell, then: () => void): void {
   const away = [...(extra.away?.values() ?? [])]
   let left = children.length + away.length
   const one = (): void => {
-    if (--left === 0) then()
+    if (--left === 0) runUnnested(then)
   }
   const drain = extra.draining && !extra.stopping && isDispatcher(cell.loaded!.behavior)
   for (const child of children) requestStop(child, drain, one)
