@@ -5,8 +5,9 @@
 // Invariants: each open request has one open reply, its latest; the timer is set for what is due first, or earlier;
 // each client with a request is watched. A server that begins anew knows nobody: its tokens begin at the time of day in
 // ms × 65,536, above all that an earlier one gave, and it grants nothing until the leases that the earlier one gave are
-// over.
+// over. So does one whose replicated group was recovered from one disk, as it may have forgotten grants.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
+import { recoveredAt } from '@troupe/actors/hosting'
 import {
   Busy,
   checkOptions,
@@ -73,6 +74,8 @@ interface State {
   timer: Timer | undefined
   timerDue: number
   unnamed: number
+  /** The recovery from one disk that the table has taken into account. */
+  recoveredAt?: number
 }
 type Server = Context<State, 'gone' | 'lapse'>
 type Plain = Omit<State, 'table' | 'clients'> & {
@@ -80,6 +83,8 @@ type Plain = Omit<State, 'table' | 'clients'> & {
   readonly clients: ReturnType<WatchedClients<AnyRef>['snapshot']>
 }
 
+/** More tokens than a group can have granted beyond what one of its replicas knows. */
+const TOKENS_SKIPPED = 2n ** 32n
 const LISTED = 1_000
 const LONGEST_NAME = 1_024
 
@@ -112,7 +117,7 @@ export const lockServer = behavior(import.meta, {
     if (why === 'moved') return
     const { longest, quiet, table } = ctx.state
     const quietUntil = why === 'spawned' && !quiet ? 0 : ctx.elapsed() + longest
-    ctx.state.table = new LockTable({ counter: BigInt(Math.floor(ctx.now())) << 16n, most: table.most, quietUntil })
+    ctx.state.table = new LockTable({ counter: counterAt(ctx.now()), most: table.most, quietUntil })
   },
   handlers: {
     /**
@@ -120,6 +125,7 @@ export const lockServer = behavior(import.meta, {
      * lock-cycle, lock-mismatch, lock-table-full or lock-request-invalid. `wait` and `lease` in ms.
      */
     acquire(ctx, name: string, wait: number, lease: number, more: AcquireMore = {}): Grant | Later<Grant> {
+      resetIfRecovered(ctx)
       const { state, sender } = ctx
       const { permits = 1, wants = 1, delay = 0, id = `#${++state.unnamed}`, owner = sender?.id } = more
       checkRequest({ name, wait, lease, permits, wants, delay }, state.longest)
@@ -137,6 +143,7 @@ export const lockServer = behavior(import.meta, {
     },
     /** Makes the lease end `lease` ms from now. False: nobody holds the lock with this token any more. */
     renew(ctx, name: string, token: bigint, lease: number): boolean {
+      resetIfRecovered(ctx)
       const { table, longest } = ctx.state
       checkLease(name, lease, longest)
       const { held, effects } = table.renew(name, token, lease, ctx.elapsed())
@@ -149,6 +156,7 @@ export const lockServer = behavior(import.meta, {
      * a second time.
      */
     release(ctx, name: string, token: bigint, id?: string): boolean {
+      resetIfRecovered(ctx)
       const { was, effects } = ctx.state.table.release(name, token, id, ctx.elapsed())
       carryOut(ctx, effects)
       if (was !== 'stale') return was === 'held'
@@ -157,20 +165,24 @@ export const lockServer = behavior(import.meta, {
     },
     /** The request is not wanted any more, whether it waits, was granted, or is still to come. */
     giveUp(ctx, id: string): void {
+      resetIfRecovered(ctx)
       carryOut(ctx, ctx.state.table.giveUp(id, ctx.elapsed()))
     },
     /** A client has ended. */
     gone(ctx, client: string, _how?: Ended): void {
+      resetIfRecovered(ctx)
       ctx.state.clients.gone(client)
       carryOut(ctx, ctx.state.table.gone(client, ctx.elapsed()))
     },
     /** Something may be due. */
     lapse(ctx): void {
+      resetIfRecovered(ctx)
       ctx.state.timer = undefined
       carryOut(ctx, ctx.state.table.expire(ctx.elapsed()))
     },
     /** Who holds and who waits, and for how long: of one lock, or of all. */
     inspect(ctx, name?: string): ServerReport {
+      resetIfRecovered(ctx)
       const { table } = ctx.state
       carryOut(ctx, table.expire(ctx.elapsed()))
       const named = name === undefined ? table.locksInOrder().take(LISTED) : [table.locks.get(name)]
@@ -182,6 +194,30 @@ export const lockServer = behavior(import.meta, {
   // what a lock table knows is worth more than a turn that went wrong: arguments are checked before anything is changed
   supervision: { onFault: 'resume' },
 })
+
+const counterAt = (now: number): bigint => BigInt(Math.floor(now)) << 16n
+
+/**
+ * After a recovery from one disk, the table may lack grants and releases. So it ends all requests, as a waiter's ticket
+ * could be below a token that was granted, and goes on like a server that begins again.
+ */
+function resetIfRecovered(ctx: Server): void {
+  const at = recoveredAt(ctx)
+  const { state } = ctx
+  if (at === undefined || at === state.recoveredAt) return
+  state.recoveredAt = at
+  const { table, open, longest } = state
+  for (const { reply, lock } of open.values()) reply.reject(new LockGivenUp({ lock }))
+  open.clear()
+  const clients = new Set([...table.requests.values()].flatMap(({ client }) => client ?? []))
+  const [skipped, byClock] = [table.counter + TOKENS_SKIPPED, counterAt(at)]
+  const quietUntil = Math.max(table.quietUntil, ctx.elapsed() - (ctx.now() - at) + longest)
+  state.table = new LockTable({ counter: skipped > byClock ? skipped : byClock, most: table.most, quietUntil })
+  carryOut(
+    ctx,
+    [...clients].map(client => ({ do: 'unwatch', client })),
+  )
+}
 
 /** Does the effects, in order; gives the answer for the request of this turn, if there is one. */
 function carryOut(

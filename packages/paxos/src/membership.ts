@@ -12,14 +12,18 @@ export interface Members {
   /** 0 for the founders. */
   readonly epoch: number
   readonly quorums: Quorums
+  /** After a recovery from one disk: how many voters there were, until there are as many again or one is removed. */
+  readonly growsTo?: number
 }
 
 export function founders(voters: readonly string[], sizes?: QuorumSizes): Members {
   return { epoch: 0, quorums: quorumsOf(voters, sizes) }
 }
 /** Those of the next epoch. Throws `bad-members` and `bad-quorum`. */
-export function successors({ epoch }: Members, voters: readonly string[], sizes?: QuorumSizes): Members {
-  return { epoch: epoch + 1, quorums: quorumsOf(voters, sizes) }
+export function successors(before: Members, voters: readonly string[], sizes?: QuorumSizes): Members {
+  const { epoch, quorums, growsTo = 0 } = before
+  const isGrowing = voters.length < growsTo && voters.length >= quorums.members.length
+  return { epoch: epoch + 1, quorums: quorumsOf(voters, sizes), ...(isGrowing && { growsTo }) }
 }
 export function isVoter({ quorums }: Members, replica: string): boolean {
   return quorums.members.includes(replica)

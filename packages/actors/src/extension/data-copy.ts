@@ -1,5 +1,5 @@
 // Copies the `dataDir` of each node that is up, for a backup: every store in it, whichever package writes it and whether
-// it is open or not, and the list of known nodes.
+// it is open or not, the list of known nodes, and the record of a recovery.
 //
 //   copyDataDirs ─▶ a reader on each node ─▶ images of its stores (disk/store-image.ts), in chunks ─▶ folder/NODE/…
 //
@@ -12,6 +12,7 @@ import { RELEASE_9 } from '../core/peers/release.ts'
 import { readWhole, writeWithin } from '../disk/copied-files.ts'
 import { makeDirectory } from '../disk/node-disk.ts'
 import { findStores, StoreImage } from '../disk/store-image.ts'
+import { RECOVERY_FILE } from '../runtime/hub/recovery-record.ts'
 import type { Sends } from './host.ts'
 import { spawnRoot, surroundings } from './recorded.ts'
 import { goneNodes, type Site, sites } from './routing.ts'
@@ -51,9 +52,12 @@ const dataReader = behavior(import.meta, {
       if (dataDir === undefined) return undefined
       const { stores, others } = await findStores(dataDir)
       ctx.state.stores = stores
-      const knownNodes = `known-nodes-${node}.json`
-      const files = others.includes(knownNodes) ? [[knownNodes, await readWhole(dataDir, knownNodes)] as const] : []
-      return { stores, files, others: others.filter(path => !path.startsWith(knownNodes)) }
+      const known = [`known-nodes-${node}.json`, RECOVERY_FILE]
+      const read = async (name: string) => [name, await readWhole(dataDir, name)] as const
+      const files = await Promise.all(known.filter(name => others.includes(name)).map(read))
+      // a copy of membership votes would be older than what the node has promised
+      const own = [...known, `votes-${node}.`]
+      return { stores, files, others: others.filter(path => !own.some(name => path.startsWith(name))) }
     },
     /** Gives the names of the store's files. */
     async open(ctx, store: string): Promise<string[]> {

@@ -26,6 +26,7 @@ export {
   clock,
   namesIn,
   RecordedActor,
+  recoveredAt,
   /** @deprecated It is called RecordedActor now. */
   RecordedActor as Enactment,
   seal,
@@ -70,6 +71,8 @@ export { packStored } from '../disk/batch.ts'
 export type { Disk, DiskFile } from '../disk/disk.ts'
 export { makeDirectory, syncDirectory } from '../disk/node-disk.ts'
 export { openStore, type StoreKind } from '../disk/open-store.ts'
+export { type PendingRecovery, pendingRecovery } from '../disk/pending-recovery.ts'
+export { reportMajority } from './group-majority.ts'
 export { StoreError, type StoreErrorCode } from '../disk/store-error.ts'
 export { type Life, Store, type StoreOptions } from '../disk/store.ts'
 export type { LogEffect, LogRemains } from '../disk/stored-log.ts'

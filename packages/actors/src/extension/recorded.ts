@@ -78,6 +78,10 @@ export class RecordedActor {
   set key(key: string) {
     this.#actor.key = key
   }
+  /** Its group was recovered from one disk at this time, in ms since 1970. Its turns read that with `recoveredAt`. */
+  set recoveredAt(time: number) {
+    this.#actor.recoveredAt = time
+  }
   /** A value for its turns: refs in it note what is sent by them. */
   unseal({ bytes }: Sealed): unknown {
     return unsealed(this.#actor.cell, bytes)
@@ -147,6 +151,15 @@ export class RecordedActor {
 }
 function outcome({ handler, answer, effects, failure }: RecordedOutcome): Outcome {
   return { handler, answer, wanted: effects as unknown as readonly Wanted[], failure }
+}
+
+/**
+ * In a turn of a replicated actor: when its group was last recovered from one disk, by `ctx.now()`. Its state may have lost
+ * the last changes before that time. Undefined if it never was, or the actor is not replicated.
+ */
+export function recoveredAt(ctx: Sends): number | undefined {
+  const recorded = receiver(ctx).cell?.extra?.recorded
+  return recorded instanceof Actor ? recorded.recoveredAt : undefined
 }
 
 /** Where an actor is. */

@@ -32,6 +32,11 @@ export interface Health {
   readonly majority: boolean
   /** Whether the program has called `drain`, `leave` or `close`. */
   readonly leaving: boolean
+  /**
+   * The replicated groups whose replica on this node has been without a majority for some seconds, 100 at most. Absent if
+   * there are none. Raise an alarm for it, and fail no probe: a restart brings no replica back.
+   */
+  readonly groupsWithoutMajority?: readonly string[]
 }
 
 /** What a system offers as a node. */

@@ -70,6 +70,13 @@ export interface NodeOptions {
    * @default 10,000
    */
   within?: number
+  /**
+   * Recovers a cluster that has lost a majority of its disks for good. The node named `from` starts a new cluster from its
+   * `dataDir`, and the others join it with empty folders. Acknowledged changes may be lost: read docs/recovery.md first.
+   * It happens once for each `id`, and other nodes ignore it.
+   * @default none
+   */
+  recover?: { readonly from: string; readonly id: string }
 }
 
 /** Settings whose certificates have not been read yet. */
@@ -91,6 +98,7 @@ const PARTS = [
   'over',
   'zone',
   'within',
+  'recover',
 ] satisfies (keyof NodeOptions)[]
 const LONGEST_ZONE = 64
 const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/

@@ -38,7 +38,9 @@ import type { Sends } from '../extension/host.ts'
 import { startWithNode } from '../extension/with-node.ts'
 import type { Scope, Place } from '../api/scope.ts'
 import type { AnyRef } from '../api/ref.ts'
+import { MAJORITY_REPORT, type MajorityReport } from '../extension/group-majority.ts'
 import { Gateways, gateways } from './gateways.ts'
+import { GroupHealth } from './group-health.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import { type Checked, checked, type SystemOptions } from './options.ts'
 import { coreMaker, type MakeCore } from './tracing.ts'
@@ -112,11 +114,15 @@ export async function startSystem(options: SystemOptions): Promise<System> {
     const hosts = wanted.threads === 0 ? undefined : await import('../runtime/threads/host-threads.ts')
     const makeCore = await coreMaker(wanted.tracing?.module)
     const openPaths = await pathsFor(wanted.node && { reach: wanted.node.paths })
+    const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, wanted.dataDir))
     const system = new LocalSystem(wanted, makeCore, hosts?.HostThreads, openPaths)
     if (wanted.node === undefined) return system as unknown as System
     const { HubThread } = await import('../runtime/hub/thread.ts')
     // declared down before it was a member, it comes back as a new node
-    if (!(await system.join(HubThread, wanted.node, within, until - performance.now()))) continue
+    const node = { ...wanted.node, ...prepared?.settings }
+    if (!(await system.join(HubThread, node, within, until - performance.now()))) continue
+    const text = prepared?.warning
+    if (text !== undefined) system[host]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
     if (wanted.dataDir !== undefined) startWithNode(system as unknown as System)
     return system as unknown as System
   }
@@ -127,6 +133,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly [gateways] = new Gateways()
   readonly #events = new EventEmitter()
   readonly #announcements = new Announcements(this.#events)
+  readonly #groupHealth = new GroupHealth()
   readonly #core: Core
   readonly #platform: NodePlatform
   readonly #hosts: HostThreads | undefined
@@ -284,7 +291,9 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
   health(): Health {
     const isClosing = this.#closing !== undefined
-    return this.#cluster?.health(isClosing) ?? healthAlone(this.#core, isClosing)
+    const health = this.#cluster?.health(isClosing) ?? healthAlone(this.#core, isClosing)
+    const groupsWithoutMajority = isClosing ? [] : this.#groupHealth.withoutMajority(performance.now())
+    return groupsWithoutMajority.length === 0 ? health : { ...health, groupsWithoutMajority }
   }
 
   async [links](): ReturnType<Linked[typeof links]> {
@@ -353,7 +362,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
 
   #emit(event: string, data: unknown): void {
-    this.#announcements.announce(event, data)
+    if (event === MAJORITY_REPORT) this.#groupHealth.note(data as MajorityReport, performance.now())
+    else this.#announcements.announce(event, data)
   }
 
   /**

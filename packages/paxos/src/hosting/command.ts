@@ -37,6 +37,8 @@ export type Command =
       args: readonly unknown[],
       sender?: AnyRef | undefined,
     ]
+  /** The group was recovered from one disk, and may have lost entries before this one (recovery.ts). */
+  | readonly ['recovered']
   /** Timers are due. */
   | readonly ['due']
   /** An actor that it watches has ended. */

@@ -41,6 +41,8 @@ interface Leader {
   readonly ref: Ref<ReplicaBehavior>
   readonly spec: ReplicaSpec
   readonly voters: readonly string[]
+  /** The group was recovered from one disk, and has fewer voters than before. */
+  readonly isGrowing: boolean
 }
 export interface GroupStatus {
   /** Of all that there are, running or not. */
@@ -98,7 +100,8 @@ export async function groupStatus(
     lost,
     asked: nodes,
     silent,
-    leader: leading && spec && { ref: refs.get(leading.member)!, spec, voters },
+    leader: leading &&
+      spec && { ref: refs.get(leading.member)!, spec, voters, isGrowing: leading.growsTo !== undefined },
     report: { leader: leading?.member, decided: newest?.decided ?? 0, voters, replicas },
   }
 }

@@ -21,6 +21,7 @@ import { found, noteDataNode, resumeFounding } from './founding.ts'
 import { GroupRefused, isPassing } from './group-errors.ts'
 import { findOrSpawn, nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { isDone, type MemberChange, nextStep, type Step } from './reconfiguration.ts'
+import { nodesToGrowOn } from './regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore, nodesWithQueries } from './store-queries.ts'
 import {
@@ -59,6 +60,10 @@ interface State {
   unanswered?: number
   /** Somebody has opened or called the group since this supervisor started. */
   isOpened?: true
+  /** The `nodes` option of whoever opened the group last. */
+  allowedNodes?: readonly string[] | undefined
+  /** Nodes on which a recovered group could not start a replica. */
+  unfitNodes?: string[] | undefined
   /** How many looks have found all replicas. */
   calmLooks?: number
   /** The log has said that there are two groups of this name. */
@@ -142,6 +147,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
 async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec): Promise<void> {
   const { group } = wanted
   ctx.state.isOpened = true
+  ctx.state.allowedNodes = wanted.nodes
   if (ctx.state.isCalm === true) return // as most who open a group only want to find it
   let seen = await groupStatus(ctx, kind, group, true)
   if (seen.members.length === 0 && seen.silent.length > 0)
@@ -215,7 +221,8 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
   const { voters } = leader
   const strangers = strangersTo(ctx, leader.spec, seen.members)
   const running = seen.running.filter(member => !strangers.includes(member))
-  const step = nextStep({ voters, running, lost }, pendingChanges(ctx, group, voters))
+  const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
+  const step = nextStep({ voters, running, lost, growsOn }, pendingChanges(ctx, group, voters))
   if (!isSure || step !== undefined) lookIn(ctx, SOON)
   else if (isComplete(seen) && state.wanted.length === 0) {
     if (canSleep(ctx, seen)) return await sleep(ctx, group, seen)
@@ -223,7 +230,29 @@ async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: strin
     state.isCalm = true
     lookIn(ctx, leader.spec.options.isKeyed === true ? keyCalmDelay(state) : CALM)
   }
-  if (isSure && step !== undefined) await takeStep(ctx, kind, seen, step)
+  if (!isSure || step === undefined) return
+  try {
+    await takeStep(ctx, kind, seen, step)
+  } catch (error) {
+    if (step.do === 'begin' && growsOn.includes(step.node)) {
+      state.unfitNodes = [...(state.unfitNodes ?? []), step.node]
+      lookIn(ctx, growsOn.length > 1 ? SOON : LOOK)
+    }
+    throw error
+  }
+}
+/** A node that has failed to start a replica is tried again only after all others, as it may lack the behavior. */
+async function growthCandidates(
+  ctx: SupervisorContext,
+  spec: ReplicaSpec,
+  voters: readonly string[],
+): Promise<string[]> {
+  const { state } = ctx
+  const all = await nodesToGrowOn(ctx, spec, voters, state.allowedNodes)
+  const untried = all.filter(node => state.unfitNodes?.includes(node) !== true)
+  if (untried.length > 0) return untried
+  state.unfitNodes = undefined
+  return all
 }
 /** A key that nobody has opened was woken by its nodes, and may soon have nothing left to do. */
 function keyCalmDelay(state: State): number {

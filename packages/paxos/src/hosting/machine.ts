@@ -45,7 +45,8 @@ interface At {
 
 /** ms for which a late reply waits for its client. */
 const KEPT = 3_600_000
-const TELLS_SKIPPED_BY_BACKUP = 2 ** 32
+/** More tells than a group sends during a backup, or beyond what a replica knows. */
+const TELLS_SKIPPED = 2 ** 32
 
 export class GroupMachine implements Machine<Sealed, Sealed> {
   readonly #make: () => RecordedActor
@@ -190,6 +191,11 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
         this.#heard.set(from, number)
         return this.#note(this.#actor.call({ method, args, sender, asked: false }, at)).answer
       }
+      case 'recovered':
+        this.#actor.recoveredAt = at.time
+        // receivers may have seen numbers that this log has lost, and would drop the next tells as repeats
+        this.#last += TELLS_SKIPPED
+        return { value: undefined }
       case 'due':
         for (const outcome of this.#actor.fire(at)) this.#note(outcome)
         return { value: undefined }
@@ -288,7 +294,7 @@ export class GroupMachine implements Machine<Sealed, Sealed> {
    */
   forBackup(state: Sealed): Sealed {
     const kept = this.#actor.unseal(state) as Kept
-    return this.#actor.seal({ ...kept, last: kept.last + TELLS_SKIPPED_BY_BACKUP } satisfies Kept)
+    return this.#actor.seal({ ...kept, last: kept.last + TELLS_SKIPPED } satisfies Kept)
   }
   /** Throws if this code cannot take the state over. */
   restore(state: unknown): void {

@@ -9,7 +9,9 @@ import {
   behaviorNamed,
   expendable,
   type Opener,
+  pendingRecovery,
   resides,
+  seal,
   type Sealed,
   spawnRoot,
   surroundings,
@@ -18,10 +20,12 @@ import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
 import { StoreError } from '../disk/store-error.ts'
 import type { Stored } from '../log/storage.ts'
+import type { Command } from './command.ts'
 import type { DataNodes } from './data-nodes.ts'
 import { GroupRefused } from './group-errors.ts'
 import type { Entry } from './replica-driver.ts'
 import type { PackedEffect } from './packed-votes.ts'
+import { recoverReplicas, recoveryText } from './recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { answerQuery, askStore, nodesWithQueries, type StoreQuery } from './store-queries.ts'
 import { firstRecords, resealedLog, specName, specRecord, storedSpecs } from './stored-values.ts'
@@ -72,6 +76,12 @@ export const nodeReplicas = behavior(import.meta, {
     if (dataDir === undefined) return
     const folder = `${dataDir}/replicas`
     const store = await openStore(folder)
+    try {
+      await finishRecovery(ctx, store, dataDir)
+    } catch (error) {
+      await store.close()
+      throw error
+    }
     ctx.state = stateOf(store, folder)
     tellDamage(ctx, store)
   },
@@ -184,6 +194,16 @@ export function stateOf(store: Store | undefined, folder = ''): State {
     store!.trust(specName(spec.member)) // one never changes, so a copy of it is as good
   }
   return { running: new Map(), seats, store, folder, isCopyTold: false }
+}
+
+async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: string): Promise<void> {
+  const pending = pendingRecovery(dataDir, 'replicas')
+  if (pending === undefined) return
+  const command = seal(ctx, ['recovered'] satisfies Command)
+  const deps = { node: surroundings(ctx).node!, at: pending.at, command, random: () => ctx.random() }
+  const groups = await recoverReplicas(store, deps)
+  ctx.log.warn(recoveryText(groups), groups)
+  pending.finish()
 }
 
 function put<T>(all: ByGroup<T>, { group, member }: ReplicaSpec, one: T): void {

@@ -16,6 +16,8 @@ export interface GroupView {
   readonly running: readonly string[]
   /** Those that are not to be found, although their node is there. */
   readonly lost: readonly string[]
+  /** The nodes that may get one more voter, the best one first. Only a recovered group has any. */
+  readonly growsOn?: readonly string[]
 }
 /** What somebody wants: a member less, another one more, or both. */
 export interface MemberChange {
@@ -57,12 +59,17 @@ export function isDone({ leaving, joining }: MemberChange, voters: readonly stri
 }
 
 /** Undefined: all is as it should be. */
-export function nextStep({ voters, running, lost }: GroupView, changes: readonly MemberChange[]): Step | undefined {
+export function nextStep(view: GroupView, changes: readonly MemberChange[]): Step | undefined {
+  const { voters, running, lost, growsOn = [] } = view
   const change = changes.find(one => !isDone(one, voters))
   if (change !== undefined) return towards(change, voters, running)
   const expected = new Set([...voters, ...changes.map(({ joining }) => joining)])
   const spare = running.filter(member => !expected.has(member))
   const leaving = voters.find(voter => lost.includes(voter))
+  if (leaving === undefined && growsOn.length > 0) {
+    const joining = spare.find(member => growsOn.includes(nodeOf(member)))
+    return joining === undefined ? { do: 'begin', node: growsOn[0]! } : towards({ leaving, joining }, voters, running)
+  }
   if (leaving === undefined) return spare[0] === undefined ? undefined : { do: 'end', member: spare[0] }
   const node = nodeOf(leaving)
   const joining = spare.find(member => nodeOf(member) === node)

@@ -14,6 +14,7 @@ import {
   keyed,
   replicasKnowKeys,
   replicasTakeRuns,
+  reportMajority,
   resides,
   seal,
   type Sealed,
@@ -33,6 +34,7 @@ import { gateway } from './gateway.ts'
 import { GroupRefused } from './group-errors.ts'
 import { type NodeReplicas, nodeReplicasOf, type RunningReplica } from './node-replicas.ts'
 import { GroupMachine } from './machine.ts'
+import { MajorityWatch } from './majority-watch.ts'
 import { packedEffect } from './packed-votes.ts'
 import { Peers } from './peers.ts'
 import { type Client, type Entry, fitsLink, type KeyOf, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
@@ -55,6 +57,7 @@ interface State {
   peers: Peers | undefined
   effects: SideEffects | undefined
   relays: Relays | undefined
+  majority?: MajorityWatch
   /** Writes a last snapshot. It takes the context of the `stopping` hook, as that of the replica's life has ended. */
   close: ((hook: ReplicaContext) => Promise<void>) | undefined
   /** A client has asked it who leads, as each one does. */
@@ -134,6 +137,8 @@ export interface ReplicaReport {
   readonly decided: number
   /** The replicas that vote, as far as this one knows. */
   readonly voters: readonly string[]
+  /** After a recovery from one disk: how many voters the group is to have again. Absent once it has them. */
+  readonly growsTo?: number
   /** How many client sessions are open. */
   readonly sessions: number
   /** How often the voters have changed. */
@@ -247,8 +252,11 @@ const handlers: Handlers = {
     if (state.pausedUntil !== undefined && state.pausedUntil <= clock(ctx)) pause(ctx, 0)
     const lost = state.peers!.takeLost()
     if (lost !== undefined) state.driver!.step({ on: 'gone', member: lost })
+    // a log at rest has long rounds, and would notice late that it has lost its majority
+    if (hasLostVoters(ctx)) state.driver!.step({ on: 'wanted' })
     ctx.cancel(state.next)
     state.next = ctx.after(state.driver!.tick(), 'tick')
+    watchMajority(ctx, !state.driver!.replica.lacksQuorum)
     after(ctx)
   },
   gone(ctx, member) {
@@ -391,14 +399,24 @@ function begin(
     leads: isLeading => effects.leads(isLeading),
   }
   const driver: ReplicaDriver = new ReplicaDriver(spec, machine, stored, port)
+  const majority = new MajorityWatch(spec.options.electionTimeout)
   const close = async (hook: ReplicaContext): Promise<void> => {
     current = hook
+    if (majority.observe(true, 0)) reportMajority(hook, spec.group, true)
     const writes = driver.close()
     publishReports(hook, spec, driver)
     // if the store has failed, the next start replays the log and checks the result
     if (writes.length > 0) await write(writes).catch(() => {})
   }
-  Object.assign(ctx.state, { driver, peers, effects, relays, close, stored: undefined } satisfies Partial<State>)
+  Object.assign(ctx.state, {
+    driver,
+    peers,
+    effects,
+    relays,
+    majority,
+    close,
+    stored: undefined,
+  } satisfies Partial<State>)
   sites(ctx, 'tick')
 }
 
@@ -460,6 +478,19 @@ function pause(ctx: ReplicaContext, ms: number): void {
   ctx.state.effects!.pause(ms > 0)
 }
 
+/** Whether half of the voters or more are on nodes that are not up. Replicas without a disk may have moved. */
+function hasLostVoters(ctx: ReplicaContext): boolean {
+  const { spec, driver } = ctx.state
+  if (!spec.isDurable || spec.founders.length === 1) return false
+  const up = sites(ctx).flatMap(({ name, state }) => (state === 'suspect' ? [] : [name]))
+  const { voters } = driver!.replica.status
+  return voters.filter(voter => up.includes(nodeOf(voter))).length * 2 <= voters.length
+}
+function watchMajority(ctx: ReplicaContext, hasMajority: boolean): void {
+  const { spec, majority } = ctx.state
+  if (majority!.observe(hasMajority, clock(ctx))) reportMajority(ctx, spec.group, hasMajority)
+}
+
 /** What a turn has brought about beyond the replica itself. */
 function after(ctx: ReplicaContext): void {
   const { driver, effects } = ctx.state
@@ -476,7 +507,7 @@ function publishReports(ctx: ReplicaContext, { group }: ReplicaSpec, driver: Rep
 
 function report({ spec, driver, isCalled }: State): ReplicaReport {
   const { status } = driver!.replica
-  const { role, leader, promised, epoch, voters, decided, sessions, acked } = status
+  const { role, leader, promised, epoch, voters, growsTo, decided, sessions, acked } = status
   const isUnused = isCalled !== true && spec.isDurable && decided === status.last
   const isIdle = isUnused && wakeNoteOf(spec, driver!.machine, status, 0)?.at === Infinity
   const lag = Object.fromEntries([...acked].map(([member, upTo]) => [member, decided - Math.min(decided, upTo)]))
@@ -492,6 +523,7 @@ function report({ spec, driver, isCalled }: State): ReplicaReport {
     decided,
     epoch,
     voters,
+    ...(growsTo !== undefined && { growsTo }),
     sessions,
     writes,
     lag,

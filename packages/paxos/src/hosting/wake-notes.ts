@@ -16,6 +16,7 @@ export interface WakeNote {
 interface Progress {
   readonly decided: number
   readonly voters: readonly string[]
+  readonly growsTo?: number
 }
 
 /** The name under which a store has the note of a member. */
@@ -25,11 +26,11 @@ export const wakeName = (member: string): string => `wake of ${member}`
 export function wakeNoteOf(
   { options, vacancies }: ReplicaSpec,
   machine: Pick<GroupMachine, 'due' | 'outgoing' | 'watched'>,
-  { decided, voters }: Progress,
+  { decided, voters, growsTo }: Progress,
   skewMs: number,
 ): WakeNote | undefined {
   if (options.isKeyed !== true) return undefined
-  const lacksReplica = vacancies?.some(member => voters.includes(member)) === true
+  const lacksReplica = growsTo !== undefined || vacancies?.some(member => voters.includes(member)) === true
   const hasWork = lacksReplica || machine.outgoing.length > 0 || machine.watched.length > 0
   return { slot: decided, at: hasWork ? 0 : machine.due + skewMs }
 }

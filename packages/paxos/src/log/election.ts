@@ -65,6 +65,11 @@ export class Election {
     return this.#follows !== undefined
   }
 
+  /** A quorum has answered in the last round. */
+  get reachesQuorum(): boolean {
+    return this.#reaches
+  }
+
   /** What to ask all others, in a new round. */
   ask(decided: number, stirs: boolean): Heartbeat {
     this.#answers = new Map()

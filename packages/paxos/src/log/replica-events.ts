@@ -154,6 +154,8 @@ export interface ReplicaStatus {
   readonly promised: Ballot | undefined
   readonly epoch: number
   readonly voters: readonly string[]
+  /** How many voters a recovered group is to have again. */
+  readonly growsTo?: number
   readonly decided: number
   /** The slots that are in the log, and not only in a snapshot. */
   readonly first: number

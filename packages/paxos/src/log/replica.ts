@@ -52,6 +52,9 @@ export class Replica<Command, Reply> {
   #before = -1
   /** Whether the leader has been missed in the last round, for the first time. */
   #isMissed = false
+  /** Whether another replica has sent entries as the leader: in this round, and in the last one. */
+  #isLed = false
+  #wasLed = false
   /** Whether the next heartbeats tell the others that the log is at rest no more. */
   #stirs = false
   /** What it lacked when it last asked for it, in this round. */
@@ -98,6 +101,10 @@ export class Replica<Command, Reply> {
   get isCatchingUp(): boolean {
     return this.#leadership.isCatchingUp
   }
+  /** Whether this replica votes, and has heard neither a quorum nor a leader in the last round of heartbeats. */
+  get lacksQuorum(): boolean {
+    return this.#isVoter && !this.#election.reachesQuorum && !this.#wasLed
+  }
   /** The replica that leads, as far as this one knows. */
   get leader(): string | undefined {
     return this.#outbox.leader
@@ -120,7 +127,7 @@ export class Replica<Command, Reply> {
   }
   /** Its role, its leader, the voters, and how far its log is. */
   get status(): ReplicaStatus {
-    const { epoch, quorums } = this.#learner.state.members
+    const { epoch, quorums, growsTo } = this.#learner.state.members
     const { ballot, isLeading, acked } = this.#leadership
     const other = this.#isVoter ? 'follower' : 'learner'
     return {
@@ -129,6 +136,7 @@ export class Replica<Command, Reply> {
       promised: this.#acceptor.promised,
       epoch,
       voters: quorums.members,
+      ...(growsTo !== undefined && { growsTo }),
       decided: this.#learner.log.decided,
       first: this.#learner.log.first,
       last: this.#learner.log.end,
@@ -246,6 +254,7 @@ export class Replica<Command, Reply> {
     const answer = this.#acceptor.accept(ballot, slot, entries)
     if (answer === undefined) return
     this.#leadership.yieldTo(ballot)
+    this.#isLed ||= from !== this.#member
     this.#lease.hold(ballot, now)
     this.#outbox.setLeader(ballot.node)
     const { record, upTo, isMissing } = answer
@@ -323,6 +332,8 @@ export class Replica<Command, Reply> {
     if (this.#rollback.asks) this.#rounds.stir(now) // it needs all answers, and soon
     if (!this.#rounds.isOver(now, this.#election.isSettled(this.#view))) return
     this.#judge(now)
+    this.#wasLed = this.#isLed
+    this.#isLed = false
     this.#fetched = -1
     ;[this.#before, this.#atRound] = [this.#atRound, this.#decided]
     this.#rounds.begin(now)

@@ -135,6 +135,7 @@ interface Plain {
   readonly feed?: unknown
   /** The objects of `state` that have no prototype, if there are any. */
   readonly bare?: readonly object[]
+  readonly recoveredAt?: number
 }
 
 /** How many of the latest events count for the hash of the state. The whole history would make each state large. */
@@ -152,6 +153,8 @@ export class RecordedActor {
   key: string
   /** When it began, by the time of turns. */
   origin = 0
+  /** When its group was last recovered from one disk, by the time of turns. */
+  recoveredAt: number | undefined = undefined
   effects: RecordedEffect[] = []
   #context!: RecordingContext
 
@@ -239,9 +242,16 @@ export class RecordedActor {
   #plain(): Plain {
     const { state } = this.cell
     const plain = this.#behavior.snapshot === undefined ? state : this.#behavior.snapshot(state)
-    const { timers, watches, made, origin } = this
+    const { timers, watches, made, origin, recoveredAt } = this
     const { feed } = this.cell.extra!
-    const all = { state: plain, timers: [...timers], watches: [...watches.values()], made, origin }
+    const all = {
+      state: plain,
+      timers: [...timers],
+      watches: [...watches.values()],
+      made,
+      origin,
+      ...(recoveredAt !== undefined && { recoveredAt }),
+    }
     return feed === undefined ? all : { ...all, feed: feed.data() }
   }
   get version(): number {
@@ -251,7 +261,7 @@ export class RecordedActor {
    * Takes over what a snapshot has become in other hands: its own copy. `version`: of the behavior that made the
    * snapshot. Throws if that is newer than this one, and what `restore` or `upgrade` throws.
    */
-  restore({ state, timers, watches, made, origin, feed, bare = [] }: Plain, version = this.version): void {
+  restore({ state, timers, watches, made, origin, feed, bare = [], recoveredAt }: Plain, version = this.version): void {
     for (const object of bare) Object.setPrototypeOf(object, null)
     this.cell.state = this.#stateFrom(state, version)
     this.timers.clear()
@@ -260,6 +270,7 @@ export class RecordedActor {
     for (const watch of watches) this.watches.set(watch.ref.id, watch)
     this.made = made
     this.origin = origin
+    this.recoveredAt = recoveredAt
     this.cell.extra!.feed = undefined
     if (feed !== undefined) this.core.feeds.take(this.cell, [feed as never, []], false)
   }

@@ -3,6 +3,7 @@
 //     0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
 //     HELLO     16 incarnation (8) | 24 that of who is asked for (8) | 32 nonce (32) | 64 cluster (64) | 128 name (64) | 192 name asked for (64)
 //     PROOF     16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 release (8), of a dialer whose acceptor has said its own
+//               72 lineage (8), to a peer of release 9 or later
 //     GO        16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
 //     REFUSE    16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
 // Words are in the machine's byte order: a peer of the other one reads another version. What is left is zero, and checked.
@@ -38,6 +39,8 @@ export interface Standing {
 }
 export interface Proof extends Standing {
   readonly type: 'proof'
+  /** Left out where it is 0 (lineage.ts). */
+  readonly lineage?: number
   /** 0: it does not say. */
   readonly release: number
 }
@@ -85,6 +88,7 @@ export function encodeMessage(message: Message): Uint8Array {
       putNumber(words, 16, message.stamp)
       putNumber(words, 24, message.generation)
       putNumber(words, 64, message.release)
+      putNumber(words, 72, message.lineage ?? 0)
       return bytes
     case 'go':
       putNumber(words, 16, message.generation)
@@ -122,9 +126,11 @@ export function decodeMessage(bytes: Uint8Array): Message {
   switch (type) {
     case 'hello':
       return hello(copy, first, second)
-    case 'proof':
-      assertZero(copy, 72)
-      return { type, stamp: first, generation: second, release: number(words, 64) }
+    case 'proof': {
+      assertZero(copy, 80)
+      const lineage = number(words, 72)
+      return { type, stamp: first, generation: second, release: number(words, 64), ...(lineage > 0 && { lineage }) }
+    }
     case 'go':
       assertZero(copy, 32)
       return { type, generation: first, received: second }

@@ -11,7 +11,7 @@
 import { LinkFailed, nodeId, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 import { decodeMessage, encodeMessage, MAC, MESSAGE } from './handshake-messages.ts'
 import type { Hello, Message, Proof, Standing } from './handshake-messages.ts'
-import { FIRST_RELEASE, RELEASE, type Release } from '../peers/release.ts'
+import { FIRST_RELEASE, RELEASE, RELEASE_9, type Release } from '../peers/release.ts'
 
 /** The secret's cryptography, and chance. */
 export interface Seal {
@@ -33,6 +33,8 @@ export interface Peer extends NodeIdentity {
   readonly names: readonly string[]
   /** The number of its release: what it can do. */
   readonly release: number
+  /** The recovery that its data descends from (lineage.ts). Left out where there is none. */
+  readonly lineage?: number
 }
 /** What a connection tells of the other end by itself. */
 export type Credentials = Pick<Peer, 'names'> & { readonly by: 'certificate' | 'user' | 'nobody' }
@@ -42,6 +44,8 @@ export interface HandshakeParts {
   readonly self: NodeIdentity
   /** What this node can do; by default what this release can. */
   readonly release?: Release | undefined
+  /** This node's lineage at the moment. */
+  readonly lineage?: (() => number) | undefined
   /** Whom a dialer asks for; by default whoever is there. */
   readonly expects?: { readonly name: string; readonly incarnation?: number } | undefined
   readonly seal: Seal
@@ -127,7 +131,7 @@ export class Handshake {
     if (role === 'acceptor') return WAITS
     const tooOld = this.#outdated(hello.from, hello.release)
     if (tooOld !== undefined) return this.refuse(tooOld.reason, tooOld.message)
-    this.#prove(standing(hello.from))
+    this.#prove(standing(hello.from), hello.release)
     return WAITS
   }
 
@@ -180,20 +184,23 @@ export class Handshake {
     }
     const said = role === 'dialer' ? this.#peer!.release : proof.release
     const by = seal.mac === undefined ? credentials.by : 'secret'
-    const peer: Peer = { ...from, by, names: credentials.names, release: said || FIRST_RELEASE }
+    const { lineage } = proof
+    const release = said || FIRST_RELEASE
+    const peer: Peer = { ...from, by, names: credentials.names, release, ...(lineage !== undefined && { lineage }) }
     const refused = this.#outdated(from, said) ?? admit(peer)
     if (refused !== undefined) return this.refuse(refused.reason, refused.message)
     if (role === 'acceptor') {
       this.#said.push(bytes.slice(0, MESSAGE))
-      this.#prove(this.#parts.standing(from))
+      this.#prove(this.#parts.standing(from), said)
     }
     this.#over = true
     return { kind: 'known', peer, standing: { stamp: proof.stamp, generation: proof.generation } }
   }
 
-  #prove({ stamp, generation }: Standing): void {
+  #prove({ stamp, generation }: Standing, peerRelease: number): void {
     const release = this.#parts.role === 'dialer' && this.#peer!.release > 0 ? this.#release.number : 0
-    const bytes = encodeMessage({ type: 'proof', stamp, generation, release })
+    const lineage = peerRelease >= RELEASE_9 ? (this.#parts.lineage?.() ?? 0) : 0
+    const bytes = encodeMessage({ type: 'proof', stamp, generation, release, lineage })
     this.#seal(bytes, this.#said)
     this.#say(bytes)
   }

@@ -73,6 +73,10 @@ export interface NodeSettings {
   readonly over: NodeTransport | undefined
   /** Empty where nothing is said. */
   readonly zone: string
+  /** Which recovery its data descends from (core/links/lineage.ts). Left out: it has no data. */
+  readonly lineage?: number
+  /** The cluster was recovered from this node's disk: it founds one, whoever else is there or missing. */
+  readonly foundsAlone?: true
 }
 
 /** What waits for another node, or is on its way, and is not confirmed by it. */

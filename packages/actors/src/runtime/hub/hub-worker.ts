@@ -8,6 +8,7 @@ import { setTimeout } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { Peer } from '../../core/links/handshake.ts'
 import type { LinkRefusal } from '../../core/links/errors.ts'
+import { BLANK, Lineage } from '../../core/links/lineage.ts'
 import type { HubNews, HubOrder, NodeSettings } from '../../core/peers/node-settings.ts'
 import { HUB, MOST_FAR, Places } from '../../core/peers/places.ts'
 import { NAMES_PASS_ON } from '../../core/peers/release.ts'
@@ -19,6 +20,7 @@ import { Hub } from './hub.ts'
 import { type About, HubMembers, packAbout } from './members.ts'
 import { KnownNodes } from './known-nodes.ts'
 import { OwnNews } from './own-news.ts'
+import { storeLineage } from './recovery-record.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { Lease } from '../lanes/lease.ts'
 import type { Link, LinkEvents } from '../net/link.ts'
@@ -63,6 +65,7 @@ class HubThread {
   readonly #count: number
   readonly #news: (news: HubNews) => void
   readonly #known: KnownNodes | undefined
+  readonly #lineage: Lineage
   /** Where the nodes speak over a server: then there are no sockets. */
   readonly #carrier: Carrier | undefined
   #members: HubMembers | undefined
@@ -87,6 +90,10 @@ class HubThread {
       dataDir === undefined || carrier !== undefined
         ? undefined
         : new KnownNodes(dataDir, settings.name, settings.cluster)
+    this.#lineage = new Lineage(settings.lineage ?? BLANK, settings.foundsAlone === true, {
+      store: lineage => storeLineage(dataDir, lineage),
+      reconnect: () => [...this.#links.all()].forEach(link => link.cut()),
+    })
     const memory = new SharedMemory(parts.memory!)
     this.#lanes = new Lanes(memory, HUB)
     this.#pulses = Array.from({ length: memory.slots }, (_, slot) => new Pulse(memory.board, slot))
@@ -169,9 +176,10 @@ class HubThread {
         ? [this.#carrier]
         : [new UnixTransport(), ...(this.#tcp === undefined ? [] : [this.#tcp])],
       secret,
+      lineage: () => this.#lineage.value,
       events: {
         ...events,
-        admit: peer => this.#impostor(peer) ?? this.#members?.admit(peer),
+        admit: peer => this.#impostor(peer) ?? this.#lineage.admit(peer) ?? this.#members?.admit(peer),
         turnedAway: failure => {
           this.#news({ kind: 'turnedAway', message: failure.message })
           this.#members?.turnedAway(failure)
@@ -192,7 +200,7 @@ class HubThread {
     const own: string[] = []
     for (const address of carrier ? [carrier.address] : listen) own.push(await this.#links.listen(address))
     const addresses = advertise.length > 0 ? advertise : own
-    const join = carrier ? await this.#others(carrier) : this.#seeds(addresses)
+    const join = this.#settings.foundsAlone ? [] : carrier ? await this.#others(carrier) : this.#seeds(addresses)
     const settings = { name, incarnation, addresses, join, about: packAbout(this.#describe()) }
     this.#members = new HubMembers(settings, {
       hub: this.#hub,
@@ -221,6 +229,7 @@ class HubThread {
   }
   #settle(): void {
     this.#isSettled = true
+    this.#lineage.settle()
     this.#carrier?.settle()
   }
   /** Whoever was in a cluster may have gone before this node could join it: then it founds one. */

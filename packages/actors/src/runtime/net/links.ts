@@ -33,6 +33,8 @@ export interface LinksOptions {
    * socket's user.
    */
   readonly secret?: string | Uint8Array | undefined
+  /** This node's lineage at the moment (core/links/lineage.ts). */
+  readonly lineage?: (() => number) | undefined
   readonly limits?: Partial<SessionLimits & ListenLimits> | undefined
   /** Calls once, ms from now; gives what calls it off. By default the process's timers, which do not hold it. */
   readonly after?: ((ms: number, action: () => void) => () => void) | undefined
@@ -173,9 +175,9 @@ export class Links {
     done: ((dialed: Dialed) => void) | undefined,
     expects: { name: string; incarnation?: number } | undefined,
   ): Greeting {
-    const { self } = this.#options
+    const { self, lineage } = this.#options
     const parts = {
-      ...{ role, self, expects, seal: this.#seal },
+      ...{ role, self, expects, lineage, seal: this.#seal },
       admit: (peer: Peer) => this.#admit(peer, role),
       standing: (peer: NodeIdentity) => this.#standing(peer),
     }

@@ -1,0 +1,18 @@
+// How a host tells `system.health()` that one of its groups has no majority.
+//
+// Invariant: the report travels like an event, from any thread, but programs do not see it as one.
+import { receiver, type Sends } from './host.ts'
+
+export const MAJORITY_REPORT = '~majority'
+/** A report that a majority is missing counts for so long. Repeat it sooner. */
+export const MAJORITY_REPORT_TTL_MS = 30_000
+
+export interface MajorityReport {
+  readonly group: string
+  readonly hasMajority: boolean
+}
+
+/** Lists a group in `system.health().groupsWithoutMajority` of this node for 30 s, or takes it off that list. */
+export function reportMajority(by: Sends, group: string, hasMajority: boolean): void {
+  receiver(by).core.emit(MAJORITY_REPORT, { group, hasMajority } satisfies MajorityReport)
+}

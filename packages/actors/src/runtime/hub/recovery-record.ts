@@ -1,0 +1,77 @@
+// What a `dataDir` knows about recoveries from one disk (system/recovery.ts).
+//
+//     recovery.json   { "format": 1, "lineage": 1798346500000, "ids": ["incident-42"], "alone": true }
+//
+// Invariants: replacing this file is the one step that makes a recovery count. A folder without it has never been part of
+// a recovery.
+import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { InvalidCall } from '../../core/errors.ts'
+
+export const RECOVERY_FILE = 'recovery.json'
+const FORMAT = 1
+
+export interface RecoveryRecord {
+  /** When the latest recovery of the cluster began, in ms since 1970. Each recovery has a higher one. */
+  readonly lineage: number
+  /** The recoveries that were made from this folder. */
+  readonly ids: readonly string[]
+  /** The cluster was recovered from this folder, and no other node has connected since. */
+  readonly alone: boolean
+}
+
+/** Throws InvalidCall if the file exists and makes no sense. */
+export function readRecovery(dataDir: string): RecoveryRecord | undefined {
+  const path = join(dataDir, RECOVERY_FILE)
+  const text = readIfPresent(path)
+  if (text === undefined) return undefined
+  const { format, lineage, ids, alone } = parse(text)
+  if (format === FORMAT && Number.isSafeInteger(lineage) && Array.isArray(ids))
+    return { lineage: lineage as number, ids: ids.map(String), alone: alone === true }
+  throw new InvalidCall(`${path} cannot be read by this release of Troupe: copy it from another node of the cluster`)
+}
+export function writeRecovery(dataDir: string, record: RecoveryRecord): void {
+  mkdirSync(dataDir, { recursive: true })
+  replaceFile(join(dataDir, RECOVERY_FILE), `${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`)
+}
+
+/** Notes that the node, if it has a folder, is in a cluster of this lineage with other nodes. */
+export function storeLineage(dataDir: string | undefined, lineage: number): void {
+  if (dataDir !== undefined) writeRecovery(dataDir, { lineage, ids: readRecovery(dataDir)?.ids ?? [], alone: false })
+}
+
+function parse(text: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}
+export function readIfPresent(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (error) {
+    const { code } = error as { code?: string }
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
+    throw error
+  }
+}
+/** After a crash the file is the old one or the new one. */
+export function replaceFile(path: string, text: string): void {
+  const next = `${path}.new`
+  const fd = openSync(next, 'w', 0o600)
+  try {
+    writeFileSync(fd, text)
+    fsyncSync(fd)
+  } finally {
+    closeSync(fd)
+  }
+  renameSync(next, path)
+  if (process.platform === 'win32') return
+  const folder = openSync(dirname(path), 'r')
+  try {
+    fsyncSync(folder)
+  } finally {
+    closeSync(folder)
+  }
+}

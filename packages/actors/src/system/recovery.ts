@@ -1,0 +1,71 @@
+// Recovery from one disk, `createSystem({ node: { recover } })`: the node starts a new cluster from its own `dataDir`.
+//
+//   mark each store ─▶ write recovery.json ─▶ forget the other nodes ─▶ found a cluster ─▶ each store's owner converts it
+//
+// Invariants: an id is used once for a folder, and only by the node that the option names, so the option may stay in a
+// configuration that all nodes share. After a crash the next start goes on, with or without the option. Old disks are kept
+// out by their lineage (core/links/lineage.ts).
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { checkParts } from '../core/behaviors/definition.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
+import type { NodeSettings } from '../core/peers/node-settings.ts'
+import { markStore } from '../disk/pending-recovery.ts'
+import { findStores } from '../disk/store-image.ts'
+import { readRecovery, writeRecovery } from '../runtime/hub/recovery-record.ts'
+import type { NodeOptions } from './node-options.ts'
+
+const MAX_ID_LENGTH = 200
+
+export interface PreparedNode {
+  readonly settings: Pick<NodeSettings, 'lineage' | 'foundsAlone'>
+  /** For the log, if this node founds the recovered cluster. */
+  readonly warning?: string
+}
+
+/** Begins the recovery that the options ask for, if it is new. Throws InvalidCall. */
+export async function prepareNode({ name, recover }: NodeOptions, dataDir: string | undefined): Promise<PreparedNode> {
+  if (recover !== undefined) checkRecover(recover)
+  const id = recover?.from === name ? recover.id : undefined
+  if (dataDir === undefined) {
+    if (id !== undefined) throw new InvalidCall('createSystem: node: recover needs the dataDir to recover from')
+    return { settings: { lineage: BLANK } }
+  }
+  if (id !== undefined) await beginRecovery(dataDir, name, id)
+  const record = readRecovery(dataDir)
+  if (record === undefined) return { settings: { lineage: (await hasData(dataDir, name)) ? NEVER_RECOVERED : BLANK } }
+  if (!record.alone) return { settings: { lineage: record.lineage } }
+  rmSync(join(dataDir, knownNodesFile(name)), { force: true })
+  const warning = `node ${name} starts a new cluster from ${dataDir} alone. Whatever had not reached this disk is lost. Start the other nodes with empty folders`
+  return { settings: { lineage: record.lineage, foundsAlone: true }, warning }
+}
+
+function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
+  const isText = (value: unknown): boolean => typeof value === 'string' && value !== '' && value.length <= MAX_ID_LENGTH
+  if (!isText(recover?.from) || !isText(recover.id))
+    throw new InvalidCall(
+      `createSystem: node: recover must be { from, id }: the name of the node whose disk is left, and a text of 1 to ${MAX_ID_LENGTH} characters that names this recovery`,
+    )
+  checkParts('createSystem: node: recover', recover, ['from', 'id'])
+}
+
+async function beginRecovery(dataDir: string, name: string, id: string): Promise<void> {
+  const { lineage: before = BLANK, ids = [] } = readRecovery(dataDir) ?? {}
+  if (ids.includes(id)) return
+  // a wrong path, or a disk that was replaced since: an empty cluster would lock out the nodes that have the data
+  if (!(await hasData(dataDir, name)))
+    throw new InvalidCall(
+      `createSystem: node: recover: ${dataDir} has no data to recover from: check dataDir, or remove recover`,
+    )
+  const lineage = Math.max(Date.now(), before + 1)
+  for (const store of (await findStores(dataDir)).stores) markStore(dataDir, store, lineage)
+  writeRecovery(dataDir, { lineage, ids: [...ids, id], alone: true })
+}
+
+const knownNodesFile = (name: string): string => `known-nodes-${name}.json`
+
+async function hasData(dataDir: string, name: string): Promise<boolean> {
+  const { stores, others } = await findStores(dataDir)
+  return stores.length > 0 || others.includes(knownNodesFile(name))
+}

@@ -1,0 +1,32 @@
+// Notices that a replica's group has no majority, for `system.health()`.
+//
+// Invariants: an election, or a start of all replicas at once, is no alarm: the majority must be missing for some
+// election timeouts. The report is repeated while it holds, as it expires otherwise.
+import { DEFAULTS } from '../log/replica-events.ts'
+
+const GRACE_ELECTION_TIMEOUTS = 2
+const REPEAT_AFTER_MS = 5_000
+
+export class MajorityWatch {
+  readonly #graceMs: number
+  #missingSince = Infinity
+  #reportedAt: number | undefined = undefined
+
+  constructor(electionTimeout: number = DEFAULTS.electionTimeout) {
+    this.#graceMs = GRACE_ELECTION_TIMEOUTS * electionTimeout
+  }
+  /** Gives whether that is to be reported. */
+  observe(hasMajority: boolean, now: number): boolean {
+    const reportedAt = this.#reportedAt
+    if (hasMajority) {
+      this.#missingSince = Infinity
+      this.#reportedAt = undefined
+      return reportedAt !== undefined
+    }
+    this.#missingSince = Math.min(this.#missingSince, now)
+    if (now < (reportedAt === undefined ? this.#missingSince + this.#graceMs : reportedAt + REPEAT_AFTER_MS))
+      return false
+    this.#reportedAt = now
+    return true
+  }
+}
