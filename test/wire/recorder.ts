@@ -1,8 +1,8 @@
 // Loaded with `--import` into each thread of a node. Records the shape of every object that the node exchanges with
 // other nodes or stores: its property names, and the values of those that say which kind of object it is.
 //
-// The recorder sits in msgpackr and JSON.parse, so it depends on no name inside Troupe. It appends each new shape to the
-// file WIRE_SHAPES at once, because the node may be killed.
+// The recorder sits in msgpackr, in JSON.parse and in `WireCodec.pack`, which gives msgpackr no objects. It appends each
+// new shape to the file WIRE_SHAPES at once, because the node may be killed.
 import { appendFileSync } from 'node:fs'
 import { registerHooks, syncBuiltinESMExports } from 'node:module'
 import threads, { type WorkerOptions } from 'node:worker_threads'
@@ -74,6 +74,16 @@ export * from 'msgpackr'
 registerHooks({
   resolve: (specifier, context, next) =>
     next(specifier === 'msgpackr/pack' && context.parentURL?.includes('/src/') ? import.meta.url : specifier, context),
+})
+
+// Not awaited: the codec imports this file in place of msgpackr, so each would wait for the other.
+void import('../../packages/actors/src/runtime/codec/wire-codec.ts').then(({ WireCodec: { prototype } }) => {
+  const pack = Reflect.get(prototype, 'pack')
+  prototype.pack = function (value) {
+    const packed = pack.call(this, value)
+    recordPacked(packed.bytes.subarray(packed.start, packed.end))
+    return packed
+  }
 })
 
 const parse = JSON.parse

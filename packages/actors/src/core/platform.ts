@@ -214,6 +214,8 @@ export interface FrameCodec {
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown
   /** Writes an object of short primitives whose shape recurs; gives the end, or -1 for any other object. */
   writeFlat(value: object, target: Uint8Array, at: number): number
+  /** Writes such an object and gives the end, or else packs it. Either way it reads the object once, and first. */
+  packInto(value: object, target: Uint8Array, at: number): number | Packed
   readFlat(bytes: Uint8Array, at: number): unknown
 }
 

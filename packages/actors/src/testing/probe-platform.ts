@@ -92,6 +92,7 @@ export class BenchPlatform implements ThreadPlatform {
   readonly codec: FrameCodec = {
     // What goes elsewhere has been checked and copied before, and nobody reads it.
     writeFlat: () => -1,
+    packInto: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
     readFlat() {
       throw new Error('a probe gets no frames')
     },

@@ -126,11 +126,15 @@ export abstract class Messaging implements Receiver {
   /** An argument as the receiver's own; says which argument it is where it cannot travel. */
   #own(argument: unknown, cell: LiveActor, shape: number, to: Address, method: number): unknown {
     try {
-      return this.#copier.copy(argument, cell)
+      return this.#copy(argument, cell, shape)
     } catch (error) {
       const name = this.platform.methods.text(method)
       throw this.failures.unsendable(error, root(to, name, shape), to.id, name, 'no')
     }
+  }
+  #copy(argument: unknown, cell: LiveActor, shape: number): unknown {
+    const copier = this.#copier
+    return shape === MANY_ARGUMENTS ? copier.copyArguments(argument as unknown[], cell) : copier.copy(argument, cell)
   }
 
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
@@ -173,7 +177,7 @@ export abstract class Messaging implements Receiver {
     }
     let bytes = PRIMITIVE_BYTES
     if (typeof argument !== 'number' && typeof argument !== 'boolean' && argument !== undefined) {
-      argument = this.#copier.copy(argument, cell)
+      argument = this.#copy(argument, cell, shape)
       bytes += this.#copier.bytes
     }
     this.deliver(cell, head, ask, argument, bytes)

@@ -4,7 +4,7 @@
 // Invariants: nothing of a frame is posted before all of it could be encoded; a user frame that the way refuses is
 // given back to the caller (false), who fails the ask or makes the dead letter. One buffer is reused for every frame;
 // one that a large frame made larger is not kept. Encoding the arguments may run users' code (getters, codecs), and
-// that may send: so they are written first, and what has been begun meanwhile is noticed (`begun`).
+// that may send: so all of them are read before the first byte of the frame is written.
 import type { Address } from '../actors/address.ts'
 import type { Ask, Asker, Chain, From } from '../actors/ask.ts'
 import {
@@ -44,8 +44,6 @@ export class Outbound {
   protected encoding = frame.PRIMITIVES
   /** The high bits of the target's serial. */
   protected high = 0
-  /** Counts the frames begun. */
-  protected begun = 0
   /**
    * Whether the arguments are for another node, as far as is known: any thread reads them, but what is not in its
    * dialect is written twice.
@@ -153,14 +151,12 @@ export class Outbound {
   }
 
   fail(thread: number, number: number, error: TroupeError, inOrder = false): void {
-    this.begun++
     this.packed(frame.HEADER_WORDS * 4, packError(error))
     this.#answer(thread, number, frame.FAILURE, inOrder)
   }
 
   /** A call of another thread's core. Ordered ones stay behind the user frames before them, and may be refused. */
   call(thread: number, operation: number, number: number, args: unknown, ordered: boolean): boolean {
-    this.begun++
     this.packed(frame.HEADER_WORDS * 4, args)
     const words = this.words
     words[2] = words[3] = 0
@@ -172,7 +168,6 @@ export class Outbound {
   /** A call for an actor, wherever it is: it goes the way of messages. */
   callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean, holder?: Holder): boolean {
     const flags = frame.ADDRESSED | (this.#isRouted(to, holder) ? frame.ROUTED : 0)
-    this.begun++
     this.packed((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args)
     this.#routed(flags, this.core.platform.thread)
     this.#target(to, operation, number)
@@ -350,7 +345,6 @@ export class Outbound {
 
   /** Writes arguments that came in a frame, as they are. */
   protected parcel(at: number, { bytes, start, end }: Parcel, count: number): void {
-    this.begun++
     this.core.channels.entries.begin() // none of this thread's ends is in it
     this.reserve(at + end - start)
     this.bytes.set(bytes.subarray(start, end), at)
@@ -360,7 +354,6 @@ export class Outbound {
   }
   /** Writes the arguments at byte `at`: by hand where all are small primitives, else through the codec. */
   protected arguments(at: number, shape: number, argument: unknown): void {
-    this.begun++
     this.encoding = frame.PRIMITIVES
     this.count = 0
     this.at = at
@@ -391,23 +384,39 @@ export class Outbound {
   }
 
   protected argument(at: number, value: unknown): void {
-    const flat = typeof value === 'object' && value !== null
-    const end = !flat ? writePrimitive(value, this.bytes, at) : this.far ? -1 : this.flat(at, value)
+    if (typeof value === 'object' && value !== null && !this.far) return this.#object(at, value)
+    const end = writePrimitive(value, this.bytes, at)
     if (end < 0) return this.packed(at, value)
     this.at = end
     this.count = 1
-    this.encoding = flat ? frame.FLAT : frame.PRIMITIVES
+    this.encoding = frame.PRIMITIVES
   }
 
-  /** Gives the end, or -1: also where a getter has sent something meanwhile, over what stood here. */
-  protected flat(at: number, value: object): number {
-    const begun = this.begun
-    const end = this.core.platform.codec.writeFlat(value, this.bytes, at)
-    return begun === this.begun ? end : -1
+  /** One object for a thread of this process: as a flat record, if it is one. */
+  #object(at: number, value: object): void {
+    const { platform, channels } = this.core
+    if (this.#common?.args === value) return this.packed(at, value)
+    const { bytes } = this
+    let result: number | Packed
+    channels.entries.begin()
+    try {
+      result = platform.codec.packInto(value, bytes, at)
+    } catch (error) {
+      channels.entries.undo()
+      throw error
+    }
+    if (typeof result !== 'number') return this.#copyIn(at, result, 1)
+    // A getter has sent something so large that the buffer was replaced.
+    if (bytes !== this.bytes) this.bytes.set(bytes.subarray(at, result), at)
+    this.at = result
+    this.count = 1
+    this.encoding = frame.FLAT
   }
 
   protected packed(at: number, value: unknown, count = 1): void {
-    const { bytes, start, end } = this.pack(value)
+    this.#copyIn(at, this.pack(value), count)
+  }
+  #copyIn(at: number, { bytes, start, end }: Packed, count: number): void {
     const length = end - start
     this.reserve(at + length)
     const to = this.bytes

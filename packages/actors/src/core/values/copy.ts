@@ -8,10 +8,10 @@
 // frozenness, names on bytes, lastIndex. A hole in an array arrives as undefined. Invariant: user code can run in the
 // middle (getters, codecs) and may copy something itself; a copier in use hands that on to a fresh one.
 
-import { define, namesIn } from './names.ts'
+import { define } from './names.ts'
 import type { Native } from './natives.ts'
 import { describe, type TravelKind } from './sendable.ts'
-import { MAX_HOLES, Walk } from './walk.ts'
+import { Walk } from './walk.ts'
 
 export { codec, codecNamed, travel, type TravelKind } from './sendable.ts'
 
@@ -36,6 +36,22 @@ export class Copier extends Walk {
 
   /** A value equal to `value` that shares no object with it; `to` gets it. Throws NotSendable. */
   copy(value: unknown, to: unknown): unknown {
+    return this.#copy(value, to, false)
+  }
+
+  /** The same for the arguments of a call. Their list is no user's array, so it is not searched for names. */
+  copyArguments(list: readonly unknown[], to: unknown): unknown[] {
+    let bytes = SLOT_BYTES + OBJECT_BYTES + SLOT_BYTES * list.length
+    for (const value of list) {
+      if (typeof value === 'string') bytes += STRING_BYTES + value.length
+      else if (typeof value !== 'number' && typeof value !== 'boolean') return this.#copy(list, to, true) as unknown[]
+    }
+    this.bytes = bytes
+    this.kinds = 0
+    return list.slice()
+  }
+
+  #copy(value: unknown, to: unknown, isArguments: boolean): unknown {
     if (this.#busy) return this.#aside(value, to)
     this.#bytes = SLOT_BYTES
     this.#kinds = 0
@@ -49,7 +65,7 @@ export class Copier extends Walk {
     this.#to = to
     this.depth = 0
     try {
-      const made = this.#object(value)
+      const made = isArguments ? this.#items(value as unknown[], (value as unknown[]).slice()) : this.#object(value)
       this.#publish()
       return made
     } finally {
@@ -107,7 +123,7 @@ export class Copier extends Walk {
     this.enter(from, to)
     const { depth } = this
     let bytes = OBJECT_BYTES
-    // for-in with a keyed store: measured faster than Object.keys, spread and entries, and as fast as generated code.
+    // for-in with a keyed store: measured faster than Object.keys, spread and entries.
     for (const key in from) {
       let value = from[key]
       bytes += SLOT_BYTES
@@ -131,35 +147,37 @@ export class Copier extends Walk {
   }
 
   protected override array(from: unknown[]): unknown[] {
-    const to: unknown[] = []
-    this.enter(from, to)
+    const { items, named } = this.arrayParts(from)
     const { depth } = this
-    let holes = 0
-    for (let i = 0; i < from.length; i++) {
-      const value = from[i]
-      if (typeof value === 'number') {
-        to.push(value)
-        continue
+    this.#items(from, items)
+    if (named !== undefined) this.#names(items, named, depth)
+    return items
+  }
+
+  /** Replaces each item of `to`, which has the items of `from`, by its copy. */
+  #items(from: readonly unknown[], to: unknown[]): unknown[] {
+    const { depth } = this
+    this.enter(from, to)
+    let bytes = OBJECT_BYTES + SLOT_BYTES * to.length
+    for (let i = 0; i < to.length; i++) {
+      const value = to[i]
+      if (typeof value === 'string') bytes += STRING_BYTES + value.length
+      else if (typeof value !== 'number') {
+        this.step(depth, i)
+        to[i] = this.visit(value)
       }
-      if (value === undefined && !(i in from) && ++holes > MAX_HOLES) {
-        this.depth = depth
-        throw this.refusal(`a sparse array of length ${from.length}`)
-      }
-      this.step(depth, i)
-      to.push(this.visit(value))
     }
-    this.#bytes += OBJECT_BYTES + SLOT_BYTES * to.length
-    const names = namesIn(from, holes)
-    if (names !== undefined) this.#names(from as unknown as Record<string, unknown>, to, names, depth)
+    this.#bytes += bytes
     return to
   }
 
-  #names(from: Record<string, unknown>, to: unknown[], names: string[], depth: number): void {
-    for (const key of names) {
+  #names(to: unknown[], fields: unknown[], depth: number): void {
+    for (let i = 0; i < fields.length; i += 2) {
+      const key = fields[i] as string
       this.step(depth, key)
-      define(to, key, this.visit(from[key]))
+      define(to, key, this.visit(fields[i + 1]))
+      this.#bytes += SLOT_BYTES
     }
-    this.#bytes += SLOT_BYTES * names.length
   }
 
   protected override kind(value: object, kind: TravelKind<unknown>): unknown {

@@ -7,11 +7,54 @@
 /** Up to so many items, their keys are listed faster than their values. */
 const FEW = 6
 
+/** An array, read. Each getter has run once. */
+export interface ArrayParts {
+  /** In a new array, with undefined for holes. */
+  readonly items: unknown[]
+  /** The keys and values of its named properties in turn, if it has any. */
+  readonly named: unknown[] | undefined
+}
+
+/** Undefined if it has more than `maxHoles` holes. */
+export function partsOf(array: unknown[], maxHoles: number): ArrayParts | undefined {
+  const { length } = array
+  if (length <= FEW) return readOneByOne(array)
+  let holes = 0
+  for (let i = 0; i < length; i++) if (!(i in array) && ++holes > maxHoles) return undefined
+  const count = length - holes
+  // Listing the values runs their getters, so these values are the ones to use.
+  const values = Object.values(array)
+  if (!startsWithItems(values, array, count)) return readOneByOne(array)
+  const items: unknown[] = []
+  for (let i = 0, next = 0; i < length; i++) items.push(holes === 0 || i in array ? values[next++] : undefined)
+  const names = values.length === count ? undefined : namesIn(array, holes)
+  return { items, named: names?.flatMap((key, i) => [key, values[count + i]]) }
+}
+
+function readOneByOne(array: unknown[]): ArrayParts {
+  const items = new Array<unknown>(array.length)
+  let holes = 0
+  for (let i = 0; i < items.length; i++) {
+    const item = (items[i] = array[i])
+    if (item === undefined && !(i in array)) holes++
+  }
+  return { items, named: namesIn(array, holes)?.flatMap(key => [key, Reflect.get(array, key) as unknown]) }
+}
+
+/** Whether an array's first values are its `count` items. They are not if it has items that are not enumerable. */
+function startsWithItems(values: unknown[], array: unknown[], count: number): boolean {
+  if (values.length < count) return false
+  let last = array.length - 1
+  while (last > 0 && !(last in array)) last--
+  const item = Object.getOwnPropertyDescriptor(array, last)
+  return item?.enumerable === true && (item.get !== undefined || Object.is(item.value, values[count - 1]))
+}
+
 /** The keys of an array that are not indices, which come behind those that are; undefined where it has none. */
 export function namesIn(array: unknown[], holes: number): string[] | undefined {
   const items = array.length - holes
-  const all = array.length > FEW ? Object.values(array) : Object.keys(array)
-  return all.length === items ? undefined : Object.keys(array).slice(items)
+  const keys = Object.keys(array)
+  return keys.length <= items ? undefined : keys.slice(items)
 }
 
 /** Whether a key of an array is no index, nor the length. */

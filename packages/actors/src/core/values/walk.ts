@@ -4,11 +4,11 @@
 // Invariants: `depth` is the number of steps from the root to the value in hand, and `steps[0..depth)` are those steps.
 // Each object is entered once; what it became is remembered until `forget`, so shared references and cycles stay what
 // they are. Up to LIST objects are remembered in a list (most messages hold fewer), more in a Map. Nothing here is
-// allocated for a message, nor kept from one to the next.
+// kept from one message to the next.
 
 import { NotSendable } from '../errors.ts'
 import { type DeepNative, homeOf, type Native, nativeOf } from './natives.ts'
-import { nameOn } from './names.ts'
+import { type ArrayParts, nameOn, partsOf } from './names.ts'
 import { describe, kindOf, type TravelKind, writtenKey } from './sendable.ts'
 
 /** Deeper values are refused, before any stack overflows: 1,000 levels take a quarter of the smallest default stack. */
@@ -136,6 +136,13 @@ export abstract class Walk {
     this.depth = depth + 1
   }
 
+  /** Reads an array. Refuses a sparse one. */
+  protected arrayParts(array: unknown[]): ArrayParts {
+    const parts = partsOf(array, MAX_HOLES)
+    if (parts === undefined) throw this.refusal(`a sparse array of length ${array.length}`)
+    return parts
+  }
+
   /** The parts of a native object, each visited. */
   protected parts(parts: unknown[], native: DeepNative): unknown[] {
     const { depth } = this
@@ -143,14 +150,14 @@ export abstract class Walk {
     const made: unknown[] = []
     for (let i = 0; i < parts.length; i++) {
       this.step(depth, i)
-      made.push(native.optional?.(i) === true ? this.#attempt(parts[i]) : this.visit(parts[i]))
+      made.push(native.optional?.(i) === true ? this.attempt(parts[i]) : this.visit(parts[i]))
     }
     this.names[depth] = undefined
     return made
   }
 
-  /** What cannot travel becomes undefined here, and leaves no trace in the walk. */
-  #attempt(value: unknown): unknown {
+  /** What cannot travel becomes undefined here, and leaves no trace in the walk. `undo` removes other traces. */
+  protected attempt(value: unknown, undo?: () => void): unknown {
     const { count, depth } = this
     try {
       return this.visit(value)
@@ -158,6 +165,7 @@ export abstract class Walk {
       if (!(error instanceof NotSendable)) throw error
       this.forget(count)
       if (this.names.length > depth) this.names.length = depth
+      undo?.()
       return undefined
     }
   }

@@ -1,24 +1,25 @@
 // The local dialect: values as msgpack frames between threads of one process. It accepts and refuses what the copy
 // within a thread does, with the same result and the same path in errors (`test/values.conformance.test.ts`).
-//   encode:  value → plain tree (lower.ts) → msgpackr, with record shapes of the whole process (record-shapes.ts)
-//   decode:  msgpackr → plain tree → value (raise.ts), which is skipped for a tree that holds plain data only
+//   encode:  value → tokens (lower.ts) → msgpackr (tokens.ts), with shapes of the whole process (record-shapes.ts)
+//   decode:  plain tree (decoder.ts) → value (raise.ts), which is skipped for a tree that holds plain data only
 // The first byte tells it from the wire dialect, for other processes (wire-codec.ts). TRUST: bytes of another process
 // were scanned (wire-scan.ts). All others must come from this process's encoder, as they run users' codecs and rebuild
 // cycles.
 // Invariants: a frame refers only to the table of shapes, so any thread may decode it, also later or twice. A decoded
 // value shares no bytes with it. A frame stays in msgpackr's buffer until the next encode.
 
-// Not from the package's main entry, which loads streams and a native addon: three times as long, on each thread.
-import { Packr, REUSE_BUFFER_MODE, RESET_BUFFER_MODE, Unpackr } from 'msgpackr/pack'
 import { NOT_PRIMITIVE, PRIMITIVE_BYTES, readPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import type { Packed } from '../../core/platform.ts'
 import type { TravelKind } from '../../core/values/sendable.ts'
 import type { WireNames } from '../../core/values/wire-form.ts'
+import { Decoder } from './decoder.ts'
+import { fieldsOf } from './fields.ts'
 import { FlatRecords } from './flat-records.ts'
 import { Lowering } from './lower.ts'
 import { raise } from './raise.ts'
 import { RecordShapes } from './record-shapes.ts'
 import type { SharedTable } from './shared-table.ts'
+import { Encoder } from './tokens.ts'
 import { WireCodec } from './wire-codec.ts'
 import { WIRE } from './wire-scan.ts'
 
@@ -33,20 +34,12 @@ const BY_HAND_BYTES = 64
  */
 const IN_USE = Buffer.alloc(0)
 
-/** What msgpackr's types leave out. */
-interface Encoder {
-  pack(value: unknown, mode: number): Uint8Array & { start: number; end: number }
-  useBuffer(buffer: Uint8Array): void
-}
-
 export class Codec {
   readonly #kinds: readonly TravelKind<unknown>[]
-  readonly #shapes: RecordShapes
   readonly #lowering: Lowering
   readonly #flat: FlatRecords
-  /** Made for the first value that needs it: V8 compiles its 60 KiB of source then, on each thread. */
-  #packr: Encoder | undefined
-  readonly #unpackr: Unpackr
+  readonly #encoder = new Encoder(true)
+  readonly #decoder: Decoder
   readonly #names: WireNames | undefined
   readonly #wire: WireCodec | undefined
   readonly #small = new Uint8Array(PRIMITIVE_BYTES)
@@ -54,12 +47,12 @@ export class Codec {
   #scratch = Buffer.alloc(NEW_BUFFER_BYTES)
 
   /** The kinds are numbered by their place: the same list on every thread. `names`: in a node, for the others. */
-  constructor(shapes: SharedTable, kinds: readonly TravelKind<unknown>[], from?: unknown, names?: WireNames) {
+  constructor(table: SharedTable, kinds: readonly TravelKind<unknown>[], from?: unknown, names?: WireNames) {
     this.#kinds = kinds
-    this.#shapes = new RecordShapes(shapes)
+    const shapes = new RecordShapes(table)
     this.#flat = new FlatRecords(shapes)
-    this.#lowering = new Lowering(kinds, from)
-    this.#unpackr = new Unpackr(this.#shapes.decoderOptions())
+    this.#lowering = new Lowering(kinds, from, { shapes })
+    this.#decoder = new Decoder(shapes)
     this.#names = names
     if (names !== undefined) this.#wire = new WireCodec(kinds, from, names)
   }
@@ -72,17 +65,15 @@ export class Codec {
 
   /** The same without a view, which costs a fifth of a small frame: where the frame stands until the next encode. */
   pack(value: unknown): Packed {
-    const place = this.#packed
-    if (this.#primitive(value)) return place
-    const tree = this.#lowering.lower(value)
-    this.#shapes.beforeEncode()
-    const packr = (this.#packr ??= new Packr(this.#shapes.encoderOptions()) as unknown as Encoder)
-    const packed = packr.pack(tree, REUSE_BUFFER_MODE | RESET_BUFFER_MODE)
-    if (packed.length > KEPT_BYTES) packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
-    place.bytes = packed
-    place.start = packed.start
-    place.end = packed.end
-    return place
+    return this.#primitive(value) ? this.#packed : this.#encoder.tokens(this.#lowering.lower(value))
+  }
+
+  /** Writes a flat record at `at`, and gives its end. Any other object is packed. Throws NotSendable. */
+  packInto(value: object, target: Uint8Array, at: number): number | Packed {
+    if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
+    const fields = fieldsOf(value)
+    const end = this.#flat.writeFields(fields, target, at)
+    return end >= 0 ? end : this.#encoder.tokens(this.#lowering.lower(value, fields))
   }
 
   #primitive(value: unknown): boolean {
@@ -139,15 +130,12 @@ export class Codec {
     }
   }
   #tree(bytes: Uint8Array, start: number, end: number): unknown {
-    this.#shapes.beforeDecode()
     const size = end - start
-    return this.#unpackr.unpack(this.#copied(bytes, start, size), size)
+    return this.#decoder.tree(this.#copied(bytes, start, size), size)
   }
 
-  /**
-   * The frame in memory of this thread: shared memory may not be given to text decoders, and msgpackr likes offset 0.
-   */
-  #copied(bytes: Uint8Array, start: number, size: number): Uint8Array {
+  /** The frame in memory of this thread: shared memory may not be given to text decoders. */
+  #copied(bytes: Uint8Array, start: number, size: number): Buffer {
     if (size > this.#scratch.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(size, NEW_BUFFER_BYTES))
       larger.set(bytes.subarray(start, start + size))

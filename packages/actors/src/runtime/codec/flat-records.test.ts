@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Copier } from '../../core/values/copy.ts'
 import { FlatRecords } from './flat-records.ts'
+import { RecordShapes } from './record-shapes.ts'
 import { SharedTable } from './shared-table.ts'
 
 const ROOM = 4096
@@ -20,7 +21,7 @@ const record = fc
 function setUp(...shapes: string[][]): { flat: FlatRecords; bytes: Uint8Array; table: SharedTable } {
   const table = SharedTable.create({ entries: 1024, units: 2 ** 16 })
   for (const shape of shapes) table.intern(JSON.stringify(shape))
-  return { flat: new FlatRecords(table), bytes: new Uint8Array(ROOM), table }
+  return { flat: new FlatRecords(new RecordShapes(table)), bytes: new Uint8Array(ROOM), table }
 }
 
 /** Twice, as the first look at an unknown shape only learns it. */
@@ -36,7 +37,7 @@ describe('an object of short primitives', () => {
         const here = setUp(['kind', 'n'], Object.keys(value))
         const end = write(here, value)
         expect(end).toBeGreaterThan(8)
-        const there = new FlatRecords(new SharedTable(here.table.memory))
+        const there = new FlatRecords(new RecordShapes(new SharedTable(here.table.memory)))
         const read = there.read(here.bytes, 8)
         expect(read).toStrictEqual(new Copier().copy(value, undefined))
         expect(Object.keys(read)).toEqual(Object.keys(value))

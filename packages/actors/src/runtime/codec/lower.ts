@@ -1,33 +1,36 @@
-// The way of a value into a frame: from anything that may travel to a plain tree that msgpack can carry (`marks.ts`).
+// The way of a value into a frame: one walk turns anything that may travel into tokens (`tokens.ts`) of a plain tree
+// with marks (`marks.ts`).
 //
-// Refuses exactly what the copy within a thread refuses, with the same path, because both are a Walk. The tree is new,
-// so getters run once, and msgpackr meets nothing but plain objects, arrays, Maps, bytes and primitives: no class of
-// the user's, no toJSON, and none of its own extensions, which are global to the module and could be somebody else's.
+// Refuses exactly what the copy within a thread refuses, with the same path, because both are a Walk. Each getter runs
+// once. msgpackr meets nothing but primitives and bytes: no class of the user's, no toJSON, and none of its own
+// extensions, which are global to the module and could be somebody else's.
 //
-// Invariants: `marked` says whether the tree holds a mark; objects are numbered in the order of `enter`, which is the
-// order in which `raise.ts` meets them again. An object with many keys becomes a Map, which msgpackr writes as a map
-// and reads as an object: wide objects are mostly dictionaries, and never worth a record shape.
+// Invariant: objects are numbered in the order of `enter`, which is the order in which `raise.ts` meets them again.
 
-import { namesIn } from '../../core/values/names.ts'
 import type { Native } from '../../core/values/natives.ts'
 import { Sealed } from '../../core/values/sealed.ts'
 import { codecNamed, describe, type TravelKind } from '../../core/values/sendable.ts'
 import { isPlainText } from '../../core/values/texts.ts'
-import { MAX_HOLES, Walk } from '../../core/values/walk.ts'
+import { Walk } from '../../core/values/walk.ts'
 import { toWire, type WireNames } from '../../core/values/wire-form.ts'
-import { AGAIN, BIG, ENTRIES, ESCAPED, isMark, KIND, MARKED, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
+import { type Fields, fieldsOf, isPlainKey } from './fields.ts'
+import { AGAIN, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
+import type { RecordShapes } from './record-shapes.ts'
+import { Tokens } from './tokens.ts'
 
-/** An object with more keys than this is written as a map. */
-const WIDEST_RECORD = 24
-/** msgpackr keeps a property of this name on the nodes of its key tree, so it may not be a record's key. */
-const RESERVED_KEY = '__keys__'
+/** What the tokens are for: the threads of this process, which share shapes, or another process. */
+export type Dialect = { readonly shapes: RecordShapes } | { readonly names: WireNames }
+
+/** Stands between two walks, so that no value is kept alive. */
+const NO_TOKENS = new Tokens()
 
 export class Lowering extends Walk {
   readonly #kinds: readonly TravelKind<unknown>[]
   readonly #from: unknown
+  readonly #dialect: Dialect
+  readonly #shapes: RecordShapes | undefined
   readonly #names: WireNames | undefined
-  #marked = false
-  #busy = false
+  #tokens = NO_TOKENS
   /**
    * How many sealed values are within each other in what was lowered last, at most; or in what that was lowered within.
    */
@@ -35,145 +38,133 @@ export class Lowering extends Walk {
   /** Whether it has what another node's scan bounds by more than its bytes: patterns, large bigints. */
   delicate = false
 
-  /** `from` is handed to each kind's `pack`: whose values these are. `names`: for another process. */
-  constructor(kinds: readonly TravelKind<unknown>[], from: unknown, names?: WireNames) {
+  /** `from` is handed to each kind's `pack`: whose values these are. */
+  constructor(kinds: readonly TravelKind<unknown>[], from: unknown, dialect: Dialect) {
     super()
     this.#kinds = kinds
     this.#from = from
-    this.#names = names
+    this.#dialect = dialect
+    this.#shapes = 'shapes' in dialect ? dialect.shapes : undefined
+    this.#names = 'names' in dialect ? dialect.names : undefined
   }
 
-  /** The plain tree that stands for `value`. Throws NotSendable. */
-  lower(value: unknown): unknown {
-    if (this.#busy) return this.#lowerWithin(value)
-    this.#busy = true
-    this.#marked = false
+  /** The tokens of `value`. `fields`: it is a plain object, and has been read already. Throws NotSendable. */
+  lower(value: unknown, fields?: Fields): Tokens {
+    if (this.#tokens !== NO_TOKENS) return this.#lowerWithin(value, fields)
+    const tokens = (this.#tokens = new Tokens())
     this.sealed = 0
     this.delicate = false
     this.depth = 0
     try {
-      const tree = this.visit(value)
-      return this.#marked ? [MARKED, tree] : tree
+      if (fields === undefined) this.visit(value)
+      else this.plain(value as object, fields)
+      return tokens
     } finally {
       this.forget(0)
-      this.#busy = false
+      this.#tokens = NO_TOKENS
     }
   }
 
-  /** A codec of the user's packs another value, as it sends something. */
-  #lowerWithin(value: unknown): unknown {
-    const within = new Lowering(this.#kinds, this.#from, this.#names)
-    const tree = within.lower(value)
+  /** A getter or a codec of the user's packs another value, as it sends something. */
+  #lowerWithin(value: unknown, fields: Fields | undefined): Tokens {
+    const within = new Lowering(this.#kinds, this.#from, this.#dialect)
+    const tokens = within.lower(value, fields)
     this.sealed = Math.max(this.sealed, within.sealed)
     this.delicate ||= within.delicate
-    return tree
+    return tokens
   }
 
-  protected override visit(value: unknown): unknown {
-    switch (typeof value) {
-      case 'object':
-        return value === null ? null : this.#object(value)
-      case 'number':
-        return value === 0 && 1 / value < 0 ? this.#mark([MINUS_ZERO]) : value
-      case 'string':
-        return isPlainText(value) ? value : this.#mark([ODD_STRING, JSON.stringify(value)])
-      case 'bigint':
-        return BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value ? value : this.#big(value)
-      case 'function':
-      case 'symbol':
-        throw this.refusal(describe(value))
-      default:
-        return value
-    }
+  protected override visit(value: unknown): void {
+    if (isLeaf(value)) this.#tokens.leaf(value)
+    else this.#other(value)
+  }
+  /** The same one step down. A leaf cannot be refused, so it needs no path. */
+  #child(depth: number, at: string | number, value: unknown): void {
+    if (isLeaf(value)) return this.#tokens.leaf(value)
+    this.step(depth, at)
+    this.#other(value)
   }
 
-  #mark(mark: unknown[]): unknown[] {
-    this.#marked = true
-    return mark
+  #other(value: unknown): void {
+    if (typeof value === 'object') return this.#object(value!)
+    if (typeof value === 'number') return this.#tokens.mark(MINUS_ZERO, 0)
+    if (typeof value === 'string') return this.#mark(ODD_STRING, JSON.stringify(value))
+    if (typeof value === 'bigint') return this.#bigint(value)
+    throw this.refusal(describe(value))
   }
 
-  #big(value: bigint): unknown[] {
+  /** A mark with one leaf. */
+  #mark(name: string, part: unknown): void {
+    this.#tokens.mark(name, 1)
+    this.#tokens.leaf(part)
+  }
+
+  #bigint(value: bigint): void {
+    if (BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value) return this.#tokens.leaf(value)
     this.delicate = true
-    const digits = (value < 0n ? -value : value).toString(16)
-    return this.#mark([BIG, value < 0n ? `-${digits}` : digits])
+    this.#mark(BIG, value.toString(16))
   }
 
-  #object(value: object): unknown {
+  #object(value: object): void {
     const known = this.met(value)
-    if (known !== undefined) return this.#mark([AGAIN, known])
+    if (known !== undefined) return this.#mark(AGAIN, known)
     const prototype = Object.getPrototypeOf(value) as object | null
-    if (prototype === Object.prototype || prototype === null) return this.plain(value as Record<string, unknown>)
-    if (prototype === Array.prototype && Array.isArray(value)) return this.array(value)
-    return this.special(value, prototype)
+    if (prototype === Object.prototype || prototype === null) this.plain(value)
+    else if (prototype === Array.prototype && Array.isArray(value)) this.array(value)
+    else this.special(value, prototype)
   }
 
-  protected override plain(from: Record<string, unknown>): unknown {
+  protected override plain(from: object, given?: Fields): void {
     this.enter(from, this.count)
     const { depth } = this
-    const to: Record<string, unknown> = {}
-    let wide: unknown[] | undefined
-    let odd = false
-    let keys = 0
-    for (const key in from) {
-      const value = from[key]
-      let lowered = value
-      if (typeof value !== 'number' || value === 0) {
-        if (typeof value === 'function' && !Object.hasOwn(from, key)) continue
-        this.step(depth, key)
-        lowered = this.visit(value)
-      }
-      if (key === '__proto__' || !isPlainText(key)) odd = true
-      if (odd || ++keys > WIDEST_RECORD || key === RESERVED_KEY || wide !== undefined) {
-        wide ??= Object.entries(to).flat(1)
-        wide.push(key, lowered)
-      } else {
-        to[key] = lowered
-      }
+    const fields = given ?? fieldsOf(from)
+    const tokens = this.#tokens
+    const shape = this.#shapes?.assign(fields) ?? -1
+    if (shape >= 0) tokens.record(shape)
+    else if (hasPlainKeys(fields)) tokens.map(fields.length / 2)
+    else {
+      tokens.mark(ENTRIES, fields.length)
+      return this.#entries(depth, fields)
     }
-    if (wide === undefined) return to
-    return odd ? this.#entries(wide) : mapOf(wide)
+    for (let i = 0; i < fields.length; i += 2) {
+      if (shape < 0) tokens.leaf(fields[i])
+      this.#child(depth, fields[i] as string, fields[i + 1])
+    }
   }
 
-  /** An object as its entries: each key travels like any string. */
-  #entries(entries: unknown[]): unknown[] {
-    for (let i = 0; i < entries.length; i += 2) entries[i] = this.visit(entries[i])
-    return this.#mark([ENTRIES, ...entries])
+  /** Each key travels like any string. */
+  #entries(depth: number, fields: Fields): void {
+    for (let i = 0; i < fields.length; i += 2) {
+      this.visit(fields[i])
+      this.#child(depth, fields[i] as string, fields[i + 1])
+    }
   }
 
-  protected override array(from: unknown[]): unknown[] {
+  protected override array(from: unknown[]): void {
     this.enter(from, this.count)
     const { depth } = this
-    const to: unknown[] = []
-    let holes = 0
-    for (let i = 0; i < from.length; i++) {
-      const value = from[i]
-      if (i === 0 && isMark(value)) this.#mark(to).push(ESCAPED)
-      if (value === undefined && !(i in from) && ++holes > MAX_HOLES) {
-        this.depth = depth
-        throw this.refusal(`a sparse array of length ${from.length}`)
-      }
-      this.step(depth, i)
-      to.push(this.visit(value))
-    }
-    const names = namesIn(from, holes)
-    return names === undefined ? to : this.#named(from as unknown as Record<string, unknown>, to, names, depth)
+    const { items, named } = this.arrayParts(from)
+    if (named !== undefined) return this.#named(depth, items, named)
+    if (items.length > 0 && isMark(items[0])) this.#tokens.mark(ESCAPED, items.length)
+    else if (areLeaves(items)) return this.#tokens.leaves(items)
+    else this.#tokens.array(items.length)
+    for (let i = 0; i < items.length; i++) this.#child(depth, i, items[i])
   }
 
   /** An array with names, as entries: an earlier release reads an object of them, which has all that the array has. */
-  #named(from: Record<string, unknown>, items: unknown[], names: string[], depth: number): unknown[] {
-    if (items[0] === ESCAPED) items.shift()
+  #named(depth: number, items: unknown[], named: Fields): void {
     const length = ['length', items.length]
-    const entries: unknown[] = [ENTRIES, ...length]
-    for (const [i, item] of items.entries()) entries.push(String(i), item)
-    for (const key of names) {
-      this.step(depth, key)
-      entries.push(this.visit(key), this.visit(from[key]))
+    this.#tokens.mark(ENTRIES, 2 * length.length + 2 * items.length + named.length)
+    this.#entries(depth, length)
+    for (const [i, item] of items.entries()) {
+      this.#tokens.leaf(String(i))
+      this.#child(depth, i, item)
     }
-    entries.push(...length)
-    return this.#mark(entries)
+    this.#entries(depth, named)
+    this.#entries(depth, length)
   }
 
-  protected override kind(value: object, kind: TravelKind<unknown>): unknown {
+  protected override kind(value: object, kind: TravelKind<unknown>): void {
     const number = this.#kinds.indexOf(kind)
     // what no frame can carry says so itself
     if (number < 0 && kind.tag !== '' && codecNamed(kind.tag) !== kind) {
@@ -189,28 +180,47 @@ export class Lowering extends Walk {
     }
     if (value instanceof Sealed) this.sealed = Math.max(this.sealed, value.levels)
     if (this.#names !== undefined && kind.wire !== undefined) plain = toWire(kind.wire, plain, this.#names)
-    plain = this.packed(plain)
+    this.#tokens.mark(KIND, 2)
+    this.#tokens.leaf(number < 0 ? kind.tag : number)
+    this.packed(plain)
     this.settle(value, ordinal)
-    return this.#mark([KIND, number < 0 ? kind.tag : number, plain])
   }
 
-  protected override native(value: object, native: Native): unknown {
-    let parts = this.apart(value, native.name, native.parts)
+  protected override native(value: object, native: Native): void {
+    const parts = this.apart(value, native.name, native.parts)
     if (native.name === 'RegExp') this.delicate = true
     const ordinal = this.count
     if (native.deep && native.empty === undefined) this.enterPending(value)
     else this.enter(value, ordinal)
-    if (native.deep) {
-      parts = this.parts(parts, native)
-      if (native.empty === undefined) this.settle(value, ordinal)
-    }
-    parts.unshift(NATIVE + native.tag)
-    return this.#mark(parts)
+    this.#tokens.mark(NATIVE + native.tag, parts.length)
+    if (!native.deep) return parts.forEach(part => this.#tokens.leaf(part))
+    this.parts(parts, native)
+    if (native.empty === undefined) this.settle(value, ordinal)
+  }
+
+  protected override attempt(value: unknown): void {
+    const tokens = this.#tokens
+    const before = tokens.list.length
+    super.attempt(value, () => {
+      tokens.truncate(before)
+      tokens.leaf(undefined)
+    })
   }
 }
 
-function mapOf(entries: unknown[]): Map<unknown, unknown> {
-  const map = new Map<unknown, unknown>()
-  for (let i = 0; i < entries.length; i += 2) map.set(entries[i], entries[i + 1])
-  return map
+/** Whether msgpack carries it as it is, with no mark. */
+function isLeaf(value: unknown): boolean {
+  if (typeof value === 'string') return isPlainText(value)
+  if (typeof value === 'number') return value !== 0 || 1 / value > 0
+  return typeof value === 'boolean' || value === null || value === undefined
+}
+
+function areLeaves(items: unknown[]): boolean {
+  for (let i = 0; i < items.length; i++) if (!isLeaf(items[i])) return false
+  return true
+}
+
+function hasPlainKeys(fields: Fields): boolean {
+  for (let i = 0; i < fields.length; i += 2) if (!isPlainKey(fields[i] as string)) return false
+  return true
 }

@@ -1,111 +1,130 @@
-// Record shapes: the keys of recurring objects are sent once for the whole process, in a table that all threads share,
-// and each frame names them by number. msgpackr writes and reads the records; this says which shapes have a number.
+// Record shapes: the keys of recurring objects are stored once for the whole process, in a table that all threads
+// share, and each frame names them by number. This says which shapes have a number.
 //
 // Invariants:
-// - A number means one shape, on every thread, for ever: msgpackr may use the next number it would give only if the
-//   table has given that very number to these keys (`share`). On any other answer it writes this object as a map, and
-//   the numbers are read anew from the table before the next frame. No repacking, no lock, nobody waits.
+// - A number means one shape, on every thread, for ever: it is the shape's position in the table. No lock, nobody waits.
 // - Whoever reads a frame can read every shape in it: shapes are published before the frame that uses them is.
+// - A shape has only keys that can be assigned, and that a map could carry too (`isPlainKey`).
 // - Keys that users make up (ids, dates) fill neither the table nor memory: a shape must recur before it gets a number,
 //   the more often the fuller the table is, and what is remembered about candidates is bounded and dropped as a whole.
 
+import { type Fields, isPlainKey } from './fields.ts'
 import type { SharedTable } from './shared-table.ts'
 
-/** msgpackr's numbers reach further, but a program with more recurring shapes is better off with maps. */
+/** A program with more recurring shapes is better off with maps. */
 export const MOST_SHAPES = 1024
-const LONGEST_SHAPE = 512
+/** Wider objects are mostly dictionaries, and never worth a shape. */
+const MAX_KEYS = 24
+/** Of all keys of a shape, as JSON. */
+const MAX_SHAPE_CHARS = 512
 const FIRST_RECURRENCE = 4
 /** Each time the table grows by this, shapes must recur twice as often to get in. */
 const DOUBLING = 128
-/** Of all candidates together: each is a node in msgpackr's key tree, of a hundred bytes or two. */
-const MOST_CANDIDATE_KEYS = 8192
+/** Of all candidates together: each is a node of the key tree, of a hundred bytes or two. */
+const MAX_CANDIDATE_KEYS = 8192
 
-/** msgpackr's list of structures: keys by number, with what it hangs on them. */
-export type Structures = string[][] & { sharedLength?: number; transitions?: object | null }
+/** One key on the path to a shape. The child taken last is tried first: most streams have few shapes. */
+class KeyNode {
+  lastKey: string | undefined = undefined
+  lastChild: KeyNode | undefined = undefined
+  children: Map<string, KeyNode> | undefined = undefined
+  /** The number of the shape that ends here, or -1. */
+  shape = -1
+  /** How often that shape has come without a number. */
+  count = 0
+}
 
 export class RecordShapes {
-  /** For the one encoder and the one decoder of this thread; msgpackr keeps readers and key trees on them. */
-  readonly forEncoder: Structures = []
-  readonly forDecoder: Structures = []
   readonly #table: SharedTable
-  readonly #candidates = new Map<string, number>()
-  #candidateKeys = 0
-  #stale = false
-  #full = false
+  /** By number, as far as this thread has read the table. */
+  readonly #keys: (readonly string[])[] = []
+  #root = new KeyNode()
+  #nodes = 0
+  /** How many of the nodes lead to shapes with a number, at least. */
+  #numberedNodes = 0
+  #isFull = false
 
   constructor(table: SharedTable) {
     this.#table = table
-    this.forEncoder.sharedLength = 0
-    this.forDecoder.sharedLength = 0
   }
 
-  encoderOptions(): object {
-    return {
-      structures: this.forEncoder,
-      // One more than there will be, or msgpackr would no longer ask `share` and keep every key it meets.
-      maxSharedStructures: MOST_SHAPES + 1,
-      maxOwnStructures: 0,
-      shouldShareStructure: this.share,
-      variableMapSize: true,
-      useToJSON: false,
-      moreTypes: false,
-    }
+  /** How many keys this thread remembers, of shapes and of candidates. */
+  get size(): number {
+    return this.#nodes
   }
 
-  decoderOptions(): object {
-    return { structures: this.forDecoder, mapsAsObjects: true, moreTypes: false }
+  keysOf(shape: number): readonly string[] {
+    if (shape >= this.#keys.length) this.#readTable()
+    return this.#keys[shape]!
   }
 
-  /** Asked by msgpackr for a shape without a number: may it have the next one? */
-  readonly share = (keys: string[]): boolean => {
+  /** The number of the shape that these fields have, or -1. */
+  find(fields: Fields): number {
+    const shape = this.#lookUp(fields)
+    return shape < 0 && this.#readTable() ? this.#lookUp(fields) : shape
+  }
+
+  /** The same, but a shape that has recurred often enough gets a number. */
+  assign(fields: Fields): number {
+    const shape = this.find(fields)
+    if (shape >= 0 || fields.length > 2 * MAX_KEYS || this.#isFull) return shape
+    if (this.#nodes - this.#numberedNodes > MAX_CANDIDATE_KEYS) this.#dropCandidates()
+    const keys = fields.filter((_, i) => i % 2 === 0) as string[]
+    if (keys.some(key => key.length > MAX_SHAPE_CHARS)) return -1
+    if (++this.#insert(keys).count < FIRST_RECURRENCE << (this.#keys.length / DOUBLING)) return -1
     const text = JSON.stringify(keys)
-    const next = this.forEncoder.sharedLength!
-    let id = this.#table.idOf(text)
-    if (id < 0 && this.#recurs(text, keys.length) && !this.#full && next < MOST_SHAPES) {
-      id = this.#table.tryIntern(text)
-      this.#full = id < 0
+    if (text.length > MAX_SHAPE_CHARS || !keys.every(isPlainKey)) return -1
+    this.#isFull = this.#keys.length >= MOST_SHAPES || this.#table.tryIntern(text) < 0
+    return this.find(fields)
+  }
+
+  #lookUp(fields: Fields): number {
+    let node = this.#root
+    for (let i = 0; i < fields.length; i += 2) {
+      const key = fields[i] as string
+      if (node.lastKey !== key) {
+        const child = node.children?.get(key)
+        if (child === undefined) return -1
+        node.lastKey = key
+        node.lastChild = child
+      }
+      node = node.lastChild!
     }
-    if (id >= 0 && id !== next) this.#stale = true
-    return id === next && id < MOST_SHAPES
+    return node.shape
   }
 
-  #recurs(text: string, keys: number): boolean {
-    const times = (this.#candidates.get(text) ?? 0) + 1
-    if (times === 1) this.#candidateKeys += keys
-    if (text.length > LONGEST_SHAPE) return false
-    this.#candidates.set(text, times)
-    return times >= FIRST_RECURRENCE << (this.forEncoder.sharedLength! / DOUBLING)
-  }
-
-  /** Before each frame: lets msgpackr know of new shapes, and forget the keys of those that did not recur. */
-  beforeEncode(): void {
-    if (this.#stale) {
-      this.#stale = false
-      this.#learn(this.forEncoder)
+  #insert(keys: readonly string[]): KeyNode {
+    let node = this.#root
+    for (const key of keys) {
+      const children = (node.children ??= new Map<string, KeyNode>())
+      if (!children.has(key)) {
+        children.set(key, new KeyNode())
+        this.#nodes++
+      }
+      node = children.get(key)!
     }
-    if (this.#candidateKeys > MOST_CANDIDATE_KEYS) {
-      this.#candidateKeys = 0
-      this.#candidates.clear()
-      this.forEncoder.transitions = null
-    }
+    return node
   }
 
-  /** Before each frame that is read. */
-  beforeDecode(): void {
-    if (this.#table.length > this.forDecoder.length) this.#learn(this.forDecoder)
-  }
-
-  #learn(structures: Structures): void {
+  /** Takes in the shapes that have been published since. Gives whether there were any. */
+  #readTable(): boolean {
+    const known = this.#keys.length
     const length = Math.min(this.#table.length, MOST_SHAPES)
-    structures.length = structures.sharedLength!
-    for (let id = structures.length; id < length; id++) structures.push(shapeOf(this.#table.text(id), id))
-    structures.sharedLength = length
-    structures.transitions = null
+    for (let shape = known; shape < length; shape++) {
+      this.#keys.push(JSON.parse(this.#table.text(shape)) as string[])
+      this.#number(shape)
+    }
+    return length > known
   }
-}
+  #number(shape: number): void {
+    const before = this.#nodes
+    this.#insert(this.#keys[shape]!).shape = shape
+    this.#numberedNodes += this.#nodes - before
+  }
 
-/** Keys as msgpackr keeps them: from the 32nd shape on a number takes two bytes, the higher of which is named here. */
-function shapeOf(text: string, id: number): string[] {
-  const keys = JSON.parse(text) as string[]
-  return Object.assign(keys, { isShared: true, ...(id >= 32 && { highByte: (id - 32) >> 5 }) })
+  #dropCandidates(): void {
+    this.#root = new KeyNode()
+    this.#nodes = this.#numberedNodes = 0
+    for (let shape = 0; shape < this.#keys.length; shape++) this.#number(shape)
+  }
 }

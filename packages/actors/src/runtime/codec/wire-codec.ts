@@ -5,33 +5,24 @@
 // Invariants: what is packed passes the scan that other processes make of it (wire-scan.ts), as it is refused here
 // otherwise; transcoding works on the tree and raises nothing, as an end of a channel that is raised greets its home.
 // TRUST: `tree` reads what this process has packed, or what was scanned when it came.
-import { Packr, REUSE_BUFFER_MODE, RESERVE_START_SPACE, RESET_BUFFER_MODE, Unpackr } from 'msgpackr/pack'
 import { NotSendable } from '../../core/errors.ts'
 import type { Packed } from '../../core/platform.ts'
 import { MOST_SEALED } from '../../core/values/sealed.ts'
 import type { TravelKind } from '../../core/values/sendable.ts'
 import { toWire, type WireNames } from '../../core/values/wire-form.ts'
 import { BadFrame } from './wire-bytes.ts'
+import { Decoder } from './decoder.ts'
 import { Lowering } from './lower.ts'
 import { isMark, KIND, MARKED } from './marks.ts'
+import { Encoder } from './tokens.ts'
 import { type Admission, WIRE, WireScan } from './wire-scan.ts'
 
-const NEW_BUFFER_BYTES = 8192
-const KEPT_BYTES = 1024 * 1024
 /**
  * So short a body passes the scan, unless it is delicate: by the scan's estimate no byte takes more than 80 of memory
  * (an empty object in a Set), and 96 are allowed at this length.
  */
 const SURE_BYTES = 64 * 1024
 
-const WRITTEN: object = { useRecords: false, variableMapSize: true, useToJSON: false, moreTypes: false }
-const READ: object = { useRecords: false, mapsAsObjects: true, moreTypes: false }
-
-/** What msgpackr's types leave out. */
-interface Encoder {
-  pack(value: unknown, mode: number): Uint8Array & { start: number; end: number }
-  useBuffer(buffer: Uint8Array): void
-}
 type Kinds = readonly TravelKind<unknown>[]
 
 /** What this process says, it knows. */
@@ -42,44 +33,42 @@ export class WireCodec {
   readonly #names: WireNames
   readonly #lowering: Lowering
   readonly #scan: WireScan
-  readonly #packr: Encoder = new Packr(WRITTEN)
-  readonly #unpackr = new Unpackr(READ)
-  readonly #packed: Packed = { bytes: new Uint8Array(0), start: 0, end: 0 }
+  readonly #encoder = new Encoder(false)
+  readonly #decoder = new Decoder()
 
   constructor(kinds: Kinds, from: unknown, names: WireNames) {
     this.#kinds = kinds
     this.#names = names
-    this.#lowering = new Lowering(kinds, from, names)
+    this.#lowering = new Lowering(kinds, from, { names })
     this.#scan = new WireScan(kinds)
   }
 
   /** Valid until the next call. Throws NotSendable. */
   pack(value: unknown): Packed {
-    const tree = this.#lowering.lower(value)
+    const tokens = this.#lowering.lower(value)
     const { sealed, delicate } = this.#lowering
-    return this.#write(tree, delicate || sealed > MOST_SEALED, sealed)
+    return this.#finish(this.#encoder.tokens(tokens), delicate || sealed > MOST_SEALED, sealed)
   }
 
   /** The same of a tree that was packed for the threads of this process, and is this call's own. */
   transcode(tree: unknown): Packed {
     const marked = Array.isArray(tree) && tree[0] === MARKED
     if (marked) this.#translate(tree[1])
-    return this.#write(tree, marked, MOST_SEALED)
+    return this.#finish(this.#encoder.tree(tree), marked, MOST_SEALED)
   }
 
   /** The tree whose bytes, without the first one, are at [0, size) of a memory of this thread's own. */
-  tree(bytes: Uint8Array, size: number): unknown {
-    return this.#unpackr.unpack(bytes, size)
+  tree(bytes: Buffer, size: number): unknown {
+    return this.#decoder.tree(bytes, size)
   }
 
-  #write(tree: unknown, delicate: boolean, sealed: number): Packed {
-    // one byte is left free, for the first
-    const bytes = this.#packr.pack(tree, REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | 1)
-    if (bytes.length > KEPT_BYTES) this.#packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
-    const { start, end } = bytes
+  #finish(packed: Packed, delicate: boolean, sealed: number): Packed {
+    const { bytes, end } = packed
+    const start = --packed.start
     bytes[start] = WIRE
+    packed.sealed = sealed
     if (delicate || end - start > SURE_BYTES) this.#check(bytes, start, end)
-    return Object.assign(this.#packed, { bytes, start, end, sealed })
+    return packed
   }
   #check(bytes: Uint8Array, start: number, end: number): void {
     try {

@@ -1,0 +1,148 @@
+// Reads msgpack of both dialects into a plain tree, which raise.ts makes the value of.
+//
+// It builds arrays and objects itself, and reads short primitives. msgpackr decodes the other leaves: long strings,
+// strings beyond ASCII, bigints and bytes. msgpackr's own reader of records compiles a function from each shape's keys,
+// and those keys may have come from another node or an HTTP client. Its reader of maps creates each key again.
+//
+// Invariants: no code is generated. The tree equals the one that msgpackr reads, so all releases find the same in one
+// log. No user code runs meanwhile. TRUST: the bytes are this process's own, or were scanned (wire-scan.ts).
+import { Unpackr } from 'msgpackr/pack'
+import { NOT_PRIMITIVE, readPrimitive } from '../../core/values/primitives.ts'
+import { ARRAY_16, FIX_ARRAY, FIX_MAP, FIX_STRING, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
+import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
+import type { RecordShapes } from './record-shapes.ts'
+
+const CACHED_KEYS = 512
+/** V8 copies a slice of up to this length. A longer one would keep the whole window alive. */
+const MAX_SLICE_BYTES = 12
+const WINDOW_BYTES = 1024
+/** A shorter tree has too few strings to pay for a window. */
+const MIN_WINDOWED_BYTES = 64
+const NO_BYTES = Buffer.alloc(0)
+const LEAF_OPTIONS: object = { useRecords: false, moreTypes: false }
+
+export class Decoder {
+  readonly #shapes: RecordShapes | undefined
+  readonly #unpackr = new Unpackr(LEAF_OPTIONS)
+  /** Keys that recur. V8 stores a property fastest under a string that has been a key before. */
+  readonly #keys: string[] = new Array<string>(CACHED_KEYS).fill('')
+  #bytes: Buffer = NO_BYTES
+  #at = 0
+  #end = 0
+  /** A part of the bytes as Latin-1. Slicing it is the fastest way to a short string. */
+  #window = ''
+  #windowStart = 0
+  #windowEnd = 0
+
+  /** Without `shapes`, it reads the wire dialect. */
+  constructor(shapes?: RecordShapes) {
+    this.#shapes = shapes
+  }
+
+  /** The tree at [0, size) of memory that is not shared. Bytes in the tree are views of that memory. */
+  tree(bytes: Buffer, size: number): unknown {
+    this.#bytes = bytes
+    this.#at = this.#windowEnd = 0
+    this.#end = size
+    try {
+      const tree = this.#value()
+      if (this.#at !== size) throw new RangeError(`a packed value of ${size} bytes ends at byte ${this.#at}`)
+      return tree
+    } finally {
+      this.#bytes = NO_BYTES
+    }
+  }
+
+  #value(): unknown {
+    const bytes = this.#bytes
+    const first = bytes[this.#at]!
+    if (first >= FIX_STRING && first <= FIX_STRING + MAX_SLICE_BYTES) return this.#shortString(first - FIX_STRING)
+    if (first >= FIX_STRING) return first < ARRAY_16 || first > MAP_16 + 1 ? this.#leaf() : this.#long(first)
+    this.#at++
+    if (first >= FIX_ARRAY) return this.#array(first & 15)
+    if (first >= FIX_MAP) return this.#map(first & 15)
+    if (first < RECORD || this.#shapes === undefined) return first
+    if (first < WIDE_RECORD) return this.#record(first - RECORD)
+    return this.#record(ONE_BYTE_RECORDS + (first & 31) + (bytes[this.#at++]! << 5))
+  }
+
+  #leaf(): unknown {
+    const bytes = this.#bytes
+    const start = this.#at
+    const end = (this.#at = leafEnd(bytes, start))
+    const value = readPrimitive(bytes, start)
+    return value === NOT_PRIMITIVE ? this.#unpackr.unpack(bytes, { start, end }) : value
+  }
+
+  #shortString(length: number): unknown {
+    const bytes = this.#bytes
+    const start = this.#at + 1
+    const end = start + length
+    let bits = 0
+    for (let at = start; at < end; at++) bits |= bytes[at]!
+    if (bits > 0x7f || this.#end < MIN_WINDOWED_BYTES) return this.#leaf()
+    if (end > this.#windowEnd) {
+      this.#windowStart = start
+      this.#windowEnd = Math.min(start + WINDOW_BYTES, this.#end)
+      this.#window = bytes.toString('latin1', start, this.#windowEnd)
+    }
+    this.#at = end
+    return this.#window.slice(start - this.#windowStart, end - this.#windowStart)
+  }
+
+  /** An array or a map whose count has bytes of its own. */
+  #long(first: number): unknown {
+    const is16 = first === ARRAY_16 || first === MAP_16
+    const count = (is16 ? uint16 : uint32)(this.#bytes, this.#at + 1)
+    this.#at += is16 ? 3 : 5
+    if (!(count <= this.#end - this.#at)) throw new RangeError(`a packed value has no room for ${count} items`)
+    return first < MAP_16 ? this.#array(count) : this.#map(count)
+  }
+
+  #array(length: number): unknown[] {
+    const items = new Array<unknown>(length)
+    for (let i = 0; i < length; i++) items[i] = this.#value()
+    return items
+  }
+
+  #record(shape: number): object {
+    const keys = this.#shapes!.keysOf(shape)
+    const object: Record<string, unknown> = {}
+    for (let i = 0; i < keys.length; i++) object[keys[i]!] = this.#value()
+    return object
+  }
+
+  #map(size: number): object {
+    const object: Record<string, unknown> = {}
+    for (let left = size; left > 0; left--) {
+      const key = this.#key()
+      object[key] = this.#value()
+    }
+    return object
+  }
+
+  #key(): string {
+    const bytes = this.#bytes
+    const start = this.#at + 1
+    const length = bytes[start - 1]! - FIX_STRING
+    if (!(length > 0 && length < 32)) return this.#newKey()
+    const hash = length * 97 + bytes[start]! * 31 + bytes[start + (length >> 1)]! * 7 + bytes[start + length - 1]!
+    const slot = hash & (CACHED_KEYS - 1)
+    const known = this.#keys[slot]!
+    if (known.length === length) {
+      let i = 0
+      while (i < length && known.charCodeAt(i) === bytes[start + i] && bytes[start + i]! < 0x80) i++
+      if (i === length) {
+        this.#at = start + length
+        return known
+      }
+    }
+    return (this.#keys[slot] = this.#newKey())
+  }
+
+  /** Our writers put `__proto__` into a mark. In a map, it is renamed as msgpackr does, and reaches no prototype. */
+  #newKey(): string {
+    const key = this.#leaf() as string
+    return key === '__proto__' ? '__proto_' : key
+  }
+}

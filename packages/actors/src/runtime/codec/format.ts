@@ -1,0 +1,64 @@
+// The first bytes of msgpack's values, as far as the codec writes or reads them itself, and the sizes of leaves.
+//
+// Invariant: records exist in the local dialect only. They take the one-byte forms of the integers from 64 to 127, as
+// msgpackr's own records do.
+
+/** Plus the number of keys or items, up to 15. */
+export const FIX_MAP = 0x80
+export const FIX_ARRAY = 0x90
+/** Plus the number of bytes, up to 31. */
+export const FIX_STRING = 0xa0
+/** A count of 16 bits follows. After the next higher byte, one of 32 bits follows. */
+export const ARRAY_16 = 0xdc
+export const MAP_16 = 0xde
+
+/** Plus the number of the shape, for the first ONE_BYTE_RECORDS shapes. */
+export const RECORD = 0x40
+export const ONE_BYTE_RECORDS = 32
+/** For later shapes, counted from ONE_BYTE_RECORDS: plus the low five bits. The next byte has the others. */
+export const WIDE_RECORD = 0x60
+
+/** Where the leaf at `at` ends: a primitive or bytes. Throws for anything else. */
+export function leafEnd(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!
+  if (first < FIX_MAP || first >= 0xe0) return at + 1
+  if (first >= FIX_STRING && first < 0xc0) return at + 1 + (first & 31)
+  switch (first) {
+    case 0xc0: // null
+    case 0xc2: // false
+    case 0xc3: // true
+      return at + 1
+    case 0xcc:
+    case 0xd0:
+      return at + 2
+    case 0xcd:
+    case 0xd1:
+    case 0xd4: // undefined
+      return at + 3
+    case 0xce:
+    case 0xd2:
+      return at + 5
+    case 0xcb: // a double
+    case 0xcf: // bigints
+    case 0xd3:
+      return at + 9
+    case 0xc4: // bytes and strings, by the size of their length
+    case 0xd9:
+      return at + 2 + bytes[at + 1]!
+    case 0xc5:
+    case 0xda:
+      return at + 3 + uint16(bytes, at + 1)
+    case 0xc6:
+    case 0xdb:
+      return at + 5 + uint32(bytes, at + 1)
+    default:
+      throw new RangeError(`byte ${at} of a packed value starts no value`)
+  }
+}
+
+export function uint16(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 8) | bytes[at + 1]!
+}
+export function uint32(bytes: Uint8Array, at: number): number {
+  return uint16(bytes, at) * 0x1_0000 + uint16(bytes, at + 2)
+}

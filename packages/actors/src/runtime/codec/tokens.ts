@@ -1,0 +1,148 @@
+// A value as a flat list of tokens, in the order in which msgpack stores them, and how msgpackr encodes that list.
+//
+// A token is a leaf (a primitive, a key, bytes), a whole array of leaves, or the header of an array, a map or a record.
+// msgpackr encodes the list in one loop, so nobody builds or walks a second tree. It has no call that writes a header
+// alone. So a header stands in the list as a number that takes as many bytes, and is overwritten afterwards.
+//
+// Invariant: the result is byte for byte what msgpackr writes for the tree that the tokens describe.
+
+// Not from the package's main entry, which loads streams and a native addon: three times as long, on each thread.
+import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack'
+import type { Packed } from '../../core/platform.ts'
+import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
+import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
+import { MARKED } from './marks.ts'
+
+const NEW_BUFFER_BYTES = 8192
+/** An encoder drops its buffer once a large value has made it larger than this. */
+const MAX_KEPT_BYTES = 1024 * 1024
+/** `[MARKED, …` in front of a tree with marks. */
+const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCodeAt(1)]
+/** Room in front of the tokens: for that prefix, and for the byte that names a dialect. */
+const PREFIX_BYTES = MARKED_PREFIX.length + 1
+const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFIX_BYTES
+
+export class Tokens {
+  /** The leaves, with a placeholder for each header. */
+  readonly list: unknown[] = []
+  /** Three numbers for each header: its index in the list, its first byte, and the number that follows that byte. */
+  readonly headers: number[] = []
+  /** Whether the tokens hold a mark (marks.ts). */
+  isMarked = false
+
+  leaf(value: unknown): void {
+    this.list.push(value)
+  }
+  /** An array that holds leaves only, and that nobody changes. */
+  leaves(items: unknown[]): void {
+    this.list.push(items)
+  }
+  /** The items follow. */
+  array(length: number): void {
+    this.#container(FIX_ARRAY, ARRAY_16, length)
+  }
+  /** Keys and values follow in turn. */
+  map(size: number): void {
+    this.#container(FIX_MAP, MAP_16, size)
+  }
+  /** The values follow, in the order of the shape's keys. */
+  record(shape: number): void {
+    const wide = shape - ONE_BYTE_RECORDS
+    if (wide < 0) this.#header(0, RECORD + shape, 0)
+    else this.#header(0xff, WIDE_RECORD + (wide & 31), wide >> 5)
+  }
+  /** A mark. Its parts follow. */
+  mark(name: string, parts: number): void {
+    this.isMarked = true
+    this.array(parts + 1)
+    this.list.push(name)
+  }
+
+  /** Drops all tokens but the first `count`. */
+  truncate(count: number): void {
+    const { headers } = this
+    this.list.length = count
+    while (headers.length > 0 && headers.at(-3)! >= count) headers.length -= 3
+  }
+
+  #container(fixed: number, long: number, length: number): void {
+    if (length < 16) this.#header(0, fixed | length, 0)
+    else if (length <= 0xffff) this.#header(0xffff, long, length)
+    else this.#header(0xffff_ffff, long + 1, length)
+  }
+  #header(placeholder: number, first: number, rest: number): void {
+    this.headers.push(this.list.length, first, rest)
+    this.list.push(placeholder)
+  }
+}
+
+/** What msgpackr's types leave out. */
+interface Msgpackr {
+  pack(value: unknown, mode: number): Uint8Array & { start: number; end: number }
+  useBuffer(buffer: Uint8Array): void
+}
+
+/** What it gives is valid until any encoder of this thread is used again, and has one free byte in front. */
+export class Encoder {
+  readonly #useRecords: boolean
+  /** Created for the first value that needs it: V8 compiles its 60 KiB of source then, on each thread. */
+  #packr: Msgpackr | undefined
+  readonly #packed: Packed = { bytes: new Uint8Array(0), start: 0, end: 0, sealed: 0 }
+
+  /** With `useRecords`, the integers from 64 to 127 take two bytes: their one-byte form is a record's header. */
+  constructor(useRecords: boolean) {
+    this.#useRecords = useRecords
+  }
+
+  tokens({ list, headers, isMarked }: Tokens): Packed {
+    const packed = this.tree(list)
+    const { bytes } = packed
+    packed.start += headerBytes(list.length) // the list's own header
+    writeHeaders(bytes, packed.start, headers)
+    if (isMarked) for (let i = MARKED_PREFIX.length; i > 0; i--) bytes[--packed.start] = MARKED_PREFIX[i - 1]!
+    return packed
+  }
+
+  /** A tree of plain data, as a decoder makes it. It must hold no object where records are in use. */
+  tree(tree: unknown): Packed {
+    const packr = (this.#packr ??= createPackr(this.#useRecords))
+    const bytes = packr.pack(tree, MODE)
+    if (bytes.length > MAX_KEPT_BYTES) packr.useBuffer(Buffer.allocUnsafeSlow(NEW_BUFFER_BYTES))
+    const packed = this.#packed
+    packed.bytes = bytes
+    packed.start = bytes.start + PREFIX_BYTES
+    packed.end = bytes.end
+    return packed
+  }
+}
+
+function createPackr(useRecords: boolean): Msgpackr {
+  const options: object = { useRecords, variableMapSize: true, useToJSON: false, moreTypes: false }
+  return new Packr(options)
+}
+
+/** Overwrites the placeholders among the tokens that start at `at`. */
+function writeHeaders(bytes: Uint8Array, at: number, headers: readonly number[]): void {
+  for (let next = 0, index = 0; next < headers.length; next += 3, index++) {
+    for (const header = headers[next]!; index < header; index++) at = tokenEnd(bytes, at)
+    const end = leafEnd(bytes, at)
+    bytes[at] = headers[next + 1]!
+    for (let rest = headers[next + 2]!, to = end - 1; to > at; rest >>>= 8) bytes[to--] = rest
+    at = end
+  }
+}
+
+function tokenEnd(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!
+  let length: number
+  if (first >> 4 === FIX_ARRAY >> 4) length = first & 15
+  else if (first === ARRAY_16) length = uint16(bytes, at + 1)
+  else if (first === ARRAY_16 + 1) length = uint32(bytes, at + 1)
+  else return leafEnd(bytes, at)
+  for (at += headerBytes(length); length > 0; length--) at = leafEnd(bytes, at)
+  return at
+}
+
+function headerBytes(length: number): number {
+  return length < 16 ? 1 : length <= 0xffff ? 3 : 5
+}
