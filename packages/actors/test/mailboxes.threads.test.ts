@@ -72,7 +72,8 @@ onBoth((the, threads) => {
       expect(error).toBeInstanceOf(MailboxFull)
       expect(error).toMatchObject({ code: 'mailbox-full', actor: ref.id, method: 'note', ran: 'no' })
       expect(error.message).toBe(
-        `${ref.id}.note: its mailbox, or the way to it, is full; wait for ref.ready(), or send less`,
+        `${ref.id}.note: its mailbox, or the way to it, is full; wait for ref.ready(), or send less. ` +
+          'In a loop of tells, write: if (i % 1000 === 0) await ref.ready(). For a larger mailbox, set mailbox.capacity',
       )
       await ref.ask.release()
       await holding

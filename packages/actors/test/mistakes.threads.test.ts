@@ -189,12 +189,12 @@ onBoth((the, threads) => {
     [
       'an option that there is none of',
       [counter, 0, { thread: 1 }],
-      "spawn: there is no 'thread'; there are on, name, pinned",
+      "spawn: there is no 'thread'; there are on, name, pinned, wait",
     ],
     [
       'a name as an option',
       [counter, 0, 'visits'],
-      "spawn: pass an object with on, name, pinned, and not the string 'visits'",
+      "spawn: pass an object with on, name, pinned, wait, and not the string 'visits'",
     ],
     ['an empty name', [counter, 0, { name: '' }], "spawn: a name is a string that is not empty, not the string ''"],
     ['a name that is none', [counter, 0, { name: 5 }], 'spawn: a name is a string that is not empty, not 5'],

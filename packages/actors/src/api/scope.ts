@@ -58,6 +58,15 @@ export interface SpawnOptions {
   /** For authors of hosts (docs/hosting.md): the routed ref that the child has as `ctx.self`. @default none */
   as?: AnyRef
 }
+/** The options of `system.spawn` for a behavior. */
+export interface RootSpawnOptions extends SpawnOptions {
+  /**
+   * With `false`, the spawn does not wait for the start, so it costs no round trip between threads. Messages wait until
+   * the actor has started. A start that fails is a `fault` event, and no rejection.
+   * @default true
+   */
+  wait?: boolean
+}
 /** The arguments of `spawn` after the behavior: the init, then the options. */
 export type SpawnArgs<Init extends unknown[], O = SpawnOptions> = [] extends Init
   ? [init?: Init[0], options?: O]

@@ -24,7 +24,7 @@ import { HostKeyRef } from '../core/actors/host-key-ref.ts'
 import { Intake } from '../core/turns/intake.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type InitOf } from '../api/behavior.ts'
-import type { Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
+import type { RootSpawnOptions, Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 
 /** A behavior together with what hosts it, such as `sharded(…)`. `system.spawn` takes it. */
@@ -40,7 +40,7 @@ export type HandleOf<T> =
       : never
 
 /** What spawning T takes besides. */
-export type SpawnOf<T> = T extends Hosted<unknown> ? [options?: SpawnOptions] : SpawnArgs<InitOf<T>>
+export type SpawnOf<T> = T extends Hosted<unknown> ? [options?: SpawnOptions] : SpawnArgs<InitOf<T>, RootSpawnOptions>
 
 /** The handle of a sharded group. It is plain data, like a ref. */
 export interface Keyed<B> {

@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { DeadReason } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
+import { MAILBOX_FULL } from '../core/actors/dead-letters.ts'
 import { Printer } from './printer.ts'
 import { behavior, createSystem, thread } from '../index.ts'
 
@@ -18,10 +19,10 @@ test('dead letters that somebody will miss: once for each actor, method and reas
     printer.print('deadLetter', letter('box#0.0.1', reason, 3))
   printer.print('deadLetter', letter('', 'full'))
   expect(lines()).toEqual([
-    '3 dead letters to box#0.0.1.put: its mailbox, or the way to it, is full; wait for ref.ready(), or send less',
+    `3 dead letters to box#0.0.1.put: ${MAILBOX_FULL}`,
     '3 dead letters to box#0.0.1.put: it has no such method',
     '3 dead letters to box#0.0.1.put: their arguments cannot be read on its thread or node; see that each codec is registered there',
-    'a dead letter to many actors: its mailbox, or the way to it, is full; wait for ref.ready(), or send less',
+    `a dead letter to many actors: ${MAILBOX_FULL}`,
   ])
 })
 
@@ -85,10 +86,7 @@ test('a program that listens hears of them, and then nothing is printed', async 
   }
   await overflow()
   await expect(ref.ask.boom()).rejects.toThrow('boom')
-  const said = [
-    `5 dead letters to ${ref.id}.put: its mailbox, or the way to it, is full; wait for ref.ready(), or send less`,
-    `fault in ${ref.id}.boom (restart):`,
-  ]
+  const said = [`5 dead letters to ${ref.id}.put: ${MAILBOX_FULL}`, `fault in ${ref.id}.boom (restart):`]
   expect(lines()).toEqual(said)
   let heard = 0
   system.on('deadLetter', ({ count }) => (heard += count))

@@ -3,13 +3,13 @@
 // Invariants: what has told its caller already (a spawn that is rejected), or follows from what the program did itself
 // (messages to an actor it has stopped), is not printed. Dead letters that somebody will miss are, but once for each
 // actor, method and reason, and only so many: whoever sends in a loop would fill the screen.
-import type { DeadLetter, DeadReason } from '../core/actors/dead-letters.ts'
+import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/dead-letters.ts'
 import { assertNever } from '../core/platform.ts'
 import type { Events } from '../api/events.ts'
 
 /** The dead letters that somebody will miss, and why. */
 const missed: Partial<Record<DeadReason, string>> = {
-  full: 'its mailbox, or the way to it, is full; wait for ref.ready(), or send less',
+  full: MAILBOX_FULL,
   unknown: 'it has no such method',
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
 }

@@ -38,6 +38,11 @@ export interface DeadLetter {
 /** What a group says of a tell that it gives up. */
 export type GivenUp = Required<Pick<DeadLetter, 'detail' | 'ran'>>
 
+/** Why a message has found no room, and what to write instead. A plain loop of tells is the usual cause. */
+export const MAILBOX_FULL =
+  'its mailbox, or the way to it, is full; wait for ref.ready(), or send less. ' +
+  'In a loop of tells, write: if (i % 1000 === 0) await ref.ready(). For a larger mailbox, set mailbox.capacity'
+
 const MOST = 1_000
 
 /** By the name of a behavior, or of what composed it: part of its definition, like its handlers. */

@@ -5,7 +5,7 @@
 // throws.
 import type { Address } from './address.ts'
 import type { Chain } from './ask.ts'
-import type { Undelivered } from './dead-letters.ts'
+import { MAILBOX_FULL, type Undelivered } from './dead-letters.ts'
 import { assertNever } from '../platform.ts'
 import {
   ActorFault,
@@ -131,7 +131,7 @@ export class Failures {
           about,
         )
       case 'full': {
-        const text = `${id}.${method}: its mailbox, or the way to it, is full; wait for ref.ready(), or send less`
+        const text = `${id}.${method}: ${MAILBOX_FULL}`
         return this.#cheaply(() => new MailboxFull(text, about))
       }
       case 'unknown':

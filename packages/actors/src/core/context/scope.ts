@@ -13,7 +13,7 @@ import { InvalidCall, SystemClosed } from '../errors.ts'
 import { refuseGoroutine } from './goroutine.ts'
 import { type HostedValue, isHosted, opened, opening } from './opening.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
-import type { SpawnOptions } from './spawn.ts'
+import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
 import { type Host, threadOf } from './thread.ts'
 import type { Place } from '../peers/places.ts'
@@ -69,9 +69,12 @@ export abstract class SystemScope extends Scope {
     if (errors.length > 1) throw new AggregateError(errors, `${errors.length} of ${all.length} actors did not move`)
   }
   /** Of a hosted behavior, it gives what its host does. */
-  async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: SpawnOptions): Promise<unknown> {
+  async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: RootSpawnOptions): Promise<unknown> {
     this.#refuseIfClosing('spawn')
     if (isHosted(what)) {
+      if (options?.wait !== undefined) {
+        throw new InvalidCall('spawn: a group, such as sharded or replicated, must be waited for; leave out wait')
+      }
       const handle = await what[opening](this, init, options)
       what[opened]?.(this, handle)
       return handle

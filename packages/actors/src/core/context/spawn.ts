@@ -25,10 +25,11 @@ import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
 import { checkStart, Running } from './goroutine-run.ts'
 import { sealed } from '../channels/value.ts'
 import { send, flush, outboxOf } from '../actors/gate.ts'
-import type { Loaded } from '../behaviors/protocol.ts'
+import type { Loaded, Protocol } from '../behaviors/protocol.ts'
 import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
 import { FIRST_FAR } from '../platform.ts'
+import { PendingStarts } from './pending-starts.ts'
 import type { ContextThread } from './thread.ts'
 
 export interface SpawnOptions {
@@ -40,7 +41,14 @@ export interface SpawnOptions {
   readonly pinned?: boolean | undefined
 }
 
+/** What a system may say besides. */
+export interface RootSpawnOptions extends SpawnOptions {
+  /** With `false`, the spawn resolves without waiting for the start. */
+  readonly wait?: boolean | undefined
+}
+
 const PARTS = ['on', 'name', 'pinned'] satisfies (keyof SpawnOptions)[]
+const ROOT_PARTS = [...PARTS, 'wait'] satisfies (keyof RootSpawnOptions)[]
 
 type Call = 'spawn' | 'go'
 
@@ -77,8 +85,10 @@ export type SpawnCall = [
 
 export class Spawning {
   readonly #core: ContextThread
+  readonly #pendingStarts: PendingStarts
   constructor(core: ContextThread) {
     this.#core = core
+    this.#pendingStarts = new PendingStarts(core)
   }
 
   /** Spawns a child of an actor; its failure is an event in the parent's name. */
@@ -118,14 +128,22 @@ export class Spawning {
   }
 
   /**
-   * Spawns an actor without a parent; resolves when it has started. `isHost`: whoever wants it goes on by itself where it
+   * Spawns an actor without a parent; resolves when it has started, unless `wait` is false.
+   * `isHost`: whoever wants it goes on by itself where it
    * is there already, or its node is lost or leaves. So nobody else is told.
    */
-  async root(known: BehaviorValue, init: unknown, options: SpawnOptions, isHost = false): Promise<Address> {
+  async root(known: BehaviorValue, init: unknown, given: RootSpawnOptions, isHost = false): Promise<Address> {
     const behavior = this.#core.upgrades.newest(known)
     try {
+      const options = withoutWait(given)
       const order: Order = { call: 'spawn', behavior, init, options, by: undefined, parent: undefined }
-      const { address, outcome } = await this.#spawnInTime(order)
+      const spawned = this.#spawnInTime(order)
+      const { address, outcome } = spawned instanceof Promise ? await spawned : spawned
+      if (given.wait === false) {
+        const room = this.#pendingStarts.add(address, outcome)
+        if (room !== undefined) await room
+        return address
+      }
       await outcome
       if (options.on === undefined) this.#core.platform.taken?.(address.home)
       return address
@@ -277,7 +295,8 @@ export class Spawning {
       checkOpen(core, call, birth)
       const loaded = Array.isArray(from)
         ? await core.upgrades.take(await nearSource(core, from[0]), protocol)
-        : await core.upgrades.load(unsealedFrom(from, cell, birth) as Source, protocol)
+        : (this.#loadedFrom(from, protocol) ??
+          (await core.upgrades.load(unsealedFrom(from, cell, birth) as Source, protocol)))
       cell.address.learn(loaded.protocol)
       cell.init = unsealedFrom(init, cell, birth)
       checkStart(call, loaded.behavior, cell.init)
@@ -287,6 +306,12 @@ export class Spawning {
       beginStopping(cell, 'faulted', failure)
     }
     return await outcome
+  }
+
+  /** The behavior, if this thread has loaded it from that module. Its actor can then start in the same slice. */
+  #loadedFrom(from: Source | Uint8Array, protocol: Protocol): Loaded | undefined {
+    const loaded = this.#core.upgrades.known(protocol)
+    return !(from instanceof Uint8Array) && loaded?.behavior[source].url === from.url ? loaded : undefined
   }
 
   /** Another thread finds a behavior by its module and name, so what is found there must be this one. */
@@ -304,6 +329,15 @@ function outcomeOf(call: Call, cell: Cell, by: Cell | undefined): Promise<unknow
   return new Promise<void>((done, failed) => {
     cell.onStart = error => (error === undefined ? done() : failed(error))
   })
+}
+
+/** The options that all spawns have. Throws InvalidCall. */
+function withoutWait(given: RootSpawnOptions): SpawnOptions {
+  checkParts('spawn', given, ROOT_PARTS)
+  if (!('wait' in given)) return given
+  const { wait, on, name, pinned } = given
+  if (wait === undefined || typeof wait === 'boolean') return { on, name, pinned }
+  throw new InvalidCall(`spawn: wait is ${inWords(wait)}; it must be true or false`)
 }
 
 /** Who says where an actor shall be means it to stay there, unless it says otherwise. */

@@ -198,12 +198,22 @@ function stopsLast({ extra }: Cell): boolean {
 
 /** The actor to stop so that this one stops without a parent that starts it again: its root, or the actor of its key. */
 function topOf(cell: Cell): Cell {
-  const parent = cell.extra?.as === undefined && cell.parent && cell.core.directory.at(cell.parent)
-  return !parent || stopsLast(parent) ? cell : topOf(parent)
+  for (let top = cell; ;) {
+    const parent = top.extra?.as === undefined && top.parent && top.core.directory.at(top.parent)
+    if (!parent || stopsLast(parent)) return top
+    top = parent
+  }
 }
 
-function treeOf(cell: Cell): Cell[] {
-  return [cell, ...(cell.extra?.children().flatMap(treeOf) ?? [])]
+/** The actor and all below it, each before its children. It does not recurse, as a tree may be deeper than the stack. */
+function treeOf(top: Cell): Cell[] {
+  const tree: Cell[] = []
+  for (const left = [top]; left.length > 0;) {
+    const cell = left.pop()!
+    tree.push(cell)
+    for (let child = cell.extra?.firstChild; child !== undefined; child = child.elder) left.push(child)
+  }
+  return tree
 }
 
 function describe({ address, extra, core }: Cell, why: CutOff['why']): CutOff {
