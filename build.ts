@@ -59,7 +59,7 @@ const output: OutputOptions = {
       { name: 'thread-options', test: /threads[\\/](compile-cache|plug-and-play)\.ts$/, priority: 1 },
       { name: 'host-threads', test: /threads[\\/](host-threads|task-worker)\.ts$/ },
       // what threads load where nodes speak over sockets, and what the first one has of it in any case
-      { name: 'path-memory', test: /paths[\\/]memory\.ts$/, priority: 2 },
+      { name: 'path-memory', test: /paths[\\/]memory\.ts$|socket-path\.ts$/, priority: 2 },
       { name: 'sockets', test: /runtime[\\/](net|paths)[\\/][\w-]+\.ts$/, minShareCount: 2 },
       // it would take the name of the entry that it is shared with
       { name: 'fields', test: /mergeable[\\/](?!index|text|travels)[\w-]+\.ts$/, minShareCount: 2 },

@@ -1,14 +1,21 @@
-// What every link promises, held over each transport: Unix sockets, TCP with TLS and without, NATS, and simulated ones.
-// (What lanes between threads promise as well is in link-ways.processes.test.ts.)
+// What every link promises, held over each transport: Unix sockets, pipes, TCP with TLS and without, NATS, and
+// simulated ones. (What lanes between threads promise as well is in link-ways.processes.test.ts.)
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Greeting } from '../../src/runtime/net/greeting.ts'
 import type { Transport } from '../../src/runtime/net/transport.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { hasNats } from '../fixtures/nats-server.ts'
 import { overNats } from './link-nats.ts'
-import { failureOf, insecure, LinkNode, secured, simulated, unix, upTo } from './link-world.ts'
+import { failureOf, insecure, LinkNode, pipes, secured, simulated, unix, upTo } from './link-world.ts'
 
-const media = [unix(), insecure(), secured(), simulated(1), ...(hasNats ? [await overNats(100)] : [])]
+const media = [
+  unix(),
+  ...(process.platform === 'linux' ? [pipes()] : []),
+  insecure(),
+  secured(),
+  simulated(1),
+  ...(hasNats ? [await overNats(100)] : []),
+]
 afterAll(async () => {
   for (const medium of media) await medium.close()
 })

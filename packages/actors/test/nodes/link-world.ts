@@ -7,6 +7,7 @@ import type { LinkFailed, LinkRefusal } from '../../src/core/links/errors.ts'
 import type { Link } from '../../src/runtime/net/link.ts'
 import { Links, type Dialed, type LinksOptions } from '../../src/runtime/net/links.ts'
 import type { GreetingFailure } from '../../src/runtime/net/greeting.ts'
+import { PipeTransport } from '../../src/runtime/net/pipe.ts'
 import type { ConnectionEnd, Transport } from '../../src/runtime/net/transport.ts'
 import { type Certificates, TcpTransport } from '../../src/runtime/net/tcp.ts'
 import { UnixTransport } from '../../src/runtime/net/unix.ts'
@@ -54,6 +55,21 @@ export function unix(): Medium {
     gone: 'absent',
     until: eventually,
     close,
+  }
+}
+
+/** What carries `unix:` addresses on Windows, on the abstract sockets of Linux in place of named pipes. */
+export function pipes(): Medium {
+  const folder = mkdtempSync(join(tmpdir(), 'troupe-'))
+  return {
+    name: 'pipes',
+    by: 'user',
+    transport: () => new PipeTransport({ keyFile: join(folder, 'key'), namespace: '\0' }),
+    address: node => `unix:${folder}/${node}`,
+    nowhere: '',
+    gone: 'absent',
+    until: eventually,
+    close: () => rmSync(folder, { recursive: true }),
   }
 }
 

@@ -32,7 +32,7 @@ import { SharedMemory } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { TcpTransport } from '../net/tcp.ts'
 import type { Carrier, CarrierModule } from '../net/transport.ts'
-import { UnixTransport } from '../net/unix.ts'
+import { localTransport } from '../net/local.ts'
 import type { SystemParts } from '../threads/system-parts.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 
@@ -172,9 +172,7 @@ class HubThread {
     }
     return new Links({
       self: { cluster, name, incarnation },
-      transports: this.#carrier
-        ? [this.#carrier]
-        : [new UnixTransport(), ...(this.#tcp === undefined ? [] : [this.#tcp])],
+      transports: this.#carrier ? [this.#carrier] : [localTransport(), ...(this.#tcp === undefined ? [] : [this.#tcp])],
       secret,
       lineage: () => this.#lineage.value,
       events: {
@@ -348,7 +346,8 @@ class HubThread {
     await this.#carrier?.close()
     this.#lanes.end()
     this.#loop.close()
-    parentPort!.close()
+    parentPort!.unref()
+    parentPort!.close?.() // Deno has no such method
   }
 }
 

@@ -14,11 +14,9 @@ import { dirname, join, resolve } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from './transport.ts'
 import { NO_EVENTS, SOCKET_ROOM, SocketConnection } from './socket.ts'
+import { fitsSocket, GUARD_SUFFIX, MAX_SOCKET_PATH_BYTES, pathsBoundFor } from './socket-path.ts'
 
-/** What a sockaddr has room for, with the zero at its end. */
-const LONGEST = process.platform === 'linux' ? 107 : 103
-/** Beside a socket while its predecessor is taken away; 200 looks 10 ms apart. */
-const GUARD = '.new'
+/** Tries to get the guard of a socket, 10 ms apart. */
 const GUARD_ATTEMPTS = 200
 /** ms between two looks whether a socket has its name yet; and after which it is made to look used. */
 const LOOK = 1_000
@@ -47,8 +45,7 @@ export class UnixTransport implements Transport {
     const path = pathOf(address)
     const folder = dirname(path)
     await makeFolder(folder)
-    assertShort(join(folder, '.12345678', 's'), address)
-    assertShort(path + GUARD, address)
+    for (const bound of pathsBoundFor(path)) assertShort(bound, address)
     const listener = new UnixListener(path, () => {
       const server = createServer({ highWaterMark: SOCKET_ROOM }, socket => {
         accept(new SocketConnection(socket, NO_EVENTS, USER))
@@ -162,10 +159,9 @@ function isStrangeFolder(path: string): boolean {
 }
 
 function assertShort(path: string, address: string): void {
-  const length = Buffer.byteLength(path)
-  if (length <= LONGEST) return
+  if (fitsSocket(path)) return
   throw new InvalidCall(
-    `"${address}" is too long for a Unix socket: ${path} has ${length} bytes, and the system takes ${LONGEST}; use a shorter folder`,
+    `"${address}" is too long for a Unix socket: ${path} has ${Buffer.byteLength(path)} bytes, and the system takes ${MAX_SOCKET_PATH_BYTES}; use a shorter folder`,
   )
 }
 
@@ -198,7 +194,7 @@ async function linked(socket: string, path: string): Promise<boolean> {
  * Does it while no other process does the same for this path. The guard is a socket too, so it ends with its process.
  */
 async function guarded<T>(path: string, action: () => Promise<T>): Promise<T> {
-  const guard = `${path}${GUARD}`
+  const guard = `${path}${GUARD_SUFFIX}`
   for (let attempt = 0; attempt < GUARD_ATTEMPTS; attempt++) {
     const server = createServer(socket => socket.destroy())
     try {

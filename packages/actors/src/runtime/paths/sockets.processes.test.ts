@@ -5,6 +5,7 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { MAX_SOCKET_PATH_BYTES } from '../net/socket-path.ts'
 import { PathSockets } from './sockets.ts'
 
 let folder: string
@@ -63,4 +64,13 @@ test('its folder is made for this user alone; where none can be, or its path is 
   writeFileSync(join(folder, 'file'), '')
   for (const path of ['file/a', 'x'.repeat(200)])
     expect(await new PathSockets(join(folder, path), 1).listen(() => {})).toBeUndefined()
+})
+
+test('threads can listen beside a node with the longest path, also for a second node of that name', async () => {
+  const node = join(folder, 'n').padEnd(MAX_SOCKET_PATH_BYTES - 4, 'n')
+  const all = [1, 1, 1_000].map(thread => new PathSockets(node, thread))
+  const paths = new Set<string>()
+  for (const sockets of all) paths.add((await sockets.listen(() => {}))!.slice('unix:'.length))
+  expect([...paths].map(path => lstatSync(path).isSocket())).toEqual([true, true, true])
+  for (const sockets of all) sockets.close()
 })

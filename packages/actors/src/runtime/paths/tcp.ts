@@ -6,29 +6,19 @@
 // Nothing here keeps a process alive. Where nobody can listen, or connect, all goes by the hubs.
 import { randomBytes } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
-import type { SecureContextOptions, Server, TLSSocket } from 'node:tls'
+import type { Server } from 'node:tls'
 import { InvalidCall } from '../../core/errors.ts'
 import type { TcpReach } from '../../core/peers/node-settings.ts'
-import { NO_EVENTS, SOCKET_ROOM, SocketConnection } from '../net/socket.ts'
+import { connectWithKey, serverWithKey } from '../net/shared-key.ts'
+import { NO_EVENTS, SocketConnection } from '../net/socket.ts'
 import type { Connection, ConnectionEvents } from '../net/transport.ts'
 
-/** The one cipher of TLS 1.3 that all have for this. Without an authority no certificate is any good. */
-const SEALED: SecureContextOptions = {
-  minVersion: 'TLSv1.3',
-  ciphers: 'TLS_AES_128_GCM_SHA256',
-  ecdhCurve: 'X25519',
-  ca: [],
-}
-const IDENTITY = 'troupe'
 const SECRET = 32
 const MEMBER = { by: 'nobody', names: [] } as const
 /** ms that a stranger has for TLS; and connections at a time, those of strangers included. */
 const HANDSHAKE = 5_000
 const MOST = 128
 const LAST_PORT = 65_535
-
-/** Loaded by those alone who need it: each thread of each node loads this file. */
-const tls = (): ReturnType<typeof process.getBuiltinModule<'node:tls'>> => process.getBuiltinModule('node:tls')
 
 export class TcpPaths {
   readonly #reach: TcpReach | undefined
@@ -44,12 +34,10 @@ export class TcpPaths {
     if (this.#reach === undefined) return undefined
     const { host, port, told } = this.#reach
     const secret = randomBytes(SECRET)
-    const options = { ...SEALED, pskCallback: () => secret, handshakeTimeout: HANDSHAKE, noDelay: true }
-    const server = tls().createServer({ ...options, highWaterMark: SOCKET_ROOM }, socket => {
+    const server = serverWithKey(secret, { handshakeTimeout: HANDSHAKE, noDelay: true }, socket => {
       accept(new SocketConnection(socket, NO_EVENTS, MEMBER).unref())
     })
     server.maxConnections = MOST
-    server.on('tlsClientError', (_, socket) => socket.destroy())
     this.#server = server.unref()
     const own = port === 0 ? 0 : port + this.#seat
     let failure = await listening(server, host, own > LAST_PORT ? 0 : own)
@@ -67,13 +55,7 @@ export class TcpPaths {
     const [, host, port, secret] = /^tcp:\/\/([^/#]+):(\d{1,5})#([\da-f]{64})$/.exec(address) ?? []
     if (secret === undefined || Number(port) > LAST_PORT)
       throw new InvalidCall('this is no address of a thread over TCP')
-    const socket: TLSSocket = tls().connect({
-      ...SEALED,
-      ...{ host: bare(host!), port: Number(port), highWaterMark: SOCKET_ROOM },
-      pskCallback: () => ({ identity: IDENTITY, psk: Buffer.from(secret, 'hex') }),
-      // asked only where the other side has shown one, in place of the secret
-      checkServerIdentity: () => new Error('whoever listens there does not know the secret'),
-    })
+    const socket = connectWithKey(Buffer.from(secret, 'hex'), { host: bare(host!), port: Number(port) })
     socket.setNoDelay(true)
     const connection = new SocketConnection(socket, events, MEMBER).unref()
     socket.once('secureConnect', () => connection.events.opened())

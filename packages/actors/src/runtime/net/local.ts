@@ -1,0 +1,16 @@
+// Chooses what carries `unix:` addresses on this operating system: Unix sockets, or named pipes on Windows.
+//
+// Invariant: both let only processes of the same user talk, and both tell a node that has ended from one that is absent.
+import { join } from 'node:path'
+import { PipeTransport } from './pipe.ts'
+import { profileFolder } from './socket-path.ts'
+import type { Transport } from './transport.ts'
+import { UnixTransport } from './unix.ts'
+
+export function localTransport(): Transport {
+  return process.platform === 'win32' ? windowsPipes({ unref: false }) : new UnixTransport()
+}
+
+export function windowsPipes({ unref }: { readonly unref: boolean }): PipeTransport {
+  return new PipeTransport({ keyFile: join(profileFolder(), 'key'), namespace: '\\\\.\\pipe\\', unref })
+}

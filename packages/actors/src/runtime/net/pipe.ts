@@ -1,0 +1,150 @@
+// `unix:` addresses on Windows, where Node.js has named pipes in place of Unix sockets. Invariants:
+// - Only processes of the same user can talk, in both directions. Any user can open a pipe or create one of any name,
+//   and Node.js cannot restrict that. So both sides prove by TLS that they have the user's key (user-key.ts).
+// - The name of the pipe and its TLS key follow from the user's key and the path. The system gives a name to one process
+//   at a time, and frees it when that process ends.
+// - A file at the path holds the name of the pipe while a node listens, and stays if the process is killed. As with a
+//   Unix socket, only that file proves that a node has ended. Without it, the node may run on another machine.
+import { createHmac } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { connect, type Server, type Socket } from 'node:net'
+import { dirname, resolve } from 'node:path'
+import { InvalidCall, words } from '../../core/errors.ts'
+import { connectWithKey, serverWithKey } from './shared-key.ts'
+import { NO_EVENTS, SocketConnection } from './socket.ts'
+import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from './transport.ts'
+import { userKey } from './user-key.ts'
+
+const USER = { by: 'user', names: [] } as const
+/** The content of a marker file. It is empty if its process was killed while it wrote. */
+const MARKER = /^(troupe-[\da-f]{64})?$/
+const MAX_MARKER_BYTES = 71
+
+export interface PipeOptions {
+  /** The file with the user's key. */
+  readonly keyFile: string
+  /** What the names of pipes begin with. Tests on Linux use its abstract sockets, which are just as open to all. */
+  readonly namespace: string
+  /** Whether listeners and the connections that they accept let the process end. */
+  readonly unref?: boolean
+}
+
+interface Pipe {
+  /** The marker file. */
+  readonly path: string
+  readonly name: string
+  /** The name within its namespace, as Node.js takes it. */
+  readonly endpoint: string
+  readonly key: Buffer
+}
+
+export class PipeTransport implements Transport {
+  readonly scheme = 'unix'
+  readonly #options: PipeOptions
+  #userKey: Buffer | undefined
+
+  constructor(options: PipeOptions) {
+    this.#options = options
+  }
+
+  async listen(address: string, accept: Accept, limits: ListenLimits): Promise<Listener> {
+    const pipe = this.#pipeOf(address)
+    // Windows refuses a name that is taken, but Wine does not
+    if (await isListening(pipe)) throw inUse(pipe.path)
+    const server = this.#createServer(pipe, accept, limits)
+    try {
+      await once(server.listen({ path: pipe.endpoint }), 'listening')
+      writeMarker(pipe)
+    } catch (error) {
+      server.close()
+      throw listenError(pipe.path, error)
+    }
+    return {
+      address: `unix:${pipe.path}`,
+      async close(): Promise<void> {
+        try {
+          // before the pipe is free, or this could remove the marker of the next process
+          if (server.listening && markerAt(pipe.path) === pipe.name) rmSync(pipe.path, { force: true })
+        } catch {
+          // a virus scanner may have the file open; the next listener replaces it
+        }
+        server.close()
+      },
+    }
+  }
+
+  connect(address: string, events: ConnectionEvents): SocketConnection {
+    const pipe = this.#pipeOf(address)
+    const socket = connectWithKey(pipe.key, { path: pipe.endpoint })
+    // the connection reads the error after this listener has translated it to what a Unix socket reports
+    socket.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') return
+      error.code = markerAt(pipe.path) === pipe.name ? 'ECONNREFUSED' : 'ENOENT'
+      error.message = `connect ${error.code} ${pipe.path}`
+    })
+    const connection = new SocketConnection(socket, events, USER)
+    socket.once('secureConnect', () => connection.events.opened())
+    return connection
+  }
+
+  #createServer({ key }: Pipe, accept: Accept, limits: ListenLimits): Server {
+    const server = serverWithKey(key, { handshakeTimeout: limits.handshake }, socket => {
+      accept(new SocketConnection(socket, NO_EVENTS, USER))
+    })
+    server.maxConnections = limits.connections
+    server.on('error', () => {}) // a failed accept costs one connection, which its dialer retries
+    if (this.#options.unref === true) server.unref().on('connection', (socket: Socket) => socket.unref())
+    return server
+  }
+
+  #pipeOf(address: string): Pipe {
+    const given = address.slice('unix:'.length)
+    if (given === '' || given.includes('\0'))
+      throw new InvalidCall(`"${address}" names no socket: write unix:/path/to/socket`)
+    const path = resolve(given)
+    const secret = (this.#userKey ??= userKey(this.#options.keyFile))
+    // Windows ignores case in paths
+    const derive = (use: string): Buffer => createHmac('sha256', secret).update(`${use}:${path.toLowerCase()}`).digest()
+    const name = `troupe-${derive('name').toString('hex')}`
+    return { path, name, endpoint: this.#options.namespace + name, key: derive('key') }
+  }
+}
+
+function isListening({ endpoint }: Pipe): Promise<boolean> {
+  const probe = connect({ path: endpoint })
+  return once(probe, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => probe.destroy())
+}
+
+/** The name in the marker file at `path`. Undefined if there is no such file, or something else. */
+function markerAt(path: string): string | undefined {
+  try {
+    const stat = statSync(path)
+    return stat.isFile() && stat.size <= MAX_MARKER_BYTES ? MARKER.exec(readFileSync(path, 'latin1'))?.[0] : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function writeMarker({ path, name }: Pipe): void {
+  const folder = dirname(path)
+  // Windows refuses to create the root of a drive, even if it exists
+  if (statSync(folder, { throwIfNoEntry: false }) === undefined) mkdirSync(folder, { recursive: true })
+  if (statSync(path, { throwIfNoEntry: false }) !== undefined && markerAt(path) === undefined)
+    throw new InvalidCall(`${path} exists and is not a socket: remove it, or give this node another path`)
+  writeFileSync(path, name)
+}
+
+function listenError(path: string, cause: unknown): InvalidCall {
+  if (cause instanceof InvalidCall) return cause
+  if ((cause as NodeJS.ErrnoException).code === 'EADDRINUSE') return inUse(path)
+  return new InvalidCall(`${path} cannot be created (${words(cause)}): give node: { listen } another path`, { cause })
+}
+function inUse(path: string): InvalidCall {
+  return new InvalidCall(`${path} is in use: another process listens there; close it, or give this node another path`)
+}

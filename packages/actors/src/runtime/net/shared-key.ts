@@ -1,0 +1,36 @@
+// TLS 1.3 with a pre-shared key, for connections whose two sides have no certificates.
+//
+// Invariant: a peer without the key gets no further than the first message of TLS, as client or as server. A
+// certificate does not help it.
+import type { ConnectionOptions, SecureContextOptions, Server, TlsOptions, TLSSocket } from 'node:tls'
+import { SOCKET_ROOM } from './socket.ts'
+
+/** The one cipher of TLS 1.3 that all have for this. Without an authority no certificate is valid. */
+const CONTEXT: SecureContextOptions = {
+  minVersion: 'TLSv1.3',
+  ciphers: 'TLS_AES_128_GCM_SHA256',
+  ecdhCurve: 'X25519',
+  ca: [],
+}
+const IDENTITY = 'troupe'
+
+/** Loaded on demand, because each thread of each node loads this file. */
+const tls = (): ReturnType<typeof process.getBuiltinModule<'node:tls'>> => process.getBuiltinModule('node:tls')
+
+/** A server that calls `accept` only for clients that have the key. */
+export function serverWithKey(key: Buffer, options: TlsOptions, accept: (socket: TLSSocket) => void): Server {
+  return tls()
+    .createServer({ ...CONTEXT, ...options, highWaterMark: SOCKET_ROOM, pskCallback: () => key }, accept)
+    .on('tlsClientError', (_, socket) => socket.destroy())
+}
+
+/** The socket emits `secureConnect` only if the server has the key. */
+export function connectWithKey(key: Buffer, target: Pick<ConnectionOptions, 'host' | 'port' | 'path'>): TLSSocket {
+  return tls().connect({
+    ...CONTEXT,
+    ...{ ...target, highWaterMark: SOCKET_ROOM },
+    pskCallback: () => ({ identity: IDENTITY, psk: key }),
+    // called only if the server has shown a certificate in place of the key
+    checkServerIdentity: () => new Error('whoever listens there does not know the secret'),
+  })
+}

@@ -1,0 +1,40 @@
+// Named pipes for paths on Windows: what sockets.ts does with Unix sockets.
+//
+// Invariants: only processes of the same user can talk (runtime/net/pipe.ts). Two nodes of one name may run here, in
+// different clusters: neither takes the other's pipes. Nothing here keeps a process alive. If no pipe can be created,
+// messages to this thread go by the hubs.
+import { randomBytes } from 'node:crypto'
+import type { PipeTransport } from '../net/pipe.ts'
+import type { Connection, ConnectionEvents, Listener, ListenLimits } from '../net/transport.ts'
+
+const LIMITS: ListenLimits = { connections: 1_024, unknown: 1_024, handshake: 5_000 }
+
+export class PathPipes {
+  readonly #transport: PipeTransport
+  readonly #address: string
+  #listener: Listener | undefined
+  #isClosed = false
+
+  /** `node`: the path of the node's own socket. The transport must have the option `unref`. */
+  constructor(transport: PipeTransport, node: string, thread: number) {
+    this.#transport = transport
+    this.#address = `unix:${node}~${thread}` // no node's name has a ~
+  }
+
+  async listen(accept: (connection: Connection) => void): Promise<string | undefined> {
+    const listen = (address: string): Promise<Listener> => this.#transport.listen(address, accept, LIMITS)
+    this.#listener = await listen(this.#address)
+      .catch(() => listen(`${this.#address}~${randomBytes(4).toString('hex')}`))
+      .catch(() => undefined)
+    if (this.#isClosed) this.close()
+    return this.#listener?.address
+  }
+  connect(address: string, events: ConnectionEvents): Connection {
+    return this.#transport.connect(address, events).unref()
+  }
+  close(): void {
+    this.#isClosed = true
+    void this.#listener?.close()
+    this.#listener = undefined
+  }
+}
