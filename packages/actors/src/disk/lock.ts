@@ -10,7 +10,7 @@
 // found its own mark is there for the next one, and nothing that it stores later is acknowledged.
 import { randomBytes } from 'node:crypto'
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, toNamespacedPath } from 'node:path'
 import { StoreError } from './store-error.ts'
 
 const BUSY = 5
@@ -19,12 +19,15 @@ const BUSY = 5
 export async function lockDirectory(directory: string): Promise<() => void> {
   // only here, as Node.js 24 warns of it, and most of this package needs no disk
   const { DatabaseSync } = await import('node:sqlite')
-  const database = new DatabaseSync(join(directory, 'lock'), { timeout: 0 })
+  // on Windows, SQLite opens a path of more than 260 characters only in this form
+  const database = new DatabaseSync(toNamespacedPath(join(directory, 'lock')), { timeout: 0 })
   try {
     database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
   } catch (error) {
     database.close()
-    if ((error as { errcode?: number }).errcode !== BUSY) throw error
+    const { errcode, message } = error as Error & { errcode?: number }
+    // Deno gives only the message
+    if (errcode !== BUSY && message !== 'database is locked') throw error
     throw new StoreError(
       'in-use',
       `the store in ${directory} is open already, in this process or another one: give each node a directory of its own, or end the other one first`,

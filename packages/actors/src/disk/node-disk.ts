@@ -70,7 +70,8 @@ export class NodeDisk implements Disk {
 export function makeDirectory(path: string): void {
   const directory = resolve(path)
   const first = mkdirSync(directory, { recursive: true })
-  if (first === undefined) return
+  // Windows syncs no directory, and spells `first` in a form that the loop would never reach
+  if (first === undefined || process.platform === 'win32') return
   for (let made = directory; ; made = dirname(made)) {
     syncDirectory(dirname(made))
     if (made === resolve(first)) return

@@ -69,6 +69,7 @@ export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.
 export { HOST_KEY } from '../core/actors/host-key-ref.ts'
 export { packStored } from '../disk/batch.ts'
 export type { Disk, DiskFile } from '../disk/disk.ts'
+export { namedFolder } from '../disk/named-folder.ts'
 export { makeDirectory, syncDirectory } from '../disk/node-disk.ts'
 export { openStore, type StoreKind } from '../disk/open-store.ts'
 export { type PendingRecovery, pendingRecovery } from '../disk/pending-recovery.ts'

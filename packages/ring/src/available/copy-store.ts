@@ -5,7 +5,16 @@
 // what is in front of that counts, as if an older disk had been put back: the protocol can deal with that. The next
 // thing to be written then takes the place of all of it.
 import type { Context } from '@troupe/actors'
-import { openStore, seal, sealedFrom, type Store, StoreError, surroundings, unseal } from '@troupe/actors/hosting'
+import {
+  namedFolder,
+  openStore,
+  seal,
+  sealedFrom,
+  type Store,
+  StoreError,
+  surroundings,
+  unseal,
+} from '@troupe/actors/hosting'
 import type { Entry, Saved, Snapshot } from '../copies/journal.ts'
 import type { MemberTable } from '../copies/members.ts'
 
@@ -38,7 +47,7 @@ export class CopyStore {
   static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<CopyStore> {
     const { dataDir } = surroundings(by)
     if (!isDurable || dataDir === undefined) return new CopyStore(by, undefined, failed)
-    const folder = `${dataDir}/available/${encodeURIComponent(group)}`
+    const folder = namedFolder(`${dataDir}/available`, group)
     return new CopyStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed)
   }
   /** The shards that have something here. */

@@ -6,9 +6,10 @@
 // Invariants: the file is whole at any time, as it is replaced by another one. Those that have left are not in it;
 // those that are down are, as they may come back. A later release may add fields; what stands here keeps its meaning.
 import { readFileSync } from 'node:fs'
-import { mkdir, open, rename } from 'node:fs/promises'
+import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
+import { replaceFile } from './replace-file.ts'
 
 /** The last ones that were up. */
 const MOST = 32
@@ -77,7 +78,7 @@ export class KnownNodes {
     } finally {
       await file.close()
     }
-    await rename(next, this.#file)
+    await replaceFile(next, this.#file)
   }
 }
 

@@ -1,0 +1,41 @@
+// A folder for something that users name, such as a group.
+//
+// Invariants: two names never share a folder, even if the file system ignores case, as those of Windows and macOS do.
+// Any name works, also one that the file system refuses. A folder is found by its exact spelling, so a `dataDir` that
+// was written on one operating system opens on another.
+import { hash } from 'node:crypto'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { makeDirectory } from './node-disk.ts'
+
+/** Names that only some programs on Windows can open: those of devices, and those that end in a dot. */
+const AWKWARD_ON_WINDOWS = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|\.$/i
+/** What systems answer to a name that is too long, or has a character that they forbid. */
+const REFUSED_NAME_CODES = new Set(['ENAMETOOLONG', 'EINVAL', 'ENOENT'])
+
+/**
+ * Creates or finds the folder for `name` in `parent`, and returns its path. The folder has that name, URL-encoded, if
+ * the file system allows it. Otherwise it has a hash of the name.
+ */
+export function namedFolder(parent: string, name: string): string {
+  const readable = encodeURIComponent(name)
+  // no listing has these two, and stores of such names exist where they lead
+  if (readable === '.' || readable === '..') return join(parent, readable)
+  const hashed = `%-${hash('sha256', name).slice(0, 32)}` // no encoded name begins so
+  makeDirectory(parent)
+  const exists = (entry: string): boolean => readdirSync(parent).includes(entry)
+  if (exists(hashed)) return join(parent, hashed)
+  if (process.platform !== 'win32' || !AWKWARD_ON_WINDOWS.test(readable)) makeIfAllowed(join(parent, readable))
+  const folder = join(parent, exists(readable) ? readable : hashed)
+  makeDirectory(folder)
+  return folder
+}
+
+/** Does nothing if the name is refused, or if a folder differs from it only in case. */
+function makeIfAllowed(folder: string): void {
+  try {
+    makeDirectory(folder)
+  } catch (error) {
+    if (!REFUSED_NAME_CODES.has((error as NodeJS.ErrnoException).code ?? '')) throw error
+  }
+}
