@@ -4,6 +4,7 @@
 // Invariants: a set-up that can work runs the README's first program, or a program of programs/ that says the same in
 // the form that the set-up needs. One that cannot ends at once, with a text that names what to write. A row that waits
 // for ever fails.
+import { guides } from './guides.ts'
 
 export interface SetUp {
   readonly name: string
@@ -11,6 +12,10 @@ export interface SetUp {
   readonly smoke?: true
   /** The version of Node.js, from npm; the workspace's own by default. */
   readonly node?: string
+  /** Its `node` is Node.js 22 for Windows, under Wine. It runs only if it is asked for. */
+  readonly windows?: true
+  /** The page whose first program it runs, in place of README.md. */
+  readonly page?: string
   /** npm packages beside Troupe's; `usual` by default, so that most set-ups share one installation. */
   readonly install?: readonly string[]
   /** `type` in package.json; 'module' by default, as the README asks for. */
@@ -79,6 +84,34 @@ const NODE_PRINTS = 'sum: 2 square: 9\nblocked'
 const NODE_FILES = { ...COUNTER, 'node.js': 'node.js' }
 const NO_HOME = { HOME: undefined, XDG_RUNTIME_DIR: undefined }
 
+const METRICS = [
+  '@opentelemetry/api@1.10.0',
+  '@opentelemetry/sdk-metrics@3.1.2',
+  '@opentelemetry/exporter-prometheus@0.302.0',
+]
+const OPTIONAL = [...METRICS, 'ws@8.23.4', 'zod@4.6.7']
+
+/** What depends on the operating system and the runtime: threads, the disk, and sockets between processes. */
+function onPlatform(name: string, command: string, shared: Partial<SetUp> = {}): SetUp[] {
+  const rows: SetUp[] = [
+    { name: `${name}-readme`, run: `${command} first.ts` },
+    { name: `${name}-threads`, files: NODE_FILES, run: `${command} node.js`, prints: NODE_PRINTS },
+    {
+      name: `${name}-disk`,
+      files: { ...COUNTER, 'disk.js': 'disk.js' },
+      run: `${command} disk.js`,
+      prints: '1 1 2 3 4\n2 2 4 6 8\nin-use\n2 2 4 6 8',
+    },
+    {
+      name: `${name}-two-nodes`,
+      files: { ...COUNTER, 'two-nodes.js': 'two-nodes.js' },
+      run: `${command} two-nodes.js`,
+      prints: /^taken: true\nmoved: 2\nthreads are connected\ndown: .*nobody answers there.*\nback: 5\n$/,
+    },
+  ]
+  return rows.map(row => ({ ...row, ...shared, install: [...OPTIONAL, ...(shared.install ?? [])] }))
+}
+
 export const setups: readonly SetUp[] = [
   // Node.js
   { name: 'node', smoke: true, run: 'node first.js' },
@@ -109,6 +142,20 @@ export const setups: readonly SetUp[] = [
     run: 'node main.js',
     fails: /main\.js has not finished loading on another thread within 60 s: an await at its top level/,
   },
+
+  ...guides.map(({ name, page }) => ({
+    name: `node-22-${name}`,
+    page,
+    node: '22',
+    install: OPTIONAL,
+    run: 'node first.ts',
+  })),
+
+  // Operating systems, and other runtimes
+  ...onPlatform('linux', 'node'),
+  ...onPlatform('windows', 'node', { windows: true }),
+  ...onPlatform('bun', 'bun', { install: ['bun@1.5.0'], env: { DO_NOT_TRACK: '1' } }),
+  ...onPlatform('deno', 'deno run --allow-all', { install: ['deno@2.9.6'], env: { DENO_NO_UPDATE_CHECK: '1' } }),
 
   // TypeScript
   { name: 'tsx', smoke: true, run: 'tsx first.ts' },

@@ -156,5 +156,7 @@ function waitsForEver(url: string): BehaviorUnavailable {
 }
 
 function file(url: string): string {
-  return url.startsWith('file:') ? decodeURIComponent(new URL(url).pathname) : url
+  if (!url.startsWith('file:')) return url
+  // a URL has a slash in front of a drive letter
+  return decodeURIComponent(new URL(url).pathname).replace(/^\/(?=[A-Za-z]:\/)/, '')
 }
