@@ -106,7 +106,8 @@ function onPlatform(name: string, command: string, shared: Partial<SetUp> = {}):
       name: `${name}-two-nodes`,
       files: { ...COUNTER, 'two-nodes.js': 'two-nodes.js' },
       run: `${command} two-nodes.js`,
-      prints: /^taken: true\nmoved: 2\nthreads are connected\ndown: .*nobody answers there.*\nback: 5\n$/,
+      prints:
+        /^taken: true\nmoved: 2\nthreads are connected\ndown: .*nobody answers there.*\nback: 3000000\nafter it has left: 3000001\n$/,
     },
   ]
   return rows.map(row => ({ ...row, ...shared, install: [...OPTIONAL, ...(shared.install ?? [])] }))

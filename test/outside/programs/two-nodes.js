@@ -1,6 +1,7 @@
 // Two processes in one cluster, with the default `listen` and the longest names. An actor moves from one to the other,
-// their threads open a connection of their own, and the second process is killed and started again.
+// their threads open a connection of their own, and the second process is killed, started again, and leaves.
 import { fork } from 'node:child_process'
+import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { createSystem, node } from '@troupe/actors'
 import { prometheus } from '@troupe/actors/metrics'
@@ -20,7 +21,7 @@ const secondIs = state =>
 async function startSecond() {
   const up = secondIs('up')
   const child = fork(fileURLToPath(import.meta.url), [SECOND, cluster])
-  child.once('exit', () => child.killed || process.exit(1))
+  child.once('exit', code => child.killed || code === 0 || process.exit(1))
   await up
   return child
 }
@@ -43,7 +44,17 @@ if (name === FIRST) {
   console.log('down:', (await down).why)
 
   second = await startSecond()
-  console.log('back:', await (await system.spawn(counter, undefined, { on: node(SECOND) })).ask.add(5))
-  second.kill('SIGKILL')
+  const again = await system.spawn(counter, undefined, { on: node(SECOND) })
+  // more than any buffer on the way holds
+  console.log('back:', (await again.ask.add('x'.repeat(2_999_999))).length)
+
+  const left = secondIs('left')
+  second.send('leave')
+  await left
+  console.log('after it has left:', (await again.ask.add('x')).length)
   await system.close()
+} else {
+  await once(process, 'message')
+  await system.leave()
+  process.disconnect()
 }
