@@ -5,7 +5,7 @@
 // Invariant: whatever a test starts, threads and processes, runs on the same files as itself, as Node.js is told by
 // conditions of `exports` (package.json). As a global setup of Vitest, this builds them.
 import { existsSync, globSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join, posix, sep } from 'node:path'
 import { ACTORS, buildOnce, OTHERS } from './build-once.ts'
 import { compile, root } from './run.ts'
 
@@ -16,7 +16,7 @@ function loadedBy(file: string): string[] {
   if (known !== undefined) return known
   const text = readFileSync(join(root, file), 'utf8')
   const named = text.matchAll(/^(?:import|export) (?!type )[^'"`;=]*'(\.[^']+\.ts)'|\bimport\('(\.[^']+\.ts)'\)/gm)
-  const paths = [...named].map(([, always, later]) => join(dirname(file), (always ?? later)!))
+  const paths = [...named].map(([, always, later]) => posix.join(posix.dirname(file), (always ?? later)!))
   const files = paths.filter(path => existsSync(join(root, path))) // an import in a string may name no file
   loaded.set(file, files)
   return files
@@ -35,7 +35,9 @@ function insideOf(file: string): string | undefined {
   return sources.includes('actors') ? 'actors' : sources[0]
 }
 
-const tests = globSync('{packages,apps,test,bench}/**/*.test.ts', { cwd: root, exclude: ['**/node_modules'] })
+const found = globSync('{packages,apps,test,bench}/**/*.test.ts', { cwd: root, exclude: ['**/node_modules'] })
+/** With `/` on Windows, too: the patterns here and those of Vitest expect it. */
+const tests = found.map(file => file.replaceAll(sep, '/'))
 const by = Map.groupBy(tests, file => {
   const inside = insideOf(file)
   return inside === undefined || inside === 'actors' ? inside : 'others'

@@ -4,7 +4,7 @@
 // Invariants: no address is written down in this repository. It is $REPOSITORY, or that of git's `origin`; without one
 // of them, nothing is published.
 import { execFileSync } from 'node:child_process'
-import { dirname, relative } from 'node:path'
+import { dirname, relative, sep } from 'node:path'
 
 /**
  * `https://host/path` of a repository, whichever way git names it; undefined for a folder.
@@ -34,7 +34,7 @@ export const hooks = {
         'the packages have to say where they come from: set REPOSITORY to the public address of this repository',
       )
     }
-    const directory = relative(dirname(import.meta.dirname), folder)
+    const directory = relative(dirname(import.meta.dirname), folder).replaceAll(sep, '/')
     return {
       ...manifest,
       homepage: `${page}/tree/HEAD/${directory}#readme`,

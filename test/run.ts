@@ -2,7 +2,7 @@
 // Node.js (the one that runs the tests). What a command prints is kept apart from what it complains about; a failing
 // one rejects with both, so that a red test shows what the command said.
 import { execFile } from 'node:child_process'
-import { dirname, join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 
 /** The repository. */
 export const root = dirname(import.meta.dirname)
@@ -28,7 +28,7 @@ export function run(command: string, args: string[], { cwd, timeout = 60_000, en
       ([name]) => !/^(pnpm_|npm_(?!config_)|VITEST|FORCE_COLOR|NODE_OPTIONS|NODE_ENV)/i.test(name),
     ),
   )
-  env['PATH'] = `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`
+  env['PATH'] = `${join(root, 'node_modules/.bin')}${delimiter}${process.env['PATH']}`
   env['NO_COLOR'] = '1'
   for (const [name, value] of Object.entries(more)) {
     if (value === undefined) delete env[name]

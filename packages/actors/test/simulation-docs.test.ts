@@ -1,6 +1,7 @@
 // The code of docs/testing.md, as it stands: each fence of TypeScript is a test file, whose tests run here.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { afterAll, describe, expect, test } from 'vitest'
 
 const text = readFileSync(new URL('../../../docs/testing.md', import.meta.url), 'utf8')
@@ -12,5 +13,5 @@ test('docs/testing.md has code', () => expect(fences.length).toBeGreaterThan(1))
 for (const [i, code] of fences.entries()) {
   const file = join(folder, `fence-${i}.ts`)
   writeFileSync(file, code)
-  describe(`its fence ${i + 1}`, async () => void (await import(file)))
+  describe(`its fence ${i + 1}`, async () => void (await import(pathToFileURL(file).href)))
 }
