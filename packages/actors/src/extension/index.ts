@@ -59,6 +59,7 @@ export {
 } from './routing.ts'
 export type { CallKey, Site } from './routing.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
+export { handOver } from './hand-over.ts'
 export { deadLetter } from './dead-letter.ts'
 export { perThread } from './per-thread.ts'
 export { answersCensus, CENSUS, type CensusQuestion } from './census.ts'

@@ -20,6 +20,7 @@ import {
   composed,
   expendable,
   FLUSH,
+  handOver,
   isGone,
   isHosted,
   isWorking,
@@ -114,9 +115,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   },
   handlers: {
     route: (ctx, key, method, ...args) =>
-      method === FLUSH
-        ? undefined
-        : send(ctx, inner, settings, key, ({ child }) => ctx.forward(child, method, ...args)),
+      method === FLUSH ? undefined : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
     /** Answers when the actor has it. Of a group that may be long, so no turn waits for it. */
     async routeOnce(ctx, key, from, number, method, ...args) {
       const arrived = ctx.later<void>()

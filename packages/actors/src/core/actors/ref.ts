@@ -114,8 +114,18 @@ export class ActorRef {
   sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     return (this.address.protocol.core as ActorThread).ask(this, method, name, shape, argument)
   }
-  /** A message that the actor `owner` has got goes on to this one, as a call of one of its methods. */
-  sendForward(owner: LiveActor, from: From, asked: boolean, name: string, args: readonly unknown[]): void {
+  /**
+   * A message that the actor `owner` has got goes on to this one, as a call of one of its methods. `givenBytes`: see
+   * `Messaging.forward`.
+   */
+  sendForward(
+    owner: LiveActor,
+    from: From,
+    asked: boolean,
+    name: string,
+    args: readonly unknown[],
+    givenBytes?: number,
+  ): void {
     const { address } = this
     const { core, protocol } = address
     if (core !== owner.core) throw new NotSendable('', 'a ref of another system')
@@ -128,7 +138,7 @@ export class ActorRef {
     }
     const shape = args.length === 0 ? 0 : args.length === 1 ? ONE_ARGUMENT : MANY_ARGUMENTS
     const head = (method << METHOD_SHIFT) | shape | (asked ? ASKED : 0)
-    core.forward(address, owner, head, from, shape === ONE_ARGUMENT ? args[0] : args)
+    core.forward(address, owner, head, from, shape === ONE_ARGUMENT ? args[0] : args, givenBytes)
   }
   /** The behavior had no such method when this ref was made; a newer version may have one. */
   tellUnknown(name: string, args: readonly unknown[]): void {

@@ -34,7 +34,7 @@ export interface ActorThread extends BehaviorThread {
   tell(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown>
   /** What one actor has got goes on to another, in the way of the tells of `owner`. Throws NotSendable. */
-  forward(to: Address, owner: LiveActor, head: number, from: From, argument: unknown): void
+  forward(to: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void
   /** To the ask of that number on a thread. */
   replyTo(thread: number, number: number, value: unknown): void
   failTo(thread: number, number: number, error: Error): void

@@ -13,6 +13,7 @@ export class Behaviors {
   readonly #core: BehaviorThread
   readonly #protocols: (Protocol | undefined)[] = []
   readonly #loaded = new WeakMap<BehaviorValue, Loaded>()
+  readonly #protocolsOf = new WeakMap<BehaviorValue, Protocol>()
   readonly #named = new Map<string, BehaviorValue>()
   /** By protocol: what this thread's program has spawned, or has a ref of. */
   readonly #values: (BehaviorValue | undefined)[] = []
@@ -38,8 +39,11 @@ export class Behaviors {
 
   /** The protocol of a behavior that this thread has a ref of. */
   protocolOf(behavior: BehaviorValue): Protocol {
+    const known = this.#protocolsOf.get(behavior)
+    if (known !== undefined) return known
     const protocol = this.protocol(this.#core.platform.protocols.intern(protocolText(behavior)))
     this.#values[protocol.number] ??= behavior
+    this.#protocolsOf.set(behavior, protocol)
     return protocol
   }
   /** The behavior that a ref of this thread's program leads to; undefined where only its name is known. */

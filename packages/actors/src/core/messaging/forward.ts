@@ -9,27 +9,38 @@ import { ActorRef } from '../actors/ref.ts'
 import { calledAs, hasCaller } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 import { InvalidCall } from '../errors.ts'
-import { ASKED } from '../frames/message.ts'
+import { ASKED, UNBOUND } from '../frames/message.ts'
 import type { Turn } from '../turns/turn.ts'
 
-/** Throws InvalidCall or NotSendable. */
-export function forward(cell: Cell, turn: Turn | undefined, ref: unknown, method: unknown, args: unknown[]): void {
-  const { id } = cell.address
-  const wrong = (why: string): InvalidCall => new InvalidCall(`${id}: forward ${why}`, { actor: id })
-  if (!(ref instanceof ActorRef)) throw wrong('needs a ref: forward(ref, method, ...args)')
-  if (typeof method !== 'string') throw wrong('needs the name of a method: forward(ref, method, ...args)')
+/** `isGiven`: `args` are of the turn's message, and the actor keeps none of them. Throws InvalidCall or NotSendable. */
+export function forward(
+  cell: Cell,
+  turn: Turn | undefined,
+  ref: unknown,
+  method: unknown,
+  args: unknown[],
+  isGiven = false,
+): void {
+  if (!(ref instanceof ActorRef)) throw wrong(cell, 'needs a ref: forward(ref, method, ...args)')
+  if (typeof method !== 'string') throw wrong(cell, 'needs the name of a method: forward(ref, method, ...args)')
   if (turn === undefined || turn.ended || turn.after !== undefined) {
-    throw wrong('works only in a handler, before it has ended')
+    throw wrong(cell, 'works only in a handler, before it has ended')
   }
   if (turn.fate === 'forwarded') throw answeredElsewhere(cell)
-  if (turn.fate === 'later') throw wrong('does not work after ctx.later(): that reply is given by whoever holds it')
+  if (turn.fate === 'later')
+    throw wrong(cell, 'does not work after ctx.later(): that reply is given by whoever holds it')
   if (ref.address.equals(cell.address))
-    throw wrong('cannot go to the actor itself: the message would come back for ever')
+    throw wrong(cell, 'cannot go to the actor itself: the message would come back for ever')
+  const givenBytes = isGiven && (turn.head & UNBOUND) !== 0 ? turn.bytes : undefined
   const asked = (turn.head & ASKED) !== 0
   const caller = ref.limits?.caller ?? turn.caller
-  if (caller === undefined || hasCaller(method)) ref.sendForward(cell, turn.from, asked, method, args)
+  if (caller === undefined || hasCaller(method)) ref.sendForward(cell, turn.from, asked, method, args, givenBytes)
   else ref.sendForward(cell, turn.from, asked, calledAs(method), [caller, ...args])
   turn.forwarded()
+}
+
+function wrong({ address: { id } }: Cell, why: string): InvalidCall {
+  return new InvalidCall(`${id}: forward ${why}`, { actor: id })
 }
 
 /** The turn's message is another actor's to answer by now. */

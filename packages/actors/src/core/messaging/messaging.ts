@@ -17,7 +17,7 @@ import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
 import { waits } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
-import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
+import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
 import { fenceTo, flush, outboxOf, refuseToWait } from '../actors/gate.ts'
 
 /** What a primitive argument counts for in a mailbox's bytes. */
@@ -75,17 +75,19 @@ export abstract class Messaging implements Receiver {
     shape: number,
     argument: unknown,
   ): void {
+    let head = (method << METHOD_SHIFT) | shape
     let bytes = PRIMITIVE_BYTES
     if (typeof argument !== 'number' && typeof argument !== 'boolean') {
       argument = this.#own(argument, cell, shape, to, method)
       bytes += this.#copier.bytes
+      head |= this.#unbound
     }
-    cell.accept((method << METHOD_SHIFT) | shape, owner === undefined ? undefined : owner.address, argument, bytes)
+    cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
   /** To an actor here, in a turn whose checkpoint comes first. */
   #tellLater(outbox: Unsent, to: Address, cell: LiveActor, method: number, shape: number, argument: unknown): void {
     const own = this.#own(argument, cell, shape, to, method)
-    const head = (method << METHOD_SHIFT) | shape
+    const head = (method << METHOD_SHIFT) | shape | this.#unbound
     outbox.send(to, cell, head, outbox.owner, own, PRIMITIVE_BYTES + this.#copier.bytes)
   }
 
@@ -136,6 +138,10 @@ export abstract class Messaging implements Receiver {
     const copier = this.#copier
     return shape === MANY_ARGUMENTS ? copier.copyArguments(argument as unknown[], cell) : copier.copy(argument, cell)
   }
+  /** The flag UNBOUND, if the last copy has it. */
+  get #unbound(): number {
+    return this.#copier.kinds === 0 ? UNBOUND : 0
+  }
 
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     const { owner, limits } = ref
@@ -166,7 +172,7 @@ export abstract class Messaging implements Receiver {
     const { target: to } = ask
     flush(owner)
     const { cell } = to
-    const head = (method << METHOD_SHIFT) | shape | ASKED
+    let head = (method << METHOD_SHIFT) | shape | ASKED
     const fence = fenceTo(owner, to)
     if (cell === undefined || fence !== undefined) {
       const reason = fence === undefined ? this.unreachable(to) : undefined
@@ -179,6 +185,7 @@ export abstract class Messaging implements Receiver {
     if (typeof argument !== 'number' && typeof argument !== 'boolean' && argument !== undefined) {
       argument = this.#copy(argument, cell, shape)
       bytes += this.#copier.bytes
+      head |= this.#unbound
     }
     this.deliver(cell, head, ask, argument, bytes)
   }
@@ -196,9 +203,10 @@ export abstract class Messaging implements Receiver {
 
   /**
    * A message that one actor has got goes on to another: `from` is who sent it, or the ask that waits for the reply. It
-   * goes the way of the tells of `owner`, who forwards it. Throws NotSendable.
+   * goes the way of the tells of `owner`, who forwards it. With `givenBytes`, `owner` gives up the argument, which is
+   * unbound and counts for so many bytes: an actor of this thread gets it without a copy. Throws NotSendable.
    */
-  forward(any: Address, owner: LiveActor, head: number, from: From, argument: unknown): void {
+  forward(any: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void {
     const to = any.cell === undefined ? this.routes.of(any) : any
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired')
@@ -208,8 +216,9 @@ export abstract class Messaging implements Receiver {
     const method = head >> METHOD_SHIFT
     const shape = head & (ONE_ARGUMENT | MANY_ARGUMENTS)
     if (cell !== undefined && (outbox !== undefined || fence === undefined)) {
-      const own = this.#own(argument, cell, shape, to, method)
-      const bytes = PRIMITIVE_BYTES + this.#copier.bytes
+      const own = givenBytes === undefined ? this.#own(argument, cell, shape, to, method) : argument
+      const bytes = givenBytes ?? PRIMITIVE_BYTES + this.#copier.bytes
+      head |= givenBytes === undefined ? this.#unbound : UNBOUND
       asker?.goesTo(to)
       if (outbox === undefined) this.deliver(cell, head, from, own, bytes)
       else outbox.send(to, cell, head, from, own, bytes)

@@ -8,6 +8,7 @@ import type { Cell } from '../turns/cell.ts'
 import { queueEnd } from '../turns/end-notices.ts'
 import type { TroupeError } from '../errors.ts'
 import { type Ended, Watch } from '../turns/own-calls.ts'
+import { withWatcher } from '../turns/watchers.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
 export function watch(cell: Cell, address: Address, method: number, args: readonly unknown[]): void {
@@ -40,7 +41,8 @@ export function watched(core: SupervisionThread, address: Address, cell: Cell | 
     return core.calls.ended(watcher, lost ? lostWith(address, address.home) : { actor: address.id, why: 'stopped' })
   }
   if (core.handoffs.departures.defers(cell, () => core.calls.watch(address, watcher))) return
-  ;(cell.more.watchers ??= new Map()).set(watcher.id, watcher)
+  const { more } = cell
+  more.watchers = withWatcher(more.watchers, watcher)
 }
 
 /** Ends all watches of a life that ends. */

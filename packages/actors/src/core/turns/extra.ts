@@ -1,5 +1,6 @@
 // What only some actors have: children, watchers, timers, turns beside each other, a name, a stop on its way. Made when
-// first needed, so that an idle actor without any of it stays small.
+// first needed, so that an idle actor without any of it stays small. Each actor of a key has one, so the fields that
+// few actors set are in a second object, made when one of them is set.
 //
 // Invariants: `attention` is set while anything here must be looked at before the next turn. Local children are known
 // by their address, those on other threads by id, as each ref to them has an address of its own.
@@ -18,6 +19,7 @@ import type { Pipe } from './pipes.ts'
 import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
 import type { Turn } from './turn.ts'
 import type { Waits } from './waits.ts'
+import type { Watchers } from './watchers.ts'
 
 // ── children ─────────────────────────────────────────────────────────────────────────────────────────────────
 // Those of an actor on its own thread: a doubly linked list through their cells, as a Set would cost more than the
@@ -66,7 +68,72 @@ export const OWN_BESIDE = 0
 export const MESSAGES = 2
 export const KINDS = 3
 
-export class Extra implements Sending {
+/** The fields of Extra that few actors set, and that a plain turn does not read. */
+class RareFields {
+  /** Children on other threads. */
+  away: Map<ActorId, Address> | undefined = undefined
+  /** By the watched actor's id. */
+  watching: Map<ActorId, Watch> | undefined = undefined
+  timers: Map<number, UserTimer> | undefined = undefined
+  timersMade = 0
+  /** Promises whose values its handlers are to be called with, by their numbers, which are among those of timers. */
+  pipes: Map<number, Pipe> | undefined = undefined
+  /** From when on its context counts what has elapsed, once it does. */
+  origin: number | undefined = undefined
+  name: string | undefined = undefined
+  hasCalledItself = false
+  /** Others have copies of its keys' actors, which merge: these begin turns also where their node does not count. */
+  merges = false
+  /** It belongs to its node: it does not leave with the others, and ends last (core/cluster/retire.ts). */
+  resident = false
+  /** It serves others, so a close stops it only after their `stopping` hooks. */
+  stopsLast = false
+  /** Set where the actor is a goroutine. */
+  run: Body | undefined = undefined
+  /** Whom it follows. */
+  hears: Hears | undefined = undefined
+  /** By sender: the number of the last message that it has had of those that may come again. */
+  heard: Map<string, number> | undefined = undefined
+  /** When its restarts were, as far as they count, oldest first (core/supervision/strategy.ts). */
+  restarts = NONE
+  /** It has been revived without a checkpoint: what it had begun before has ended. */
+  reborn = false
+  /** How many lives have ended. */
+  lives = 0
+  /** The state that the last one had, until the next one has its own. */
+  before: unknown = undefined
+  /** How often it has moved, while it has no route. */
+  epoch = 0
+  /** Where it is to move, the first first. */
+  moves: MoveRequest[] | undefined = undefined
+  onStop: (() => void)[] | undefined = undefined
+  onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
+  /** Set while a host wants it to stop if it is idle. Gets whether it stops. */
+  idleStop: ((stops: boolean) => void) | undefined = undefined
+  /** The ids of its children on other threads that had no work when they were last asked. */
+  idleChildren: Set<string> | undefined = undefined
+  owedReplies: OwedReplies | undefined = undefined
+}
+
+/** Reads and writes each of the rare fields as its own. It allocates them when the first one gets another value. */
+class WithRareFields {
+  #rare: RareFields | undefined = undefined
+
+  static {
+    for (const [name, initial] of Object.entries(new RareFields()) as [keyof RareFields, unknown][]) {
+      Object.defineProperty(this.prototype, name, {
+        get(this: WithRareFields): unknown {
+          return this.#rare === undefined ? initial : this.#rare[name]
+        },
+        set(this: WithRareFields, value: never): void {
+          if (this.#rare !== undefined || value !== initial) (this.#rare ??= new RareFields())[name] = value
+        },
+      })
+    }
+  }
+}
+
+export class Extra extends (WithRareFields as unknown as new () => RareFields) implements Sending {
   attention = false
   /** Messages that may run beside a waiting turn. */
   aside: Mailbox | undefined = undefined
@@ -90,55 +157,19 @@ export class Extra implements Sending {
   readers = 0
 
   firstChild: Cell | undefined = undefined
-  /** Children on other threads. */
-  away: Map<ActorId, Address> | undefined = undefined
-  /** By the watcher's id: who hears of this actor's end. */
-  watchers: Map<ActorId, Address> | undefined = undefined
-  /** By the watched actor's id. */
-  watching: Map<ActorId, Watch> | undefined = undefined
-  timers: Map<number, UserTimer> | undefined = undefined
-  timersMade = 0
-  /** Promises whose values its handlers are to be called with, by their numbers, which are among those of timers. */
-  pipes: Map<number, Pipe> | undefined = undefined
-  /** From when on its context counts what has elapsed, once it does. */
-  origin: number | undefined = undefined
+  /** Who hears of this actor's end. */
+  watchers: Watchers | undefined = undefined
 
-  name: string | undefined = undefined
   /** The ref with a route that leads to it, where it has one: what it gives as its own. */
   as: RoutedRef | undefined = undefined
-  hasCalledItself = false
   /** It begins turns only where its node counts (core/groups/lease-gate.ts). */
   leased = false
-  /** Others have copies of its keys' actors, which merge: these begin turns also where their node does not count. */
-  merges = false
-  /** It belongs to its node: it does not leave with the others, and ends last (core/cluster/retire.ts). */
-  resident = false
-  /** It serves others, so a close stops it only after their `stopping` hooks. */
-  stopsLast = false
   /** The group that it is this thread's way to, if it is one (core/groups/groups.ts). */
   group: KeyedGroup | undefined = undefined
   /** Set where a host runs its turns: it does nothing by itself. */
   recorded: EffectRecorder | undefined = undefined
-  /** Set where the actor is a goroutine. */
-  run: Body | undefined = undefined
   /** What it has said, and who follows it. */
   feed: Followed | undefined = undefined
-  /** Whom it follows. */
-  hears: Hears | undefined = undefined
-  /** By sender: the number of the last message that it has had of those that may come again. */
-  heard: Map<string, number> | undefined = undefined
-  /** When its restarts were, as far as they count, oldest first (core/supervision/strategy.ts). */
-  restarts = NONE
-  /** It has been revived without a checkpoint: what it had begun before has ended. */
-  reborn = false
-  /** How many lives have ended. */
-  lives = 0
-  /** The state that the last one had, until the next one has its own. */
-  before: unknown = undefined
-  /** How often it has moved, while it has no route. */
-  epoch = 0
-  /** Where it is to move, the first first. */
-  moves: MoveRequest[] | undefined = undefined
   /** It moves as soon as its turns have ended. */
   departing = false
   /** It has just moved here. */
@@ -160,13 +191,6 @@ export class Extra implements Sending {
   }
   /** What its code waits for at channels. */
   waits: Waits | undefined = undefined
-  onStop: (() => void)[] | undefined = undefined
-  onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
-  /** Set while a host wants it to stop if it is idle. Gets whether it stops. */
-  idleStop: ((stops: boolean) => void) | undefined = undefined
-  /** The ids of its children on other threads that had no work when they were last asked. */
-  idleChildren: Set<string> | undefined = undefined
-  owedReplies: OwedReplies | undefined = undefined
   stopping = false
   draining = false
   /** Of its own calls, those that a drain still waits for; -1 while there are messages. */

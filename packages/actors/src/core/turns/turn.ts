@@ -28,6 +28,8 @@ export class Turn extends TimerNode implements Taken {
   head = 0
   from: From = undefined
   argument: unknown = undefined
+  /** What the argument counts for in a mailbox. */
+  bytes = 0
   cell!: Cell
   method!: Method
   /** Counts the actor's turns: with the actor it names this turn in a call chain. */

@@ -18,7 +18,7 @@ import type { Method } from '../behaviors/protocol.ts'
 import { BATCH, type Hook } from './scheduler.ts'
 import { Turn, type TurnContext } from './turn.ts'
 import { abandon, OVER } from './waits.ts'
-import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED } from '../frames/message.ts'
+import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
 
 /** Runs turns until none can begin, or the batch or the slice is over. */
@@ -34,7 +34,9 @@ export function run(cell: Cell): void {
     } else if (mailbox !== undefined && mailbox.count > 0 && cell.turn === undefined) queue = mailbox
     if (queue === undefined) break
     const turn = core.spare
+    const waitingBytes = queue.bytes
     queue.take(turn)
+    turn.bytes = waitingBytes - queue.bytes
     if (extra !== undefined) {
       if (extra.owed > 0) extra.owed--
       extra.endNotices?.taken(queue)
@@ -163,7 +165,10 @@ function unwrap(cell: Cell, turn: Turn): boolean {
       turn.argument = (turn.argument as OwnCall).take()
     } else {
       const { bytes, start, end } = turn.argument as Parcel
-      turn.argument = cell.core.platform.codec.decode(bytes, start, end, cell)
+      const { codec } = cell.core.platform
+      turn.argument = codec.decode(bytes, start, end, cell)
+      turn.bytes = codec.decoded.bytes
+      if (codec.decoded.kinds === 0) turn.head |= UNBOUND
     }
     return true
   } catch {

@@ -16,7 +16,7 @@ import { Decoder } from './decoder.ts'
 import { fieldsOf } from './fields.ts'
 import { FlatRecords } from './flat-records.ts'
 import { Lowering } from './lower.ts'
-import { raise } from './raise.ts'
+import { hasMarks, Raising } from './raise.ts'
 import { RecordShapes } from './record-shapes.ts'
 import type { SharedTable } from './shared-table.ts'
 import { Encoder } from './tokens.ts'
@@ -35,11 +35,14 @@ const BY_HAND_BYTES = 64
 const IN_USE = Buffer.alloc(0)
 
 export class Codec {
+  /** Of the value decoded last: an estimate of its memory, and how many instances of classes it holds. */
+  readonly decoded = { bytes: 0, kinds: 0 }
   readonly #kinds: readonly TravelKind<unknown>[]
   readonly #lowering: Lowering
   readonly #flat: FlatRecords
   readonly #encoder = new Encoder(true)
   readonly #decoder: Decoder
+  readonly #wireDecoder = new Decoder()
   readonly #names: WireNames | undefined
   readonly #wire: WireCodec | undefined
   readonly #small = new Uint8Array(PRIMITIVE_BYTES)
@@ -94,7 +97,7 @@ export class Codec {
    */
   transcode(bytes: Uint8Array, start: number, end: number): Packed {
     if (bytes[start] === WIRE || readPrimitive(bytes, start) !== NOT_PRIMITIVE) return { bytes, start, end }
-    return this.#wire!.transcode(this.#tree(bytes, start, end))
+    return this.#wire!.transcode(this.#tree(this.#decoder, bytes, start, end))
   }
   /** The same of one flat record. */
   transcodeFlat(bytes: Uint8Array, at: number): Packed {
@@ -111,27 +114,36 @@ export class Codec {
   /** The value of the frame at [start, end); `to` gets it. */
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown {
     const primitive = readPrimitive(bytes, start)
-    if (primitive !== NOT_PRIMITIVE) return primitive
-    if (bytes[start] !== WIRE) return this.#raised(this.#tree(bytes, start, end), to, undefined)
-    const size = end - start - 1
-    return this.#raised(this.#wire!.tree(this.#copied(bytes, start + 1, size), size), to, this.#names)
+    if (primitive !== NOT_PRIMITIVE) return this.#noted(primitive, end - start, 0)
+    const isWire = bytes[start] === WIRE
+    const decoder = isWire ? this.#wireDecoder : this.#decoder
+    const tree = this.#tree(decoder, bytes, isWire ? start + 1 : start, end)
+    const { heapBytes } = decoder
+    if (!hasMarks(tree)) return this.#noted(tree, heapBytes, 0)
+    const raising = new Raising(this.#kinds, to, isWire ? this.#names : undefined)
+    return this.#noted(this.#raised(raising, tree[1]), heapBytes, raising.instances)
+  }
+  #noted(value: unknown, bytes: number, kinds: number): unknown {
+    this.decoded.bytes = bytes
+    this.decoded.kinds = kinds
+    return value
   }
   /**
    * Bytes of the tree lie in the scratch memory until they are raised, and a codec of the user's may decode before
    * that.
    */
-  #raised(tree: unknown, to: unknown, names: WireNames | undefined): unknown {
+  #raised(raising: Raising, root: unknown): unknown {
     const scratch = this.#scratch
     this.#scratch = IN_USE
     try {
-      return raise(tree, this.#kinds, to, names)
+      return raising.value(root)
     } finally {
       this.#scratch = scratch
     }
   }
-  #tree(bytes: Uint8Array, start: number, end: number): unknown {
+  #tree(decoder: Decoder, bytes: Uint8Array, start: number, end: number): unknown {
     const size = end - start
-    return this.#decoder.tree(this.#copied(bytes, start, size), size)
+    return decoder.tree(this.#copied(bytes, start, size), size)
   }
 
   /** The frame in memory of this thread: shared memory may not be given to text decoders. */

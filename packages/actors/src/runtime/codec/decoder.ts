@@ -13,6 +13,8 @@ import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import type { RecordShapes } from './record-shapes.ts'
 
 const CACHED_KEYS = 512
+/** What a value takes in memory beside its bytes, on average: a slot, and the header of a string or an object. */
+const VALUE_BYTES = 24
 /** V8 copies a slice of up to this length. A longer one would keep the whole window alive. */
 const MAX_SLICE_BYTES = 12
 const WINDOW_BYTES = 1024
@@ -29,6 +31,7 @@ export class Decoder {
   #bytes: Buffer = NO_BYTES
   #at = 0
   #end = 0
+  #values = 0
   /** A part of the bytes as Latin-1. Slicing it is the fastest way to a short string. */
   #window = ''
   #windowStart = 0
@@ -42,7 +45,7 @@ export class Decoder {
   /** The tree at [0, size) of memory that is not shared. Bytes in the tree are views of that memory. */
   tree(bytes: Buffer, size: number): unknown {
     this.#bytes = bytes
-    this.#at = this.#windowEnd = 0
+    this.#at = this.#windowEnd = this.#values = 0
     this.#end = size
     try {
       const tree = this.#value()
@@ -53,9 +56,15 @@ export class Decoder {
     }
   }
 
+  /** An estimate of the memory that the last tree takes. */
+  get heapBytes(): number {
+    return this.#end + VALUE_BYTES * this.#values
+  }
+
   #value(): unknown {
     const bytes = this.#bytes
     const first = bytes[this.#at]!
+    this.#values++
     if (first >= FIX_STRING && first <= FIX_STRING + MAX_SLICE_BYTES) return this.#shortString(first - FIX_STRING)
     if (first >= FIX_STRING) return first < ARRAY_16 || first > MAP_16 + 1 ? this.#leaf() : this.#long(first)
     this.#at++

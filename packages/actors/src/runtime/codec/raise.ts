@@ -32,13 +32,15 @@ const BYTES = `${NATIVE}u8`
 
 type Kinds = readonly TravelKind<unknown>[]
 
-/** The value that `tree` stands for; `to` gets it. */
-export function raise(tree: unknown, kinds: Kinds, to: unknown, names?: WireNames): unknown {
-  if (!Array.isArray(tree) || tree[0] !== MARKED) return tree
-  return new Raising(kinds, to, names).value(tree[1])
+/** Whether a tree needs raising. Any other is the value itself. */
+export function hasMarks(tree: unknown): tree is [mark: string, root: unknown] {
+  return Array.isArray(tree) && tree[0] === MARKED
 }
 
-class Raising {
+/** Raises one tree; `to` gets the value. */
+export class Raising {
+  /** How many instances of classes it has made. */
+  instances = 0
   readonly #kinds: Kinds
   readonly #to: unknown
   readonly #names: WireNames | undefined
@@ -107,6 +109,7 @@ class Raising {
         `the codec '${name}' is not known on this thread; call codec() at the top level of a module that the behavior's module imports`,
       )
     }
+    this.instances++
     const number = this.#made.push(undefined) - 1
     if (kind === sealedTravel && (packed as unknown[])[0] === BYTES) {
       const sealed = sealedTravel.unpack((packed as unknown[])[1], this.#to) // a copy

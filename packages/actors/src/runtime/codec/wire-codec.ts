@@ -4,16 +4,15 @@
 //
 // Invariants: what is packed passes the scan that other processes make of it (wire-scan.ts), as it is refused here
 // otherwise; transcoding works on the tree and raises nothing, as an end of a channel that is raised greets its home.
-// TRUST: `tree` reads what this process has packed, or what was scanned when it came.
 import { NotSendable } from '../../core/errors.ts'
 import type { Packed } from '../../core/platform.ts'
 import { MOST_SEALED } from '../../core/values/sealed.ts'
 import type { TravelKind } from '../../core/values/sendable.ts'
 import { toWire, type WireNames } from '../../core/values/wire-form.ts'
 import { BadFrame } from './wire-bytes.ts'
-import { Decoder } from './decoder.ts'
 import { Lowering } from './lower.ts'
-import { isMark, KIND, MARKED } from './marks.ts'
+import { isMark, KIND } from './marks.ts'
+import { hasMarks } from './raise.ts'
 import { Encoder } from './tokens.ts'
 import { type Admission, WIRE, WireScan } from './wire-scan.ts'
 
@@ -34,7 +33,6 @@ export class WireCodec {
   readonly #lowering: Lowering
   readonly #scan: WireScan
   readonly #encoder = new Encoder(false)
-  readonly #decoder = new Decoder()
 
   constructor(kinds: Kinds, from: unknown, names: WireNames) {
     this.#kinds = kinds
@@ -52,14 +50,9 @@ export class WireCodec {
 
   /** The same of a tree that was packed for the threads of this process, and is this call's own. */
   transcode(tree: unknown): Packed {
-    const marked = Array.isArray(tree) && tree[0] === MARKED
+    const marked = hasMarks(tree)
     if (marked) this.#translate(tree[1])
     return this.#finish(this.#encoder.tree(tree), marked, MOST_SEALED)
-  }
-
-  /** The tree whose bytes, without the first one, are at [0, size) of a memory of this thread's own. */
-  tree(bytes: Buffer, size: number): unknown {
-    return this.#decoder.tree(bytes, size)
   }
 
   #finish(packed: Packed, delicate: boolean, sealed: number): Packed {
