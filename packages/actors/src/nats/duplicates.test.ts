@@ -62,6 +62,13 @@ test('a restored actor whose clock is behind loses nothing', async () => {
   for (const one of [turn(2, 2_000), ...restored]) expect(await stream.has(one)).toBe(true)
 })
 
+test('a repeat is known behind a restored turn with a higher number and an earlier time', async () => {
+  const stream = new Stream()
+  stream.add([turn(1, 900)])
+  stream.add([turn(3, 100)])
+  expect(await stream.has(turn(1, 900))).toBe(true)
+})
+
 test('a restored turn is new although its time lies between those of a batch', async () => {
   const stream = new Stream()
   stream.add([turn(1, 100), turn(2, 900)])

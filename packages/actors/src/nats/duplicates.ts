@@ -3,7 +3,7 @@
 // is restored from a backup or a copied folder uses its numbers a second time. So a turn is known by its number and its
 // log time. Both are the same on each replica and in each replay, and a restored actor does not repeat the pair.
 //
-//     seq      3    4    7  │  9   12        a run is a stretch of one sender's messages whose numbers grow;
+//     seq      3    4    7  │  9   12        a run is a stretch of one sender's messages whose numbers and times grow;
 //     number   1    2    5  │  2    3        each message names the end of the run before it (`runAfter`, here 7)
 //
 // Invariant: a turn counts as stored only if a message in the stream holds it, or a later turn of the same log. So the
@@ -86,6 +86,7 @@ export function nextSpan(turns: readonly Turn[], last: Sent): Span | undefined {
   if (turns.at(-1)!.logTime === undefined) return undefined
   const times = [...new Set(turns.flatMap(({ logTime }) => logTime ?? []))]
   const { runAfter = 0, earlierTime = 0, times: lastTimes = [] } = last.span ?? {}
-  if (turns[0]!.number > last.number) return { times, runAfter, earlierTime }
-  return { times, runAfter: last.seq, earlierTime: Math.max(earlierTime, lastTimes.at(-1) ?? 0) }
+  const lastTime = lastTimes.at(-1) ?? 0
+  if (turns[0]!.number > last.number && times[0]! >= lastTime) return { times, runAfter, earlierTime }
+  return { times, runAfter: last.seq, earlierTime: Math.max(earlierTime, lastTime) }
 }

@@ -26,7 +26,7 @@ export interface Labels {
 export interface Span {
   /** The log times of its turns in order, each once, in ms since 1970. */
   readonly times: readonly number[]
-  /** The sender's last message before its numbers went back, by its sequence in the stream; 0: they never did. */
+  /** The sender's last message before its numbers or times went back, by its sequence in the stream; 0: they never did. */
   readonly runAfter: number
   /** The latest log time up to that message. */
   readonly earlierTime: number
