@@ -1,6 +1,5 @@
 // Pauses the tells between durable groups while a backup saves them, so that the saved groups fit together.
-//
-//   backup ─ pause, renew, resume ─▶ each node ─▶ each replica that runs there, or starts meanwhile
+// The backup tells each node to pause, renew and resume. A node tells each replica that runs there, or starts meanwhile.
 //
 // A paused replica sends no new tell to a group, and forgets none that has arrived. All groups are saved after the last
 // node has paused, and before the first one resumes. So a tell that a saved receiver has had was made before the pause,
