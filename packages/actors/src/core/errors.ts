@@ -90,28 +90,14 @@ export interface CutOff {
    */
   readonly why: 'running' | 'waiting' | 'expired' | 'unhandled'
 }
-const MAX_ACTORS_IN_MESSAGE = 10
 /** The system is closed, but some `stopping` hooks could not finish. What they were to save may be lost. */
 export class CloseIncomplete extends TroupeError {
   /** The actors that were cut off, each as `{ actor, behavior, key, thread, why }`. */
   readonly actors: readonly CutOff[]
   /** How many more were on threads that were blocked or lost, and could not name them. */
   readonly unnamed: number
-  constructor(actors: readonly CutOff[], unnamed: number) {
-    const names = actors
-      .slice(0, MAX_ACTORS_IN_MESSAGE)
-      .map(
-        ({ actor, behavior, key, why }) =>
-          `${key === undefined ? actor : `${behavior} ${JSON.stringify(key)}`} (${why})`,
-      )
-    if (actors.length > names.length) names.push(`${actors.length - names.length} more`)
-    if (unnamed > 0) names.push(`${unnamed} on threads that were blocked or lost`)
-    const count = actors.length + unnamed
-    const advice = 'pass a longer deadline to close(), or find out what their stopping hooks wait for'
-    super(
-      'close-incomplete',
-      `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`,
-    )
+  constructor(message: string, actors: readonly CutOff[] = [], unnamed = 0) {
+    super('close-incomplete', message)
     this.actors = actors
     this.unnamed = unnamed
   }

@@ -59,7 +59,23 @@ export async function stopActors(
   const answers = hadHooks || hasHooks() ? await close.cutOff(pendingOn) : new Map<number, CutOff[]>()
   const actors = [...core.cutOffByLeave, ...[...answers.values()].flat()]
   const unnamed = close.threads.reduce((sum, thread) => sum + (answers.has(thread) ? 0 : pendingOn(thread)), 0)
-  return actors.length + unnamed === 0 ? undefined : new CloseIncomplete(actors, unnamed)
+  if (actors.length + unnamed === 0) return undefined
+  return new CloseIncomplete(describeCutOff(actors, unnamed), actors, unnamed)
+}
+
+const MAX_ACTORS_IN_MESSAGE = 10
+
+function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
+  const names = actors
+    .slice(0, MAX_ACTORS_IN_MESSAGE)
+    .map(
+      ({ actor, behavior, key, why }) => `${key === undefined ? actor : `${behavior} ${JSON.stringify(key)}`} (${why})`,
+    )
+  if (actors.length > names.length) names.push(`${actors.length - names.length} more`)
+  if (unnamed > 0) names.push(`${unnamed} on threads that were blocked or lost`)
+  const count = actors.length + unnamed
+  const advice = 'pass a longer deadline to close(), or find out what their stopping hooks wait for'
+  return `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`
 }
 
 /** The first stages alone, for a node that leaves with actors that could not move. Its close reports what is cut off. */
