@@ -16,7 +16,7 @@ const workspace = join(import.meta.dirname, '../../..')
 
 test('what Node.js gives can be sent, and handed over, in a vm pool', { timeout: 60_000 }, async () => {
   if (isInContext) return inContext()
-  const command = ['node_modules/vitest/vitest.mjs', 'run', '--pool=vmThreads', '--reporter=default']
+  const command = ['node_modules/vitest/vitest.mjs', 'run', '--mode=slow', '--pool=vmThreads', '--reporter=default']
   const env = { ...process.env, NO_COLOR: '1', CI: '' }
   const done = await promisify(execFile)(process.execPath, [...command, import.meta.filename], { env, cwd: workspace })
   expect(done.stdout).toMatch(/Tests\s+1 passed/)
