@@ -80,9 +80,20 @@ class Elements {
     packComments: false,
   })
   readonly #element = streamArray()
+  /** Whether the last piece ended with the closing brace of an element. */
+  #isBehindElement = false
 
   /** Those that the piece completes. `row` is how many there were before it. */
   take(piece: string, row: number): unknown[] {
+    // The tokenizer need not see a comma and a whole element: it would be in the same state afterwards.
+    const plain = this.#isBehindElement ? plainElement(piece) : undefined
+    if (plain !== undefined) return [plain]
+    const completed = this.#tokenize(piece, row)
+    this.#isBehindElement = completed.length > 0 && piece.endsWith('}')
+    return completed
+  }
+
+  #tokenize(piece: string, row: number): unknown[] {
     const completed: unknown[] = []
     try {
       const tokens = this.#tokens(piece)
@@ -103,6 +114,18 @@ class Elements {
     } catch {
       throw new RowError(row + 1, undefined, 'the file ends before the array does')
     }
+  }
+}
+
+const COMMA_AND_OBJECT = /^[ \t\r\n]*,[ \t\r\n]*\{[^{]*\}$/
+
+/** The object, if the piece is a comma and one flat object in plain JSON. `JSON.parse` is several times as fast. */
+function plainElement(piece: string): unknown {
+  if (!COMMA_AND_OBJECT.test(piece)) return undefined
+  try {
+    return JSON.parse(piece.slice(piece.indexOf('{')))
+  } catch {
+    return undefined // the tokenizer accepts comments, and says where an error is
   }
 }
 

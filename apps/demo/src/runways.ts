@@ -9,7 +9,6 @@
 // - Each request has an id, by which it can be given up, whatever has become of it.
 import { type Ref, type System, thread } from '@troupe/actors'
 import { type Grant, lockServer, type LockServer } from '@troupe/lock'
-import { replicated } from '@troupe/paxos'
 
 /** How many an airport has. */
 const RUNWAYS = 3
@@ -23,11 +22,13 @@ const REPLICAS = 3
  * The lock server, hosted: by replicas on the first three nodes, where there are so many; else it stands on the first
  * thread, to which nothing happens.
  */
-export function openRunways(system: System, nodes: readonly string[] = []): Promise<Ref<LockServer>> {
+export async function openRunways(system: System, nodes: readonly string[] = []): Promise<Ref<LockServer>> {
   const options = { longest: WITHIN }
-  if (nodes.length < REPLICAS) return system.spawn(lockServer, options, { on: thread(0) })
+  if (nodes.length < REPLICAS) return await system.spawn(lockServer, options, { on: thread(0) })
+  // Each thread with an airport loads this module, and only a cluster needs Paxos.
+  const { replicated } = await import('@troupe/paxos')
   const hosted = replicated(lockServer, { durable: false, replicas: REPLICAS, nodes: nodes.slice(0, REPLICAS) })
-  return system.spawn(hosted, options)
+  return await system.spawn(hosted, options)
 }
 
 const runwaysOf = (airport: number): string => `runways of ${airport}`

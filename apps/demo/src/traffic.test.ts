@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { type Batch, BATCH } from './batch.ts'
 import type { Loss } from './losses.ts'
 import { placementOf } from './placement.ts'
-import { MOST_IN_AIR, Traffic } from './traffic.ts'
+import { MAX_IN_AIR_IF_SHARDED, MOST_IN_AIR, Traffic } from './traffic.ts'
 
 /** Airports that count. Each question handles so many of the messages that are waiting. */
 class Scene {
@@ -26,14 +26,16 @@ class Scene {
   readonly traffic: Traffic
   #waiting: number[] = []
 
-  constructor(losses: Channel<Loss>, threads = 2) {
+  constructor(losses: Channel<Loss>, threads = 2, isSharded = false) {
     this.losses = losses
     const ctx = {
       spawn: (_: unknown, __: unknown, { on }: { on: { thread: number } }) =>
         this.#airport(this.places.push(on.thread) - 1),
       now: () => this.time,
     } as unknown as GoContext
-    this.traffic = new Traffic(ctx, losses, placementOf(threads), stub<LockServer>({}))
+    const group = { at: () => this.#airport(this.places.push(0) - 1) } as never
+    const locks = stub<LockServer>({})
+    this.traffic = new Traffic(ctx, losses, placementOf(threads), locks, false, isSharded ? group : undefined)
   }
 
   #airport(number: number): object {
@@ -143,6 +145,32 @@ test('never too many in the air, however slowly they land; all have landed when 
     { numRuns: 20 },
   )
 })
+
+test('sharded airports get more flights than their mailboxes hold, but only between questions', () =>
+  simulate(1, async sim => {
+    const scene = new Scene(sim.channel<Loss>({ capacity: 1 }), 0, true)
+    let askedAt = 0
+    scene.handling = () => {
+      expect(scene.departures - askedAt).toBeLessThanOrEqual(MOST_IN_AIR)
+      askedAt = scene.departures
+      return scene.inAir > MAX_IN_AIR_IF_SHARDED - BATCH ? Infinity : 0
+    }
+    await scene.fly(MAX_IN_AIR_IF_SHARDED + 2 * BATCH)
+    expect(scene.mostInAir).toBe(MAX_IN_AIR_IF_SHARDED)
+  }))
+
+test('it pauses between two counts, so that the airports can work', () =>
+  simulate(1, async sim => {
+    const scene = new Scene(sim.channel<Loss>({ capacity: 1 }))
+    let questions = 0
+    scene.handling = () => (++questions > 3_000 ? Infinity : 0)
+    await scene.fly(1)
+    const landing = scene.traffic.allLanded()
+    await sim.sleep(100)
+    expect(questions).toBeLessThan(30)
+    scene.handling = () => Infinity
+    await landing
+  }))
 
 const error = new Error('fog')
 const losses: [loss: Loss, message: string][] = [

@@ -1,12 +1,12 @@
 // Creates the airports as actors, lets flights depart in batches, and limits how many are in the air. Invariants:
-// - At most `MOST_IN_AIR` flights were fed and have not landed. Each is at most two messages (itself, and the opening
-//   of its route) and two airports to create. A mailbox, and the way to a thread, hold four times as many, so none
-//   overflows.
+// - At most `MOST_IN_AIR` flights were fed and are not known to have left the mailbox of their origin. Each is at most
+//   two messages (itself, and the opening of its route) and two airports to create. A mailbox, and the way to a thread,
+//   hold four times as many, so none overflows.
 // - `landed` is the sum of what the airports last reported. Their counts only grow, so the sum is a lower bound of the
 //   true number, whatever the order of the answers. When it equals the number of flights fed, all flights have landed,
 //   and figures that are requested after that are final. This depends neither on timing nor on order between senders.
-// - An answer comes after everything that the mailbox held before the question. So the questions slow down by
-//   themselves.
+// - An answer comes after everything that the mailbox held before the question. So when all airports have answered,
+//   all flights fed before the questions have departed.
 import {
   after,
   type GoContext,
@@ -30,6 +30,13 @@ import { firstPlace, type Placement } from './placement.ts'
 export const MOST_IN_AIR = 16_384
 /** From so many in the air on the airports are asked, so that their answer is there before feeding has to wait. */
 const ASK_FROM = MOST_IN_AIR / 2
+/**
+ * Flights that may be in the air if the airports are sharded. Those that wait for a runway are numbers in their origin's
+ * state. The more may wait, the more land with one permit. Other airports copy that state in each move or checkpoint.
+ */
+export const MAX_IN_AIR_IF_SHARDED = 16 * MOST_IN_AIR
+/** The pause between two counts. Without it, the questions take the processors from the flights. */
+const COUNT_PAUSE_MS = 20
 /** Milliseconds for the reason of a failure, which comes by way of the first thread. */
 const REASON_WITHIN = 1_000
 
@@ -47,6 +54,8 @@ export class Traffic {
   readonly #routes: boolean[][] = []
   #fed = 0
   #landed = 0
+  /** The flights that were fed before the last count began. They have all departed. */
+  #departed = 0
   /** Of the flights that were fed, those that were lost with a thread. */
   #lost = 0
   #lastOrigin = 0
@@ -84,6 +93,10 @@ export class Traffic {
   }
   get #inAir(): number {
     return this.#fed - this.#landed - this.#lost
+  }
+  /** An upper bound of the flights that are still messages to their origins. */
+  get #inMailboxes(): number {
+    return Math.min(this.#inAir, this.#fed - this.#departed)
   }
   /** The codes of the airports that began on a thread. */
   on(thread: number): string[] {
@@ -132,8 +145,9 @@ export class Traffic {
     if (this.#way !== undefined) await this.#unlessLost(this.#way)
     this.#way = this.airports[this.#lastOrigin]?.ready()
     this.#way?.catch(ignored)
-    if (this.#inAir >= ASK_FROM) this.#counting ??= this.#count()
-    await this.#atMostInAir(MOST_IN_AIR - BATCH)
+    if (this.#inMailboxes >= ASK_FROM) this.#counting ??= this.#count()
+    while (this.#inMailboxes > MOST_IN_AIR - BATCH) await this.#unlessLost((this.#counting ??= this.#count()))
+    await this.#atMostInAir((this.#sharded === undefined ? MOST_IN_AIR : MAX_IN_AIR_IF_SHARDED) - BATCH)
   }
 
   depart({ origins, destinations, hours, delays }: Batch): void {
@@ -204,7 +218,8 @@ export class Traffic {
   async #atMostInAir(most: number): Promise<void> {
     let landed = this.#landed
     let since = this.#ctx.now()
-    while (this.#inAir > most) {
+    for (let counts = 0; this.#inAir > most; counts++) {
+      if (counts > 0) await select({ pause: after(COUNT_PAUSE_MS) })
       await this.#unlessLost((this.#counting ??= this.#count()))
       if (this.#landed > landed) {
         landed = this.#landed
@@ -216,7 +231,9 @@ export class Traffic {
   }
 
   #count(): Promise<void> {
+    const fed = this.#fed
     const counted = Promise.all(this.airports.map(each => each.ask.landed())).then(all => {
+      this.#departed = fed
       this.#landed = all.reduce((sum, landed) => sum + landed, 0)
       this.#begun = all.length
       this.#counting = undefined
