@@ -18,6 +18,7 @@ import { moving } from './subjects/moving.ts'
 import { processes } from './subjects/processes.ts'
 import { transferTime, valuesPerSecond, shares, together } from './workloads/channels.ts'
 import { ring } from './subjects/ring.ts'
+import { savina } from './subjects/savina.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
 import { median, quantile, ratio, spread } from './harness/statistics.ts'
@@ -28,7 +29,7 @@ const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url))
 const run = promisify(execFile)
 
 describe.concurrent('each subject, with tiny counts', () => {
-  test.for([threads, local, spawn, start, channels, moving, balance, processes, http, events, ring, lock])(
+  test.for([threads, local, spawn, start, channels, moving, balance, processes, http, events, ring, lock, savina])(
     '$name',
     { timeout: 120_000 },
     async (subject, { expect }) => {
@@ -54,7 +55,19 @@ describe.concurrent('each subject, with tiny counts', () => {
 })
 
 test('no two figures of a subject have one name, as they would stand in one block of the table', () => {
-  for (const { name, works } of [threads, local, spawn, start, channels, moving, balance, processes, ring, lock]) {
+  for (const { name, works } of [
+    threads,
+    local,
+    spawn,
+    start,
+    channels,
+    moving,
+    balance,
+    processes,
+    ring,
+    lock,
+    savina,
+  ]) {
     const names = works.flatMap(({ figures }) => figures.map(({ work }) => work))
     const twice = names.filter((one, n) => names.indexOf(one) < n)
     expect(twice, name).toEqual([])

@@ -21,6 +21,7 @@ import { moving } from './subjects/moving.ts'
 import { paxos } from './subjects/paxos.ts'
 import { processes } from './subjects/processes.ts'
 import { ring } from './subjects/ring.ts'
+import { savina } from './subjects/savina.ts'
 import { spawn } from './subjects/spawn.ts'
 import { start } from './subjects/start.ts'
 import { table } from './harness/table.ts'
@@ -40,6 +41,7 @@ const subjects: Readonly<Record<string, Subject>> = {
   ring,
   paxos,
   lock,
+  savina,
 }
 
 const USAGE = `pnpm bench [subject …] [options]
@@ -49,7 +51,8 @@ subjects: ${Object.keys(subjects).join(', ')}; without a name, all of them run
   --json         print one object for one subject: { subject, rows: [{ work, name, unit, median, spread, ratio }] };
                  an array of them for several
   --rounds N     run each work of each contender N times (7)
-  --only TEXT    run only works whose id contains TEXT, as in --only thread-ask
+  --only TEXT    run only works whose id contains TEXT, as in --only thread-ask;
+                 commas separate several, as in --only fib,skynet
   --quick        run a few tiny works once, to see that everything runs. This
                  measures nothing
   --help         print this`
@@ -134,7 +137,7 @@ function chosen(names: readonly string[], only: string): Subject[] {
   const found = wanted.map((name): Subject => {
     const subject = subjects[name]
     if (!subject) throw new Error(`there is no subject ${name}`)
-    return { ...subject, works: subject.works.filter(work => work.id.includes(only)) }
+    return { ...subject, works: subject.works.filter(work => only.split(',').some(text => work.id.includes(text))) }
   })
   if (found.every(subject => subject.works.length === 0)) throw new Error(`no work's id contains ${only}`)
   return found

@@ -9,7 +9,7 @@
 
 import { fork } from 'node:child_process'
 import type { Figures, Plan } from './measure.ts'
-import { median, ratio, spread, type Better } from './statistics.ts'
+import { geometricMean, median, ratio, spread, type Better } from './statistics.ts'
 
 /** What a figure should reach: of itself, or as a ratio to a peer's in the same run. */
 export type Goal =
@@ -41,9 +41,17 @@ export interface Work {
   readonly isBuilt?: boolean
 }
 
+/** A row for each contender with the geometric mean of its figures in several works. It needs all of them. */
+export interface Mean {
+  readonly figure: Figure
+  /** The ids of the works. Each has a figure with the same key. */
+  readonly of: readonly string[]
+}
+
 export interface Subject {
   readonly name: string
   readonly works: readonly Work[]
+  readonly mean?: Mean
   /** What a reader of the table should know about this run, such as a contender that this machine cannot run. */
   readonly notes?: readonly string[]
   /** By contender: what its rows give and do not, in a few words. */
@@ -126,7 +134,12 @@ export async function runSubject(subject: Subject, options: RunOptions): Promise
     }
   }
   const rows = subject.works.flatMap(work => rowsOf(work, results))
-  const verdicts = subject.works.flatMap(work => verdictsOf(work, rows))
+  const verdicts = subject.works.flatMap(work => verdictsOf(work.figures, rows))
+  if (subject.mean !== undefined) {
+    const means = meanRows(subject.mean, subject.works, results)
+    rows.push(...means)
+    if (means.length > 0) verdicts.push(...verdictsOf([subject.mean.figure], means))
+  }
   const told = [...failures].map(([why, works]) => `${works.join(', ')}, ${why}`)
   const { notes = [], gives = {} } = subject
   const { rounds } = options
@@ -179,8 +192,24 @@ function rowsOf(work: Work, results: Results): Row[] {
   })
 }
 
-function verdictsOf(work: Work, rows: readonly Row[]): Verdict[] {
-  return work.figures.flatMap(figure =>
+function meanRows({ figure, of }: Mean, works: readonly Work[], results: Results): Row[] {
+  const ours = meansByRound(of.map(id => results.sample(id, OURS, figure.key)))
+  const names = works.find(({ id }) => id === of[0])?.contenders ?? []
+  return names.flatMap((name): Row[] => {
+    const sample = meansByRound(of.map(id => results.sample(id, name, figure.key)))
+    if (sample.length === 0 || ours.length === 0) return []
+    const { work, unit, better } = figure
+    return [{ work, name, unit, median: median(sample), spread: spread(sample), ratio: ratio(ours, sample, better) }]
+  })
+}
+/** Of each round that all samples have. */
+function meansByRound(samples: readonly (readonly number[])[]): number[] {
+  const length = Math.min(...samples.map(sample => sample.length))
+  return Array.from({ length }, (_, round) => geometricMean(samples.map(sample => sample[round]!)))
+}
+
+function verdictsOf(figures: readonly Figure[], rows: readonly Row[]): Verdict[] {
+  return figures.flatMap(figure =>
     (figure.goals ?? []).map((goal): Verdict => {
       const name = goal.kind === 'ratio' ? goal.against : OURS
       const rowOf = (one: string): Row | undefined => rows.find(row => row.work === figure.work && row.name === one)

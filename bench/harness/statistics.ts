@@ -19,6 +19,10 @@ export function median(sample: readonly number[]): number {
   return quantile(sort(sample), 0.5)
 }
 
+export function geometricMean(sample: readonly number[]): number {
+  return Math.exp(sample.reduce((sum, value) => sum + Math.log(value), 0) / sample.length)
+}
+
 /** The middle half's width as a share of the median: 0.04 reads as "±2 %". 0 where the median is 0. */
 export function spread(sample: readonly number[]): number {
   const sorted = sort(sample)

@@ -81,12 +81,31 @@ const contenders: Readonly<Record<string, (work: string) => Promise<Trials>>> = 
   'go, locked': async () => (await import('../peers/go.ts')).locked,
 }
 
+/** Troupe in the subject `savina`. `threads`: how many host threads there are. */
+async function oursInSavina(work: string, threads: 1 | 2): Promise<Trials> {
+  if (work.includes('demo')) return (await import('../peers/demo.ts')).demoTrials(threads)
+  if (work.includes('orders')) return (await import('../peers/troupe-orders.ts')).trials
+  return (await import('../peers/troupe-savina.ts')).programTrials(threads)
+}
+
+const savinaContenders: typeof contenders = {
+  troupe: work => oursInSavina(work, 1),
+  'troupe, 2 threads': work => oursInSavina(work, 2),
+  'troupe, awaited': async () => (await import('../peers/troupe-savina.ts')).awaited,
+  'troupe, plain actors': async () => (await import('../peers/troupe-orders.ts')).plainActors,
+  baseline: async () => (await import('../peers/demo.ts')).demoTrials(1, process.env['TROUPE_BASELINE']),
+  erlang: async () => (await import('../peers/savina-native.ts')).erlang,
+  go: async () => (await import('../peers/savina-native.ts')).go,
+  postMessage: async () => (await import('../peers/orders-by-hand.ts')).postMessage,
+  'JSON lines': async () => (await import('../peers/orders-by-hand.ts')).jsonLines,
+}
+
 // As a program that cares for its start would: this repository runs TypeScript, which is otherwise stripped anew each
 // time.
 enableCompileCache()
 
 const [work = '', name = '', plan] = process.argv.slice(2)
-const trial = (await contenders[name]?.(work))?.[work]
+const trial = (await (work.startsWith('savina-') ? savinaContenders : contenders)[name]?.(work))?.[work]
 if (!trial) throw new Error(`${name} has no trial ${work}`)
 const figures = await trial(plan === undefined ? FULL : (JSON.parse(plan) as Plan))
 if (process.send) process.send(figures, () => process.exit(0))
