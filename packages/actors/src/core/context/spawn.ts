@@ -309,9 +309,9 @@ export class Spawning {
   }
 
   /** The behavior, if this thread has loaded it from that module. Its actor can then start in the same slice. */
-  #loadedFrom(from: Source | Uint8Array, protocol: Protocol): Loaded | undefined {
+  #loadedFrom(from: SpawnCall[0], protocol: Protocol): Loaded | undefined {
     const loaded = this.#core.upgrades.known(protocol)
-    return !(from instanceof Uint8Array) && loaded?.behavior[source].url === from.url ? loaded : undefined
+    return 'url' in from && loaded?.behavior[source].url === from.url ? loaded : undefined
   }
 
   /** Another thread finds a behavior by its module and name, so what is found there must be this one. */
