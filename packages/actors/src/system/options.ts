@@ -121,13 +121,13 @@ function flag(call: string, name: string, value: unknown, usual: boolean): boole
 export interface SystemOptions extends ThreadOptions, LimitOptions {
   /**
    * How many threads host actors, beside the calling thread; 0 to 1,023. With 0, all actors run on the calling thread.
-   * @default one less than the machine has cores, but at least 1
+   * @default one less than the machine has cores, but at least 1; with `balance: 'on'`, one for each core
    */
   threads?: number
   /**
    * Whether actors move by themselves: from busy threads to idle ones, and to the actors that they exchange many
-   * messages with (docs/moving.md). Such a move runs the actor's `stopping` and `started`, and its state must be able
-   * to travel.
+   * messages with (docs/moving.md). Actors without hooks move within milliseconds. Others move after seconds, and their
+   * `stopping` and `started` run. An actor moves only if its state can travel.
    * @default `'off'`
    */
   balance?: 'off' | 'on' | BalanceOptions
@@ -183,14 +183,14 @@ const OPTIONS = [
 /** Throws InvalidCall. */
 export function checked(options: SystemOptions): Checked {
   checkParts('createSystem', options, OPTIONS)
-  const { threads = Math.max(1, availableParallelism() - 1), resourceLimits } = options
+  const balance = balanceSettings('createSystem', options.balance)
+  const { threads = defaultThreads(balance?.eager === true), resourceLimits } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 1_023) {
     throw new InvalidCall(`createSystem: threads is ${inWords(threads)}; it must be a whole number from 0 to 1023`)
   }
   const limits = checkLimits('createSystem', options)
   const rules = checkThreadOptions('createSystem', options)
   const endWhileInspected = flag('createSystem', 'endWhileInspected', options.endWhileInspected, false)
-  const balance = balanceSettings('createSystem', options.balance)
   const node = options.node && nodeSettings(options.node, Date.now(), socketsOf)
   return {
     node,
@@ -202,6 +202,14 @@ export function checked(options: SystemOptions): Checked {
     resourceLimits,
     rules: { ...rules, endWhileInspected },
   }
+}
+
+/**
+ * The calling thread keeps a core for itself, because actors that talk would lose by one more thread. Eager balancing
+ * keeps those together, so there each core gets a host thread.
+ */
+function defaultThreads(isEager: boolean): number {
+  return isEager ? availableParallelism() : Math.max(1, availableParallelism() - 1)
 }
 
 function checkedDir({ dataDir, node }: SystemOptions): string | undefined {

@@ -18,6 +18,7 @@ import {
 } from './policy.ts'
 import { checkParts } from '../behaviors/definition.ts'
 import { type ActorId, ActorStopped, InvalidCall, inWords, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
+import { announce } from './eager.ts'
 import { sample, type Sample } from './sampling.ts'
 import type { BalanceThread } from './thread.ts'
 
@@ -32,12 +33,19 @@ export interface BalanceOptions {
   moves?: number
   /** A function that decides which actors move. @default `balancePolicy()` */
   policy?: BalancePolicy
+  /**
+   * Whether threads also move actors between rounds, within milliseconds: those that compute to idle threads, and those
+   * that talk to each other (docs/moving.md). No policy is asked about these moves, and `moves` does not limit them.
+   * @default `true`, but `false` if you pass `policy` or `moves`
+   */
+  eager?: boolean
 }
 
 interface Settings {
   readonly every: number
   readonly moves: number
   readonly policy: BalancePolicy
+  readonly eager: boolean
 }
 
 const EVERY = 1_000
@@ -54,10 +62,10 @@ const FULL_HEAP = 0.85
 export function balanceSettings(call: string, given: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
   if (given === 'off') return undefined
   if (given !== 'on' && (typeof given !== 'object' || given === null)) {
-    throw new InvalidCall(`${call}: balance is ${inWords(given)}; pass 'on', 'off', or { every, moves, policy }`)
+    throw new InvalidCall(`${call}: balance is ${inWords(given)}; pass 'on', 'off', or { every, moves, policy, eager }`)
   }
   const options = given === 'on' ? {} : given
-  checkParts(`${call}: balance`, options, ['every', 'moves', 'policy'])
+  checkParts(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
   const { every = EVERY, moves = MOVES, policy = balancePolicy({ moves, rest: every * RESTING }) } = options
   for (const [name, value] of Object.entries({ every, moves })) {
     if (typeof value === 'number' && value > 0) continue
@@ -66,7 +74,11 @@ export function balanceSettings(call: string, given: 'off' | 'on' | BalanceOptio
   if (typeof policy !== 'function') {
     throw new InvalidCall(`${call}: balance.policy is ${inWords(policy)}; it must be a function of (view, memory, now)`)
   }
-  return { every, moves, policy }
+  const { eager = options.policy === undefined && options.moves === undefined } = options
+  if (typeof eager !== 'boolean') {
+    throw new InvalidCall(`${call}: balance.eager is ${inWords(eager)}; it must be true or false`)
+  }
+  return { every, moves, policy, eager }
 }
 
 /** Begins to balance the system of which this is the first thread; it ends with the system. */
@@ -92,13 +104,19 @@ class Balancing {
   }
 
   begin(): void {
+    this.#startEager()
     this.#core.later(this.#settings.every, this.#ask)
+  }
+  /** Each round repeats this, for threads that have replaced others. One host thread has nobody to share with. */
+  #startEager(): void {
+    if (this.#settings.eager && this.#core.platform.threads > 2) announce(this.#core, ['start'])
   }
 
   /** The round begins. */
   readonly #ask = (): void => {
     const core = this.#core
     if (core.closing) return
+    this.#startEager()
     this.#samples.clear()
     this.#samples.set(core.platform.thread, sample(core))
     for (const thread of core.others()) {

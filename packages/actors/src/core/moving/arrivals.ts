@@ -137,6 +137,7 @@ export class Arrivals {
     route.address.learn(cell.loaded!.protocol)
     route.committed(epoch, knowers!, from)
     core.arrived(cell)
+    core.scheduler.balancer?.arrived(cell, epoch)
     core.handoffs.senders.arrived(cell, from)
     for (const timer of cell.extra?.timers?.values() ?? []) if (!timer.idle) core.timers.set(timer, timer.due)
     for (const thread of interestedIn(cell))

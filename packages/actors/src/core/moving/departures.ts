@@ -153,12 +153,12 @@ function whyLate({ core, extra }: Cell): string {
 export class Departures {
   readonly #core: MovingThread
   readonly #departures = new Map<LiveRoute, Departure>()
-  readonly #loadable: Loadable
+  readonly loadable: Loadable
   #tickets = 0
 
   constructor(core: MovingThread) {
     this.#core = core
-    this.#loadable = new Loadable(core)
+    this.loadable = new Loadable(core)
   }
   /** Those that are packed, and not heard of as live elsewhere. */
   get leaving(): Cell[] {
@@ -225,7 +225,7 @@ export class Departures {
    */
   #isLoadable(cell: Cell, request: MoveRequest): boolean {
     const { to } = request
-    return this.#loadable.has(cell.loaded!, to, error => {
+    return this.loadable.has(cell.loaded!, to, error => {
       if (error === undefined) this.consider(cell)
       else this.#over(cell, request, notLoadable(cell, to, error))
     })
@@ -450,7 +450,7 @@ export class Departures {
       else if (this.#core.nodes.isDown(thread)) this.#takeBack(route, departure)
       else route.heard(thread, route.epoch)
     }
-    this.#loadable.lost(thread)
+    this.loadable.lost(thread)
   }
 }
 

@@ -7,7 +7,8 @@ import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import { stays } from '../moving/snapshot.ts'
-import { byAll, type CalledThread, endedForm, endingCall, type Form, list } from './call-forms.ts'
+import { type BalanceNotice, receiveNotice } from '../balance/eager.ts'
+import { byAll, byNode, type CalledThread, endedForm, endingCall, type Form, list } from './call-forms.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -130,6 +131,8 @@ const calls = {
   ),
   /** Answers once the key's router has passed on all that this thread has sent to the key. */
   flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
+  /** Between the threads of one process: what eager balancing has learned about a behavior. */
+  balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

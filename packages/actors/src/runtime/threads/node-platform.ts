@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { threadId } from 'node:worker_threads'
+import type { ThreadStatus } from '../../core/balance/thread.ts'
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/places.ts'
@@ -263,6 +264,12 @@ export class NodePlatform implements ThreadPlatform {
   }
   taken(thread: number): void {
     this.#placement?.taken(thread)
+  }
+  threadStatus(thread: number): ThreadStatus {
+    return this.#placement?.status(thread) ?? 'unavailable'
+  }
+  flush(): void {
+    this.lanes?.flush()
   }
   get lives(): number {
     return this.lanes?.memory.board.lives ?? 1

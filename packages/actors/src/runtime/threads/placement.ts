@@ -5,6 +5,7 @@
 // Those that were placed in this turn of the event loop count, until their threads say that they have taken them, and
 // count them themselves.
 import { setImmediate } from 'node:timers'
+import type { ThreadStatus } from '../../core/balance/thread.ts'
 import { Pulse } from '../lanes/pulse.ts'
 import { NOBODY, type ThreadBoard } from '../lanes/thread-board.ts'
 
@@ -68,6 +69,15 @@ export class Placement {
       this.#later(this.#turned)
     }
     return best
+  }
+  /** Whether a thread takes actors, and if so, whether it has anything to do. */
+  status(life: number): ThreadStatus {
+    const board = this.#board
+    if (life === 0 || board.current(life) !== life) return 'unavailable'
+    const state = board.state(life)
+    const isIdle = state === 'asleep' || state === 'spinning'
+    if ((!isIdle && state !== 'running') || this.#pulseOf(life).heap > FULL_HEAP) return 'unavailable'
+    return isIdle ? 'idle' : 'busy'
   }
   /** One that was placed there has started. */
   taken(life: number): void {

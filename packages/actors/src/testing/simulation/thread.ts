@@ -151,6 +151,12 @@ export class SimThread extends SimPlatform implements ThreadPlatform {
   busy(): number {
     return this.#busy
   }
+  /** For eager balancing: whether a thread of this process takes actors, and has nothing to do now. */
+  threadStatus(thread: number): 'idle' | 'busy' | 'unavailable' {
+    const other = this.world.threads[thread]
+    if (other?.state !== 'running') return 'unavailable'
+    return other.#turnsDue === Infinity ? 'idle' : 'busy'
+  }
   stalled(): boolean {
     return this.#far?.stalled === true || this.#paths?.stalled === true
   }

@@ -1,0 +1,161 @@
+// Eager balancing on one thread. It measures batches of turns, and acts within milliseconds, where the rounds
+// (rounds.ts) take seconds: actors that compute go to idle threads (work-sharing.ts), and actors that talk come together
+// (colocation.ts). New actors of behaviors that had to come together start together.
+//
+// Invariants: each thread decides for its own actors, and tells the others only what it has learned about behaviors.
+// A thread that does short turns one actor at a time reads the clock only when its scheduler does.
+import type { Address } from '../actors/address.ts'
+import type { Protocol } from '../behaviors/protocol.ts'
+import { assertNever } from '../platform.ts'
+import type { Balancer } from '../turns/balancer.ts'
+import type { Cell } from '../turns/cell.ts'
+import { Colocation } from './colocation.ts'
+import { EagerMoves } from './eager-moves.ts'
+import type { BalanceThread } from './thread.ts'
+import { pendingQueue, type TurnCost, TurnCosts } from './turn-costs.ts'
+import { LONG_TURN_MS, WorkSharing } from './work-sharing.ts'
+
+/** Before a turn of this length a thread sends what it has written, and after it the thread reads what has come. */
+const MIN_SLOW_TURN_MS = 0.1
+/** Other threads are told the cost of a handler again when it has changed by this factor. */
+const COST_CHANGE_FACTOR = 4
+/** Talking actors start on one thread while their spawns are at most this far apart, up to this many. */
+const MAX_SPAWN_GAP_MS = 20
+const MAX_ACTORS_PLACED_TOGETHER = 1_024
+const NO_TIME = -Infinity
+
+/** What the threads of a process tell each other. Protocols and methods go by their numbers. */
+export type BalanceNotice =
+  | readonly [kind: 'start']
+  | readonly [kind: 'talks', protocol: number]
+  | readonly [kind: 'computes', protocol: number, method: number, ms: number]
+
+/** Any notice starts eager balancing on a thread that has none yet. */
+export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void {
+  const { scheduler } = core
+  const balancer = scheduler.balancer instanceof EagerBalancer ? scheduler.balancer : new EagerBalancer(core)
+  scheduler.balancer = balancer
+  balancer.learn(notice)
+}
+
+/** Tells all threads of the process, this one included. */
+export function announce(core: BalanceThread, notice: BalanceNotice): void {
+  receiveNotice(core, notice)
+  for (const thread of core.others()) core.calls.send(thread, 'balance', notice)
+}
+
+class EagerBalancer implements Balancer {
+  readonly #core: BalanceThread
+  readonly #costs = new TurnCosts()
+  readonly #moves: EagerMoves
+  readonly #sharing: WorkSharing
+  readonly #colocation: Colocation
+  /** The protocols whose actors last moved in order to talk. */
+  readonly #talking = new Set<number>()
+  /** The thread that talking actors start on, when the last one did, and how many have. */
+  readonly #group = { thread: 0, placedAt: NO_TIME, size: 0 }
+  /** The actor of the last measured batch, and when that batch ended. */
+  #lastActor: Address | undefined = undefined
+  #measuredAt = NO_TIME
+  /** Whether this thread has done nothing else since, so that `#measuredAt` is when the next batch begins. */
+  #isClockFresh = false
+
+  constructor(core: BalanceThread) {
+    this.#core = core
+    this.#moves = new EagerMoves(core)
+    this.#sharing = new WorkSharing(core, this.#costs, this.#moves, cost => this.#announceCost(cost))
+    this.#colocation = new Colocation(core, this.#costs, this.#moves, (...both) => this.#announceTalk(both))
+  }
+
+  run(cell: Cell): void {
+    const { scheduler, closing } = this.#core
+    const sharing = this.#sharing
+    const isWaitedFor = scheduler.ready > 0
+    sharing.congestedSince = isWaitedFor ? Math.min(sharing.congestedSince, scheduler.now) : Infinity
+    const queue = pendingQueue(cell)
+    if (queue === undefined || closing) return this.#runUnmeasured(cell)
+    const cost = this.#costs.ofNext(cell, queue)
+    const isSlow = cost.ms >= MIN_SLOW_TURN_MS || !cost.isKnown
+    const needsPlan = cost.ms >= LONG_TURN_MS || (isWaitedFor && scheduler.now >= sharing.dueAt)
+    if (needsPlan && !this.#runsAfterPlan(cell, cost)) return
+    if (isSlow) this.#prepareSlowTurn()
+    const sender = this.#colocation.observe(cell, queue, cost)
+    if (isSlow || isWaitedFor || scheduler.now > this.#measuredAt) this.#runMeasured(cell, cost)
+    else this.#runUnmeasured(cell)
+    if (sender === undefined) return
+    this.#isClockFresh = false
+    this.#colocation.follow(cell, sender)
+  }
+
+  /** Shares work. Returns whether the actor is still to have its batch now. */
+  #runsAfterPlan(cell: Cell, cost: TurnCost): boolean {
+    this.#isClockFresh = false
+    this.#sharing.plan(cell, cost, cell.address === this.#lastActor ? NO_TIME : this.#measuredAt)
+    return pendingQueue(cell) !== undefined && !(cost.ms >= LONG_TURN_MS && this.#sharing.pauses(cell, cost))
+  }
+  #prepareSlowTurn(): void {
+    this.#isClockFresh = false
+    this.#core.platform.flush?.()
+    this.#core.scheduler.expectLongTurn()
+  }
+  #runUnmeasured(cell: Cell): void {
+    this.#isClockFresh = false
+    cell.run()
+  }
+  #runMeasured(cell: Cell, cost: TurnCost): void {
+    const { platform, scheduler } = this.#core
+    const startedAt = this.#isClockFresh ? Math.max(this.#measuredAt, scheduler.now) : platform.now()
+    const turnsBefore = cell.turns
+    cell.run()
+    const endedAt = platform.now()
+    this.#lastActor = cell.address
+    this.#measuredAt = endedAt
+    this.#isClockFresh = true
+    const turns = (cell.turns - turnsBefore) | 0
+    if (turns === 0) return
+    cost.record((endedAt - startedAt) / turns + (platform.turnTime ?? 0))
+    cost.spawns ||= cell.extra?.firstChild !== undefined
+  }
+
+  arrived(cell: Cell, epoch: number): void {
+    this.#moves.arrived(cell, epoch)
+  }
+
+  place({ number }: Protocol): number {
+    const { platform } = this.#core
+    if (!this.#talking.has(number)) return platform.place()
+    const group = this.#group
+    const now = platform.now()
+    const isOpen = now - group.placedAt <= MAX_SPAWN_GAP_MS && group.size < MAX_ACTORS_PLACED_TOGETHER
+    if (!isOpen || (platform.threadStatus?.(group.thread) ?? 'unavailable') === 'unavailable') {
+      group.thread = platform.place()
+      group.size = 0
+    }
+    group.placedAt = now
+    group.size++
+    return group.thread
+  }
+
+  learn(notice: BalanceNotice): void {
+    switch (notice[0]) {
+      case 'start':
+        return
+      case 'talks':
+        return void this.#talking.add(notice[1])
+      case 'computes':
+        this.#talking.delete(notice[1])
+        return this.#costs.of(notice[1], notice[2]).adopt(notice[3])
+      default:
+        return assertNever(notice)
+    }
+  }
+  #announceTalk(actors: readonly Address[]): void {
+    for (const { protocol } of actors) {
+      if (!this.#talking.has(protocol.number)) announce(this.#core, ['talks', protocol.number])
+    }
+  }
+  #announceCost({ protocol, method, ms, announcedMs }: TurnCost): void {
+    const isNews = ms > announcedMs * COST_CHANGE_FACTOR || this.#talking.has(protocol)
+    if (isNews) announce(this.#core, ['computes', protocol, method, ms])
+  }
+}

@@ -1,0 +1,44 @@
+// Whether a move costs less than it is expected to gain. The cost grows with all that has to be packed: the actor's
+// state, its init, and its mailbox.
+//
+// Invariant: the estimate stops as soon as the gain is used up, so a large state is never walked as a whole.
+import type { Cell } from '../turns/cell.ts'
+import { travel } from '../values/copy.ts'
+
+/** What any move costs the two threads. */
+export const BASE_MOVE_MS = 0.2
+/** Packing and unpacking one value, such as a property or an item of an array. */
+const MS_PER_VALUE = 0.0002
+/** This many bytes of a string or a buffer cost as much as one value. */
+const BYTES_PER_VALUE = 256
+/** A mailbox estimates about this many bytes for each value in its messages. */
+const MAILBOX_BYTES_PER_VALUE = 16
+
+export function isWorthMoving({ state, init, mailbox }: Cell, gainMs: number): boolean {
+  const maxValues = (gainMs - BASE_MOVE_MS) / MS_PER_VALUE - (mailbox?.bytes ?? 0) / MAILBOX_BYTES_PER_VALUE
+  try {
+    return hasAtMost([state, init], maxValues)
+  } catch {
+    return false // a getter has thrown, and would do so again when the state is packed
+  }
+}
+
+/** Whether the roots hold at most `maxValues` values, at any depth. */
+export function hasAtMost(roots: readonly unknown[], maxValues: number): boolean {
+  const visited = new Set<object>()
+  const pending = [...roots]
+  let left = maxValues
+  while (left >= 0 && pending.length > 0) {
+    const value = pending.pop()
+    if (typeof value === 'string') left -= value.length / BYTES_PER_VALUE
+    if (typeof value !== 'object' || value === null || travel in value || visited.has(value)) continue
+    visited.add(value)
+    if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) left -= value.byteLength / BYTES_PER_VALUE
+    else {
+      const items = Array.isArray(value) || value instanceof Map || value instanceof Set ? value : Object.values(value)
+      left -= Array.isArray(items) ? items.length : items.size
+      if (left >= 0) for (const item of items.values()) pending.push(item)
+    }
+  }
+  return left >= 0
+}

@@ -1,0 +1,27 @@
+// The estimate of a handler's turns follows its samples, but not a single outlier.
+import { expect, test } from 'vitest'
+import { TurnCosts } from './turn-costs.ts'
+
+function estimateAfter(...samples: number[]): number {
+  const cost = new TurnCosts().of(1, 2)
+  for (const ms of samples) cost.record(ms)
+  return cost.ms
+}
+
+test('one slow batch does not count, and two do', () => {
+  expect(estimateAfter(3)).toBe(0)
+  expect(estimateAfter(0.001, 0.001, 3)).toBe(0.001)
+  expect(estimateAfter(0.001, 3, 2)).toBe(2)
+})
+
+test('a very long turn counts at once, and so does a short one after it', () => {
+  expect(estimateAfter(0.001, 50)).toBe(50)
+  expect(estimateAfter(50, 0.001)).toBe(0.001)
+})
+
+test('the longest turn of a protocol is that of any of its handlers', () => {
+  const costs = new TurnCosts()
+  costs.of(1, 2).adopt(5)
+  costs.of(1, 40).adopt(7)
+  expect([costs.longest(1), costs.longest(2)]).toEqual([7, 0])
+})
