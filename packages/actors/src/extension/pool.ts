@@ -1,0 +1,267 @@
+// A pool: several actors of one behavior behind one ref, as Akka's routers are. The ref leads to the router, an ordinary
+// actor with the behavior's handler names. It forwards each message to one of its children, the members
+// (pool-member.ts), which answers the caller directly.
+//
+// Invariants: each slot has one member. A member that ends is replaced in its slot, so a key keeps its slot. The router
+// holds no message back, except while it waits for room in a member's mailbox.
+import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
+import type { Ref } from '../api/ref.ts'
+import { describedAs } from '../api/takes.ts'
+import { expendable } from '../core/actors/dead-letters.ts'
+import type { BalanceThread } from '../core/balance/thread.ts'
+import {
+  body,
+  type BehaviorValue,
+  checkParts,
+  type Handler,
+  type HandlerOptions,
+} from '../core/behaviors/definition.ts'
+import { dispatcher } from '../core/behaviors/dispatcher.ts'
+import { isHosted } from '../core/context/opening.ts'
+import { InvalidCall, inWords } from '../core/errors.ts'
+import { slotOf } from '../core/groups/groups.ts'
+import { receiver } from './host.ts'
+import { composed } from './hosted.ts'
+import { BACKLOG, MEMBER, moduleAt, poolMember, REPORT } from './pool-member.ts'
+
+const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
+/** The router's own handlers: a member has ended; it is time to ask the busy members for their backlogs. */
+const ENDED = '~ended'
+const REFRESH = '~refresh'
+const MAX_SIZE = 10_000
+/** A pool stops if more members fail within this time than it has, and more than `MIN_FAILURES_TO_STOP`. */
+const FAILURE_WINDOW_MS = 10_000
+const MIN_FAILURES_TO_STOP = 5
+/** A member reports nothing for a message that never gets a turn, so busy members are asked at this interval. */
+const REFRESH_INTERVAL_MS = 1_000
+/** After this many messages to one member, the router waits for room in its mailbox, for at most this long. */
+const MESSAGES_PER_WAIT = 256
+const MAX_WAIT_MS = 1_000
+
+/** The options of `pool`. */
+export interface PoolOptions {
+  /** How many members the pool has, from 1 to 10,000. @default one for each host thread */
+  readonly size?: number
+  /**
+   * Which member gets a message. `'leastBusy'`: the one with the fewest unfinished messages. `'roundRobin'`: each in
+   * turn. `'byKey'`: always the same one for the same first argument, which must be a string or a number.
+   * @default `'leastBusy'`
+   */
+  readonly strategy?: 'leastBusy' | 'roundRobin' | 'byKey'
+}
+type Strategy = NonNullable<PoolOptions['strategy']>
+
+interface Member {
+  readonly ref: Ref<Record<string, (...args: unknown[]) => unknown>>
+  /** The messages that it has not finished, as far as the router knows. Only `leastBusy` counts them. */
+  backlog: number
+  /** All messages that it has been sent. */
+  sent: number
+}
+interface RouterState {
+  readonly init: unknown
+  members: Member[]
+  /** By the id of a member. */
+  slots: Map<string, number>
+  /** The index of the host thread that the member of slot 0 starts on. */
+  firstThread: number
+  lastSlot: number
+  /** When members have failed lately, by `ctx.elapsed()`. */
+  failures: number[]
+  isRefreshDue: boolean
+}
+type RouterContext = Context<RouterState>
+
+/** The router's own fault when its members keep failing. */
+class PoolFailed extends Error {}
+
+/**
+ * Several actors of a behavior behind one ref: `await system.spawn(pool(resizer, { size: 4 }), init)`. The members are
+ * spread over the threads, and each gets a copy of the init. `ctx.spawn` takes a pool, too. Only `'byKey'` keeps messages
+ * in order, for each key (docs/pools.md). Throws InvalidCall.
+ */
+export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = {}): B {
+  if (isHosted(behavior) || (typeof behavior === 'object' && behavior !== null && body in behavior)) {
+    throw new InvalidCall(
+      'pool(…): the first argument must be a behavior, not a goroutine or a group such as sharded(…)',
+    )
+  }
+  checkParts('pool', options, ['size', 'strategy'])
+  const { size, strategy = 'leastBusy' } = options
+  if (size !== undefined && !(Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)) {
+    throw new InvalidCall(`pool: size is ${inWords(size)}; it must be a whole number from 1 to ${MAX_SIZE}`)
+  }
+  if (!STRATEGIES.includes(strategy)) {
+    throw new InvalidCall(`pool: strategy is ${inWords(strategy)}; it must be one of ${STRATEGIES.join(', ')}`)
+  }
+  return poolRouter(behavior, { size, strategy }) as B
+}
+
+interface RouterOptions {
+  readonly size: number | undefined
+  readonly strategy: Strategy
+}
+
+const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), 'pool', (inner, { size, strategy }) => {
+  const { handlers, options, mailbox } = inner as unknown as BehaviorValue
+  const member = poolMember(inner, { reports: strategy === 'leastBusy' })
+  const methods = Object.entries(handlers)
+  // A behavior with rules for its mailbox has said what is to happen when that is full.
+  const waitsForRoom = mailbox === undefined
+  return {
+    [dispatcher]: true,
+    state: (init?: unknown): RouterState => {
+      return { init, members: [], slots: new Map(), firstThread: 0, lastSlot: -1, failures: [], isRefreshDue: false }
+    },
+    started: (ctx: RouterContext) => (ctx.state.members.length > 0 ? undefined : startMembers(ctx, member, size)),
+    upgrade: (_version: number, state: RouterState) => state,
+    handlers: {
+      ...Object.fromEntries(
+        methods.map(([method, handler]) => {
+          const forward: Handler = (ctx, ...args) => route(ctx as RouterContext, strategy, waitsForRoom, method, args)
+          return [method, describedAs(handler, forward)]
+        }),
+      ),
+      [BACKLOG]: noteBacklog,
+      [REFRESH]: refresh,
+      [ENDED]: (ctx: RouterContext, slot: number, ended: Ended) => replaceMember(ctx, member, slot, ended),
+    },
+    options: {
+      ...Object.fromEntries(methods.map(([method]) => [method, routerRules(options?.[method])])),
+      [BACKLOG]: { interleave: true },
+      [ENDED]: { interleave: true },
+    },
+    supervision: { onFault: (error: unknown) => (error instanceof PoolFailed ? 'escalate' : 'resume') },
+  }
+})
+expendable('pool', [BACKLOG])
+expendable(MEMBER, [REPORT])
+
+/** What callers and gateways may assume of a handler. Its deadline is for the member's turn. */
+function routerRules({ deadline: _deadline, ...rules }: HandlerOptions = {}): HandlerOptions {
+  return rules
+}
+
+// ── members ──────────────────────────────────────────────────────────────────────────────────────────────────
+
+/** Rejects with the reason why a member could not start. */
+async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: number | undefined): Promise<void> {
+  const { core, cell } = receiver(ctx)
+  cell!.pinned ??= true
+  const { state } = ctx
+  const threads = hostThreads(ctx)
+  const emptiest = core.platform.place()
+  // so that small pools do not all begin on the same thread
+  state.firstThread = Math.max(
+    0,
+    threads.findIndex(thread => core.platform.current(thread) === emptiest),
+  )
+  for (let slot = 0; slot < (size ?? threads.length); slot++) spawnMember(ctx, behavior, slot)
+  await Promise.all(state.members.map(({ ref }) => ref.with({ deadline: Infinity }).ask[REPORT]!(0)))
+}
+
+function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): void {
+  const { state } = ctx
+  const threads = hostThreads(ctx)
+  const on = { thread: threads[(state.firstThread + slot) % threads.length]! }
+  const ref = ctx.spawn(behavior, state.init, { on, pinned: false }) as Member['ref']
+  state.members[slot] = { ref, backlog: 0, sent: 0 }
+  state.slots.set(ref.id, slot)
+  ctx.watch(ref, ENDED, slot)
+}
+
+/** The threads of this node that take actors, by the numbers that users know; the router's own if there is none. */
+function hostThreads(ctx: RouterContext): number[] {
+  const { sites, platform, peers } = receiver(ctx).core
+  const isUsable = (thread: number): boolean => !peers.hasLost(thread) || platform.awaited(thread)
+  const threads = sites.all[0]!.threads.filter(thread => isUsable(platform.current(thread)))
+  return threads.length > 0 ? threads : [platform.thread]
+}
+
+function replaceMember(ctx: RouterContext, behavior: AnyBehavior, slot: number, ended: Ended): void {
+  const { state } = ctx
+  const { core } = receiver(ctx)
+  if (core.closing || core.closeStages.isActive) return
+  if (ended.why !== 'stopped') {
+    const now = ctx.elapsed()
+    state.failures = [...state.failures.filter(at => now - at < FAILURE_WINDOW_MS), now]
+    if (state.failures.length > Math.max(MIN_FAILURES_TO_STOP, state.members.length)) {
+      throw new PoolFailed(
+        `${state.failures.length} members have failed within ${FAILURE_WINDOW_MS} ms; the last: ${ended.error}`,
+      )
+    }
+  }
+  state.slots.delete(ended.actor)
+  spawnMember(ctx, behavior, slot)
+}
+
+// ── messages ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+function route(
+  ctx: RouterContext,
+  strategy: Strategy,
+  waitsForRoom: boolean,
+  method: string,
+  args: unknown[],
+): Promise<void> | undefined {
+  const { state } = ctx
+  const core: BalanceThread = receiver(ctx).core
+  state.lastSlot = strategy === 'byKey' ? slotOf(keyOf(method, args[0]), state.members.length) : nextSlot(state)
+  const member = state.members[state.lastSlot]!
+  ctx.forward(member.ref, method, ...args)
+  if (strategy === 'leastBusy') {
+    member.backlog++
+    scheduleRefresh(ctx)
+  }
+  // A member on this thread may begin a long turn next, and the messages for other threads must not wait for that.
+  if (core.scheduler.ready > 0) core.platform.flush?.()
+  return ++member.sent % MESSAGES_PER_WAIT === 0 && waitsForRoom ? waitForRoom(ctx, member) : undefined
+}
+
+function keyOf(method: string, first: unknown): string {
+  if (typeof first === 'string' || typeof first === 'number' || typeof first === 'bigint') return String(first)
+  throw new InvalidCall(
+    `${method}: a pool with the strategy 'byKey' needs a string or a number as the first argument, not ${inWords(first)}`,
+  )
+}
+
+/** The slot with the smallest backlog. Equal ones take turns, which is all that happens where nobody counts backlogs. */
+function nextSlot({ members, lastSlot }: RouterState): number {
+  let best = (lastSlot + 1) % members.length
+  for (let step = 2; step <= members.length && members[best]!.backlog > 0; step++) {
+    const slot = (lastSlot + step) % members.length
+    if (members[slot]!.backlog < members[best]!.backlog) best = slot
+  }
+  return best
+}
+
+/** Meanwhile the router's own mailbox fills, so `ready()` of the pool slows its senders down. */
+async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
+  const timeout = Promise.withResolvers<void>()
+  const cancel = receiver(ctx).core.later(MAX_WAIT_MS, timeout.resolve)
+  // A member that has ended has no mailbox to wait for.
+  await Promise.race([ref.ready().catch(() => {}), timeout.promise])
+  cancel()
+}
+
+/**
+ * A member does not know of the messages that are on their way to it, so the router keeps its own count. `sentBefore`:
+ * how many it had sent when it asked for this report; undefined if a turn has ended.
+ */
+function noteBacklog({ state, sender }: RouterContext, backlog: number, sentBefore: number | undefined): void {
+  const member = sender && state.members[state.slots.get(sender.id) ?? -1]
+  if (member === undefined) return
+  member.backlog = sentBefore === undefined ? Math.max(backlog, member.backlog - 1) : backlog + member.sent - sentBefore
+}
+
+function scheduleRefresh(ctx: RouterContext): void {
+  if (ctx.state.isRefreshDue) return
+  ctx.state.isRefreshDue = true
+  ctx.after(REFRESH_INTERVAL_MS, REFRESH)
+}
+function refresh(ctx: RouterContext): void {
+  ctx.state.isRefreshDue = false
+  const busy = ctx.state.members.filter(({ backlog }) => backlog > 0)
+  for (const { ref, sent } of busy) ref.tell[REPORT]!(sent)
+  if (busy.length > 0) scheduleRefresh(ctx)
+}
