@@ -1,6 +1,6 @@
 // In a mixed cluster, this release follows messages, so what it sends to nodes of the first one has a section that
-// those only skip.
-import { context, ROOT_CONTEXT, trace, TraceFlags } from '@opentelemetry/api'
+// those only skip. They must not get its baggage.
+import { context, propagation, ROOT_CONTEXT, trace, TraceFlags } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
 import type { SystemOptions } from '@troupe/actors'
 
@@ -14,5 +14,6 @@ export async function tracingHere(): Promise<Pick<SystemOptions, 'tracing'>> {
 /** Runs it, and all that it begins, in a trace. */
 export function inTrace<T>(run: () => T): T {
   const ids = { traceId: '4bf92f3577b34da6a3ce929d0e0e4736', spanId: '00f067aa0ba902b7' }
-  return context.with(trace.setSpanContext(ROOT_CONTEXT, { ...ids, traceFlags: TraceFlags.SAMPLED }), run)
+  const baggage = propagation.setBaggage(ROOT_CONTEXT, propagation.createBaggage({ tenant: { value: 'acme' } }))
+  return context.with(trace.setSpanContext(baggage, { ...ids, traceFlags: TraceFlags.SAMPLED }), run)
 }

@@ -8,7 +8,7 @@ import type { Place, Spot } from './scope.ts'
 
 /**
  * The events of a system, for `system.on`. All are plain data. docs/errors.md says which are printed when nobody
- * listens.
+ * listens. An event about the actor of a key also has that `key`.
  */
 export interface Events {
   /** Messages could not be delivered: `count` with the same actor, method and reason. */
@@ -27,24 +27,24 @@ export interface Events {
   /** An actor has moved. It began no turn for `ms` milliseconds. */
   moved: { actor: ActorId; from: Spot; to: Spot; ms: number }
   /** `ctx.moveTo` or balancing could not move an actor. It continues where it was. */
-  moveFailed: { actor: ActorId; to: Place; error: unknown }
+  moveFailed: { actor: ActorId; key?: string; to: Place; error: unknown }
   /** An actor whose thread was lost continues on another one: with its last checkpoint, or with fresh state. */
   revived: { actor: ActorId; checkpoint: boolean }
   /** The turns of this actor have ended three threads within a minute. It is not revived any more. */
   quarantined: { actor: ActorId }
   /** An actor was restarted after a fault; `times` counts its restarts. */
-  restarted: { actor: ActorId; error: unknown; times: number }
+  restarted: { actor: ActorId; key?: string; error: unknown; times: number }
   /** The balance policy threw an error or asked for something impossible. It is called again in the next round. */
   balanceFailed: { error: unknown }
   /** `system.spawn` was rejected. */
   spawnFailed: { behavior: string; error: unknown }
   /** A promise was rejected and nobody handled it. `actor` is set if only one actor can have caused it. */
-  unhandledRejection: { actor: ActorId | undefined; thread: number; error: unknown }
+  unhandledRejection: { actor: ActorId | undefined; key?: string; thread: number; error: unknown }
   /**
    * An actor cannot be revived if its thread is lost, as the thread's vault has no room for its `bytes`. Raise
    * `createSystem({ vault })`.
    */
-  vaultFull: { actor: ActorId; thread: number; bytes: number }
+  vaultFull: { actor: ActorId; key?: string; thread: number; bytes: number }
   /** A host thread has ended although nobody told it to: it crashed, could not start, or was blocked for too long. */
   threadLost: { thread: number; error: unknown }
   /** The new thread `by` has taken the place of a lost thread. `thread(n)` means the new one from now on. */
@@ -85,6 +85,7 @@ export interface Events {
   /** A handler has called `ctx.log`. `trace` is set if its message belongs to one (docs/metrics.md). */
   log: {
     actor: ActorId
+    key?: string
     level: 'info' | 'warn' | 'error'
     text: string
     data: unknown

@@ -29,6 +29,8 @@ export class TroupeError extends Error {
   readonly code: string
   /** The id of the actor, goroutine or channel that the error is about; empty if there is none. */
   readonly actor: ActorId
+  /** The key that was asked, if the call was made through `group.at(key)`. */
+  declare readonly key?: string
   /** The method that was called; empty if there is none. */
   readonly method: string
   /** Whether the handler ran, and so whether a retry is safe. */

@@ -4,6 +4,7 @@
 // Invariant: whose name it is, is that of the ref: the actor that holds it, or nobody.
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Cell } from '../core/turns/cell.ts'
+import { nameOf } from '../core/peers/places.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 
@@ -22,6 +23,12 @@ export function lasting<B>(ref: Ref<B>): Ref<B> {
 export function clockOf(ref: AnyRef): (() => number) | undefined {
   const platform = (ref as unknown as Partial<ActorRef>).address?.protocol.core.platform
   return platform && (() => platform.awake?.() ?? platform.now())
+}
+
+/** The name of the node on which a ref is held; undefined where the process is no node. */
+export function localNodeOf(ref: AnyRef): string | undefined {
+  const self = (ref as unknown as Partial<ActorRef>).address?.protocol.core.places.self
+  return self === undefined || self === '' ? undefined : nameOf(self)
 }
 
 /**

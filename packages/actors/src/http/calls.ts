@@ -86,7 +86,7 @@ export class Calls {
   async #call(incoming: Incoming, visit: Visit, input: Input, key?: CallKey): Promise<Answer> {
     const { ref, shown, who, query } = visit
     const { args, upload } = await input.arguments(this.#system)
-    const trace = incoming.header('traceparent')
+    const trace = (name: string): string | undefined => incoming.header(name)
     const maxWait = Math.max(shown!.limit ?? 0, upload === undefined ? MAX_WAIT_MS : UPLOAD_WAIT_MS)
     const deadline = patienceOf(incoming, upload === undefined ? DEFAULT_WAIT_MS : maxWait, maxWait)
     const done = this.#counts.waits()

@@ -15,7 +15,16 @@ export interface Wish {
   readonly args?: readonly unknown[]
 }
 
-const HEADERS = new Set(['authorization', 'idempotency-key', 'last-event-id', 'prefer', 'traceparent', 'troupe-again'])
+const HEADERS = new Set([
+  'authorization',
+  'idempotency-key',
+  'last-event-id',
+  'prefer',
+  'traceparent',
+  'tracestate',
+  'baggage',
+  'troupe-again',
+])
 const MOST = 1_000
 
 /** One message of a WebSocket; without a path it ends what has that number. Throws Denied. */

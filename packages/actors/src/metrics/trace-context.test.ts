@@ -1,7 +1,12 @@
+import { ROOT_CONTEXT, type SpanContext, trace as traceApi } from '@opentelemetry/api'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as frame from '../core/frames/frame.ts'
-import { fromTraceparent, readTrace, writeTrace } from './trace-context.ts'
+import { fromRequest } from './propagation.ts'
+import { readTrace, writeTrace } from './trace-context.ts'
+
+const fromTraceparent = (value: string): SpanContext | undefined =>
+  traceApi.getSpanContext(fromRequest(ROOT_CONTEXT, name => (name === 'traceparent' ? value : undefined)))
 
 const hex = (digits: number) =>
   fc.string({ unit: fc.constantFrom(...'0123456789abcdef'.split('')), minLength: digits, maxLength: digits })

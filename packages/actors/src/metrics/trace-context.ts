@@ -1,49 +1,83 @@
-// Where a message stands in a trace, as W3C Trace Context has it: in the seven words of a frame, and in the
-// `traceparent` header.
+// The trace context of a message, and how it lies in the section TRACE of a frame.
 //
-//   words 0 to 3: the trace's id · 4, 5: the id of the span that sent it · 6: its flags, in the lowest byte; the rest is 0
+//   words 0 to 3: the trace's id · 4, 5: the id of the span that sent it · 6: the tail's bytes (24 bits), the flags (8)
+//   the tail, only with `tracestate` or baggage: the W3C headers as JSON
 //
-// Invariants: what is not well formed is none, as the standard asks for. `tracestate`, which only vendors read, does
-// not travel.
-import { isSpanContextValid, type SpanContext } from '@opentelemetry/api'
+// Invariants: what is not well formed is none, as the standard asks for. Release 8 gets no tail (runtime/lanes/far-lanes.ts).
+import {
+  type Baggage,
+  type Context,
+  isSpanContextValid,
+  propagation,
+  ROOT_CONTEXT,
+  type SpanContext,
+  trace,
+} from '@opentelemetry/api'
 import * as frame from '../core/frames/frame.ts'
+import { fromHeaders, toHeaders } from './propagation.ts'
 
-/** `00-<trace id>-<span id>-<flags>`; later versions may add to it. */
-const TRACEPARENT = /^([\da-f]{2})-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-.*)?$/
+/** The span that has sent a message, and the baggage that was active there. */
+export interface MessageTrace extends SpanContext {
+  readonly baggage?: Baggage
+}
 
-/** What a `traceparent` header says; undefined where it is none. */
-export function fromTraceparent(header: string): SpanContext | undefined {
-  const [, version, traceId, spanId, flags, more] = TRACEPARENT.exec(header.trim()) ?? []
-  if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return undefined
-  return valid({ traceId: traceId!, spanId: spanId!, traceFlags: parseInt(flags!, 16), isRemote: true })
+const NO_TAIL = new Uint8Array()
+const encoder = new TextEncoder()
+const decoder = new TextDecoder()
+
+export function withBaggageOf(context: Context, span: SpanContext): MessageTrace {
+  const baggage = propagation.getBaggage(context)
+  return baggage === undefined ? span : { ...span, baggage }
+}
+/** The context in which a message is handled. `outer` may have the baggage of whoever woke the thread. */
+export function contextOf(outer: Context, { baggage, ...span }: MessageTrace): Context {
+  const traced = trace.setSpanContext(outer, span)
+  if (baggage !== undefined) return propagation.setBaggage(traced, baggage)
+  return propagation.getBaggage(traced) === undefined ? traced : propagation.deleteBaggage(traced)
 }
 
 /** What the frame at word `base` says; undefined where it says nothing. */
-export function readTrace(words: Int32Array, base: number): SpanContext | undefined {
-  const head = words[base + 1]!
-  const flags = (head >>> 8) & 255
-  const kind = frame.kindIn(head)
-  if ((flags & frame.TRACE) === 0 || (kind !== frame.TELL && kind !== frame.ASK)) return undefined
-  let at = base + frame.HEADER_WORDS
-  if ((flags & frame.ROUTED) !== 0) at += frame.ROUTED_WORDS
-  if ((flags & frame.SENDER) !== 0) at += frame.SENDER_WORDS
-  if ((flags & frame.DEADLINE) !== 0) at++
-  if ((flags & frame.CHAIN) !== 0) at += 1 + words[at]! * frame.CHAIN_WORDS
+export function readTrace(words: Int32Array, base: number): MessageTrace | undefined {
+  const at = frame.traceAt(words, base)
+  if (at < 0) return undefined
   const id = (from: number, count: number): string => {
     let text = ''
     for (let i = 0; i < count; i++) text += (words[at + from + i]! >>> 0).toString(16).padStart(8, '0')
     return text
   }
-  return valid({ traceId: id(0, 4), spanId: id(4, 2), traceFlags: words[at + 6]! & 255, isRemote: true })
+  const span = { traceId: id(0, 4), spanId: id(4, 2), traceFlags: words[at + 6]! & 255, isRemote: true }
+  if (!isSpanContextValid(span)) return undefined
+  const length = frame.traceTailBytes(words, at)
+  if (length === 0) return span
+  const start = words.byteOffset + (at + frame.TRACE_WORDS) * 4
+  const context = readTail(new Uint8Array(words.buffer, start, length).slice())
+  const traceState = trace.getSpanContext(context)?.traceState
+  return withBaggageOf(context, traceState === undefined ? span : { ...span, traceState })
+}
+function readTail(tail: Uint8Array): Context {
+  try {
+    return fromHeaders(JSON.parse(decoder.decode(tail)) as Record<string, string>)
+  } catch {
+    return ROOT_CONTEXT
+  }
+}
+
+/** Baggage that is too large for a frame is left out. */
+export function tailOf(carried: MessageTrace): Uint8Array {
+  if (carried.traceState === undefined && carried.baggage === undefined) return NO_TAIL
+  const headers = toHeaders(contextOf(ROOT_CONTEXT, carried))
+  const encode = (value: object): Uint8Array => encoder.encode(JSON.stringify(value))
+  const fits = (tail: Uint8Array): Uint8Array | undefined =>
+    tail.length <= frame.MAX_TRACE_TAIL_BYTES ? tail : undefined
+  return fits(encode(headers)) ?? fits(encode({ ...headers, baggage: undefined })) ?? NO_TAIL
 }
 
 /** Writes it from word `at` on. */
-export function writeTrace(words: Int32Array, at: number, { traceId, spanId, traceFlags }: SpanContext): void {
-  const ids = traceId + spanId
+export function writeTrace(words: Int32Array, at: number, span: SpanContext, tail: Uint8Array = NO_TAIL): void {
+  const ids = span.traceId + span.spanId
   for (let i = 0; i < 6; i++) words[at + i] = parseInt(ids.slice(i * 8, i * 8 + 8), 16)
-  words[at + 6] = traceFlags & 255
-}
-
-function valid(trace: SpanContext): SpanContext | undefined {
-  return isSpanContextValid(trace) ? trace : undefined
+  words[at + 6] = (tail.length << 8) | (span.traceFlags & 255)
+  if (tail.length === 0) return
+  words[at + frame.traceWords(words, at) - 1] = 0
+  new Uint8Array(words.buffer, words.byteOffset + (at + frame.TRACE_WORDS) * 4).set(tail)
 }

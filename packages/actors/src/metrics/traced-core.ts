@@ -10,27 +10,36 @@
 import {
   type Attributes,
   context,
+  diag,
   isSpanContextValid,
   type Span,
-  type SpanContext,
   SpanKind,
   trace,
   type Tracer,
 } from '@opentelemetry/api'
+import { FLUSH_SPANS_WITHIN_MS } from '../system/tracing.ts'
 import type { Address } from '../core/actors/address.ts'
 import type { From } from '../core/actors/ask.ts'
 import { ROUTE, routedTo } from '../core/actors/keyed-ref.ts'
+import { identify } from '../core/actors/keys.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
 import type { Limits } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
-import { Core } from '../core/thread/core.ts'
+import { Core, type HeaderOf, type TraceHeaders } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { Mailbox, type Taken } from '../core/turns/mailbox.ts'
 import { Turn } from '../core/turns/turn.ts'
 import { ended, failed, TracedBehaviors } from './traced-turns.ts'
-import { fromTraceparent } from './trace-context.ts'
+import { fromRequest, toHeaders } from './propagation.ts'
+import { type MessageTrace, withBaggageOf } from './trace-context.ts'
 import { TracedInbound, TracedOutbound } from './traced-frames.ts'
+
+/** The API knows neither: the first is of its proxy, the second of the SDK's provider. */
+interface Flushable {
+  getDelegate?(): Flushable
+  forceFlush?(): Promise<void>
+}
 
 export class TracedCore extends Core {
   override readonly behaviors = new TracedBehaviors(this)
@@ -38,13 +47,13 @@ export class TracedCore extends Core {
   override readonly outbound = new TracedOutbound(this)
   readonly tracer: Tracer = trace.getTracer('@troupe/actors')
   /** What the message belongs to that is on its way at this moment. */
-  carried: SpanContext | undefined = undefined
+  carried: MessageTrace | undefined = undefined
   /** What the message belonged to whose turn begins; and the one that was taken out of a mailbox for anything else. */
-  taken: SpanContext | undefined = undefined
-  withdrawn: SpanContext | undefined = undefined
+  taken: MessageTrace | undefined = undefined
+  withdrawn: MessageTrace | undefined = undefined
 
   /** Calls `run`, whose messages belong to that. */
-  carry<T>(carried: SpanContext | undefined, run: () => T): T {
+  carry<T>(carried: MessageTrace | undefined, run: () => T): T {
     const before = this.carried
     this.carried = carried
     try {
@@ -60,9 +69,27 @@ export class TracedCore extends Core {
   override newMailbox(): Mailbox {
     return new TracedMailbox(this)
   }
-  override inTrace<T>(traceparent: string, send: () => T): T {
-    const parent = activeTrace() === undefined ? fromTraceparent(traceparent) : undefined
-    return parent === undefined ? send() : context.with(trace.setSpanContext(context.active(), parent), send)
+  override inTrace<T>(header: HeaderOf, send: () => T): T {
+    return activeTrace() === undefined ? context.with(fromRequest(context.active(), header), send) : send()
+  }
+  override traceHeaders(): TraceHeaders {
+    if (activeTrace() === undefined) return {}
+    const { traceparent, tracestate, baggage } = toHeaders(context.active())
+    return { ...(traceparent && { traceparent }), ...(tracestate && { tracestate }), ...(baggage && { baggage }) }
+  }
+  /** A worker is ended without `beforeExit`, so the program's own handlers would not export its last batch. */
+  override async flushSpans(): Promise<void> {
+    const global = trace.getTracerProvider() as Flushable
+    const provider = global.getDelegate?.() ?? global
+    const late = Promise.withResolvers<void>()
+    const timeout = setTimeout(late.resolve, FLUSH_SPANS_WITHIN_MS)
+    try {
+      await Promise.race([provider.forceFlush?.(), late.promise])
+    } catch (error) {
+      diag.error('@troupe/actors: the last spans of a thread could not be exported', error)
+    } finally {
+      clearTimeout(timeout)
+    }
   }
 
   // ── messages out ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -74,7 +101,7 @@ export class TracedCore extends Core {
     const routed = name === ROUTE ? routedTo(argument as unknown[]) : undefined
     const span = this.#span(SpanKind.PRODUCER, to, handlerIn(typeof routed === 'string' ? routed : name))
     try {
-      this.carry(span.spanContext(), send)
+      this.carry(withBaggageOf(context.active(), span.spanContext()), send)
     } catch (error) {
       failed(span, error)
       throw error
@@ -88,7 +115,7 @@ export class TracedCore extends Core {
     const span = this.#span(SpanKind.CLIENT, ref.address, name)
     let reply: Promise<unknown>
     try {
-      reply = this.carry(span.spanContext(), send)
+      reply = this.carry(withBaggageOf(context.active(), span.spanContext()), send)
     } catch (error) {
       ended(span, error)
       throw error
@@ -107,7 +134,7 @@ export class TracedCore extends Core {
     const active = activeTrace()
     if (active === undefined) return super.log(cell, level, text, data)
     const { traceId, spanId } = active
-    const log = { actor: cell.address.id, level, text, data: this.failures.portable(data) }
+    const log = { ...identify(cell.address), level, text, data: this.failures.portable(data) }
     this.emit('log', { ...log, trace: { traceId, spanId } })
   }
 
@@ -127,15 +154,16 @@ export class TracedCore extends Core {
 }
 
 /** What this code belongs to, if it does. */
-function activeTrace(): SpanContext | undefined {
-  const active = trace.getSpanContext(context.active())
-  return active !== undefined && isSpanContextValid(active) ? active : undefined
+function activeTrace(): MessageTrace | undefined {
+  const active = context.active()
+  const span = trace.getSpanContext(active)
+  return span !== undefined && isSpanContextValid(span) ? withBaggageOf(active, span) : undefined
 }
 
 /** A mailbox that keeps what its messages belong to, by how many had come before each. */
 class TracedMailbox extends Mailbox {
   readonly #core: TracedCore
-  readonly #traces = new Map<number, SpanContext>()
+  readonly #traces = new Map<number, MessageTrace>()
   #pushed = 0
   #taken = 0
   constructor(core: TracedCore) {

@@ -3,7 +3,6 @@
 // Invariants: the context stands right before the arguments, so all else in a frame is where it always is. A message
 // that belongs to no trace makes the same frame as ever. Encoding the arguments may run users' code, and that may send:
 // so the context is written behind them, as all other words are.
-import type { SpanContext } from '@opentelemetry/api'
 import type { Address } from '../core/actors/address.ts'
 import type { Ask, From } from '../core/actors/ask.ts'
 import type { Undelivered } from '../core/actors/dead-letters.ts'
@@ -13,7 +12,7 @@ import { type HeldFrame, type Parcel, wordsOf } from '../core/frames/frame.ts'
 import { Outbound } from '../core/messaging/outbound.ts'
 import { Inbound } from '../core/thread/inbound.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import { readTrace, writeTrace } from './trace-context.ts'
+import { type MessageTrace, readTrace, tailOf, writeTrace } from './trace-context.ts'
 import type { TracedCore } from './traced-core.ts'
 
 export class TracedInbound extends Inbound {
@@ -37,7 +36,7 @@ export class TracedInbound extends Inbound {
 export class TracedOutbound extends Outbound {
   readonly #core: TracedCore
   /** What the next arguments are written with, and whether the frame that they are in has it. */
-  #trace: SpanContext | undefined = undefined
+  #trace: MessageTrace | undefined = undefined
   #flag = 0
   constructor(core: TracedCore) {
     super(core)
@@ -75,8 +74,9 @@ export class TracedOutbound extends Outbound {
     const trace = this.#trace
     this.#trace = undefined // what users' code sends meanwhile has its own
     if (trace === undefined) return write(at)
-    write(at + frame.TRACE_WORDS * 4)
-    writeTrace(this.words, at >> 2, trace)
+    const tail = tailOf(trace)
+    write(at + frame.TRACE_WORDS * 4 + ((tail.length + 3) & ~3))
+    writeTrace(this.words, at >> 2, trace, tail)
     this.#flag = frame.TRACE
   }
   protected override finish(kind: number, flags: number): void {

@@ -4,13 +4,14 @@
 // Invariants: a turn whose message belongs to no trace calls its handler as it is. Asynchronous context is set once a
 // turn, around its handler. A span ends with its turn: with the handler's promise, or with the life or limit that ends
 // it before.
-import { context, type Span, type SpanContext, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
+import { context, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
 import type { Loaded, Method } from '../core/behaviors/protocol.ts'
 import { Behaviors } from '../core/behaviors/registry.ts'
 import type { Context } from '../core/context/context.ts'
 import { host } from '../core/context/scope.ts'
 import { Refusal, words } from '../core/errors.ts'
+import { contextOf, type MessageTrace } from './trace-context.ts'
 import type { TracedCore } from './traced-core.ts'
 
 /** Behaviors whose handlers run in spans. */
@@ -45,12 +46,12 @@ function traced(core: TracedCore, { protocol }: Loaded, { name, handler }: Metho
 function follow(
   core: TracedCore,
   name: string,
-  taken: SpanContext,
+  taken: MessageTrace,
   handler: Handler,
   ctx: Context,
   args: readonly unknown[],
 ): unknown {
-  const outer = trace.setSpanContext(context.active(), taken)
+  const outer = contextOf(context.active(), taken)
   const kind = ctx.asked ? SpanKind.SERVER : SpanKind.CONSUMER
   const attributes = core.attributesOf(ctx[host]().address, name)
   const span = core.tracer.startSpan(name, { kind, attributes }, outer)

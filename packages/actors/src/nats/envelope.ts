@@ -5,6 +5,7 @@
 //
 // Invariants: who asks is in the subject, so a permission of NATS proves it. The two clusters may be of any two
 // releases: heads get more fields, and never lose or change one.
+import type { TraceHeaders } from '../core/thread/core.ts'
 import { token } from './subjects.ts'
 
 /** No door has this name. */
@@ -15,7 +16,7 @@ export function doorSubject(cluster: string, door: string, from: string): string
 }
 
 /** Without a path, it is only asked whether the door is there. */
-export interface AskedHead {
+export interface AskedHead extends TraceHeaders {
   readonly path?: string
   /** Of the body, which is as HTTP has it. */
   readonly type?: string

@@ -17,6 +17,7 @@ import { keyed } from '../extension/hosted.ts'
 import { receiver, type Sends } from '../extension/host.ts'
 import { seal, unseal } from '../extension/recorded.ts'
 import { sites } from '../extension/routing.ts'
+import { routesOwnKeys } from '../extension/served-key.ts'
 import { Feeder, handlerOf, type Reference, type Wanted } from './feeder.ts'
 import type { NatsSettings } from './options.ts'
 import { callError } from './refusals.ts'
@@ -231,6 +232,7 @@ const store = behavior(import.meta, {
   mailbox: { capacity: 2 ** 30, bytes: 2 ** 40 },
   stopping: ctx => ctx.state.way?.close(),
 })
+routesOwnKeys(store.name)
 
 /**
  * Stores durable events in JetStream, on the NATS server that connects the nodes: `event<Order>('ordered', { durable:

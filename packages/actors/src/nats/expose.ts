@@ -177,6 +177,12 @@ function checkHead({ path, type, wait }: AskedHead): void {
   if (type !== undefined && typeof type !== 'string') throw new TypeError('type must be a string')
   if (wait !== undefined && typeof wait !== 'number') throw new TypeError('wait must be a number')
 }
+/** A trace header that is not well formed is ignored. */
+function traceHeadersOf({ traceparent, tracestate, baggage }: AskedHead): Record<string, string> {
+  const isHeader = (value: unknown): boolean => typeof value === 'string' && /^[ -~]+$/.test(value)
+  const all = Object.entries({ traceparent, tracestate, baggage })
+  return Object.fromEntries(all.filter(([, value]) => isHeader(value))) as Record<string, string>
+}
 function respond(message: Msg, answer: Uint8Array): void {
   try {
     message.respond(answer)
@@ -195,11 +201,12 @@ class NatsIncoming implements Incoming {
   readonly #headers: Readonly<Record<string, string>>
   readonly #body: Uint8Array
 
-  constructor(cluster: string, node: string, target: string, { type, wait = 1 }: AskedHead, body: Uint8Array) {
+  constructor(cluster: string, node: string, target: string, head: AskedHead, body: Uint8Array) {
+    const { type, wait = 1 } = head
     this.target = target
     this.address = `${cluster}/${node}`
     this.#cluster = cluster
-    this.#headers = { 'content-type': type ?? 'application/json', prefer: `wait=${wait}` }
+    this.#headers = { 'content-type': type ?? 'application/json', prefer: `wait=${wait}`, ...traceHeadersOf(head) }
     this.#body = body
   }
   get body(): AsyncIterable<Uint8Array> {

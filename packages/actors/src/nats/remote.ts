@@ -25,6 +25,7 @@ import {
 } from '../core/errors.ts'
 import { receiver, type Sends } from '../extension/host.ts'
 import { keyed, patience } from '../extension/hosted.ts'
+import { routesOwnKeys } from '../extension/served-key.ts'
 import { ANY, type AnswerHead, type AskedHead, doorSubject, enclosed, opened } from './envelope.ts'
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
@@ -85,7 +86,7 @@ class Way {
 
   async call(cluster: string, door: string, path: string, args: readonly unknown[], wait: number): Promise<unknown> {
     const [body, type] = sendable(args)
-    const head = { path, type, wait: wait / 1_000 }
+    const head = { path, type, wait: wait / 1_000, ...receiver(this.#ctx).core.traceHeaders() }
     return replyOf(
       await this.#request(cluster, door, head, wait, body as string | Uint8Array),
       `${cluster}/${door}`,
@@ -222,6 +223,8 @@ const clusters = behavior(import.meta, {
   },
   stopping: ctx => ctx.state.way?.close(),
 })
+
+routesOwnKeys(clusters.name)
 
 /** Gives the ref of an actor behind a door, or rejects where there is no such door now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {

@@ -1,4 +1,5 @@
 // What is printed of a system's events while nobody listens.
+import { format } from 'node:util'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { DeadReason } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
@@ -93,4 +94,20 @@ test('a program that listens hears of them, and then nothing is printed', async 
   await overflow()
   expect(heard).toBe(5)
   expect(lines()).toEqual(said)
+})
+
+test('a key is named, and can neither begin a line nor command the terminal', () => {
+  const printer = new Printer()
+  const key = 'a\n\u001b[2J%s'
+  const about = { actor: `accounts/${key}`, key }
+  printer.print('log', { ...about, level: 'warn', text: `${about.actor}: late`, data: undefined })
+  printer.print('fault', { ...about, method: 'put', error: new Error(`no ${key}`), decision: 'resume' })
+  printer.print('deadLetter', { ...letter('box#0.0.1', 'full'), key })
+  expect(printed.mock.calls).toHaveLength(3)
+  for (const call of printed.mock.calls) {
+    const text = format(...call)
+    expect(text).toContain(String.raw` of 'a\u{a}\u{1b}[2J%s'`)
+    expect(text).not.toContain('\u001b')
+    expect(text).not.toMatch(/\n\S/)
+  }
 })

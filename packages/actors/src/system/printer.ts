@@ -2,8 +2,11 @@
 //
 // Invariants: what has told its caller already (a spawn that is rejected), or follows from what the program did itself
 // (messages to an actor it has stopped), is not printed. Dead letters that somebody will miss are, but once for each
-// actor, method and reason, and only so many: whoever sends in a loop would fill the screen.
+// actor, method and reason, and only so many: whoever sends in a loop would fill the screen. Keys are users' text, and
+// cannot begin a line or command the terminal.
+import { inspect } from 'node:util'
 import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/dead-letters.ts'
+import { escapeControls, quoteKey } from '../core/actors/keys.ts'
 import { assertNever } from '../core/platform.ts'
 import type { Events } from '../api/events.ts'
 
@@ -27,13 +30,12 @@ export class Printer {
         return this.#deadLetter(data as DeadLetter)
       case 'fault': {
         const { actor, key, method, error, decision } = data as Events['fault']
-        const whose = key === undefined ? '' : ` of '${key}'`
-        return console.error(`fault in ${actor}.${method}${whose} (${decision}):`, error)
+        return printAbout(key, `fault in ${named(`${actor}.${method}`, key)} (${decision}):`, error)
       }
       case 'unhandledRejection': {
-        const { actor, thread, error } = data as Events['unhandledRejection']
-        const where = actor === undefined ? `on thread ${thread}` : `in ${actor}`
-        return console.error(`unhandled rejection ${where}:`, error)
+        const { actor, key, thread, error } = data as Events['unhandledRejection']
+        const where = actor === undefined ? `on thread ${thread}` : `in ${named(actor, key)}`
+        return printAbout(key, `unhandled rejection ${where}:`, error)
       }
       case 'balanceFailed': {
         const { error } = data as Events['balanceFailed']
@@ -56,12 +58,12 @@ export class Printer {
       case 'threadStuck':
         return console.error(stuckLine(data as Events['threadStuck']))
       case 'log': {
-        const { actor, level, text, data: more } = data as Events['log']
-        return console.error(`${level} ${actor}: ${text}`, ...(more === undefined ? [] : [more]))
+        const { actor, key, level, text, data: more } = data as Events['log']
+        return printAbout(key, `${level} ${named(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
       }
       case 'moveFailed': {
-        const { error } = data as Events['moveFailed']
-        return console.error('an actor could not move:', error)
+        const { key, error } = data as Events['moveFailed']
+        return printAbout(key, `${named('an actor', key)} could not move:`, error)
       }
       case 'quarantined':
         return console.error(quarantinedLine(data as Events['quarantined']))
@@ -87,16 +89,30 @@ export class Printer {
     )
   }
 
-  #deadLetter({ to, method, reason, detail, ran, count }: DeadLetter): void {
+  #deadLetter({ to, key, method, reason, detail, ran, count }: DeadLetter): void {
     const why = detail ?? missed[reason]
-    const key = `${to} ${method} ${reason} ${ran}`
-    if (why === undefined || this.#deadLetters.has(key) || this.#deadLetters.size >= MOST_DEAD_LETTERS) return
-    this.#deadLetters.add(key)
-    const which = to === '' ? 'many actors' : `${to}.${method}`
-    console.error(`${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
+    const kind = `${to} ${method} ${reason} ${ran} ${key}`
+    if (why === undefined || this.#deadLetters.has(kind) || this.#deadLetters.size >= MOST_DEAD_LETTERS) return
+    this.#deadLetters.add(kind)
+    const which = to === '' ? 'many actors' : named(`${to}.${method}`, key)
+    printAbout(key, `${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
   }
 }
 
+function named(what: string, key: string | undefined): string {
+  return key === undefined ? escapeControls(what) : `${escapeControls(what)} of ${quoteKey(key)}`
+}
+/** Texts and errors of hosts and handlers may have the key in them as it is. */
+function printAbout(key: string | undefined, line: string, ...values: unknown[]): void {
+  const clean = (text: string): string => (key === undefined ? text : text.replaceAll(key, () => escapeControls(key)))
+  const isPlain = key === undefined || escapeControls(key) === key
+  // with further arguments, the console reads a % in the first one as a placeholder
+  const first = values.length === 0 ? clean(line) : clean(line).replaceAll('%', '%%')
+  if (isPlain) return console.error(first, ...values)
+  // `inspect` indents a cause, and so changes a key with line breaks: no line of a value may look like one of its own
+  const escaped = values.map(value => clean(inspect(value)).split('\n').map(escapeControls).join('\n  '))
+  console.error(first, ...escaped)
+}
 function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): string {
   return `thread ${thread} has been blocked for ${ms} ms${actor === undefined ? '' : ` by ${actor}.${method}`}; run long computations with run()`
 }

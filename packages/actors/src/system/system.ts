@@ -43,7 +43,7 @@ import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import { type Checked, checked, type SystemOptions } from './options.ts'
-import { coreMaker, type MakeCore } from './tracing.ts'
+import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
 /** By this, createSystem tells another copy of this package from its own. */
 export { halt } from '../runtime/threads/host-mark.ts'
 
@@ -347,7 +347,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     await core.offloads.close()
     hosts?.expectEnd()
     for (const thread of hosts?.living ?? []) core.calls.send(thread, 'end', undefined)
-    await hosts?.end(END_WITHIN)
+    await hosts?.end(END_WITHIN + (this.#wanted.tracing === undefined ? 0 : FLUSH_SPANS_WITHIN_MS))
     // one that had to be ended has not said so: what is sent there from now on would wait for ever
     for (const thread of hosts?.all ?? []) core.lostThread(thread)
     await Promise.all(answered)

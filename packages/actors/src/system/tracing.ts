@@ -13,6 +13,9 @@ export interface Tracing {
   readonly module: string
 }
 
+/** How long a thread that ends waits for the export of its last spans. */
+export const FLUSH_SPANS_WITHIN_MS = 5_000
+
 export type MakeCore = (platform: ThreadPlatform, limits: Limits) => Core
 
 const plain: MakeCore = (platform, limits) => new Core(platform, limits)

@@ -32,6 +32,7 @@ export async function host({
     void core.upgrades.begin(upgrades)
     core.takeover.begin(inherits, quarantined)
   })
+  await core.flushSpans()
   platform.close()
   // the pool would give this worker another task, and it has loaded old code: the first thread ends it
   if (inOrder) await new Promise<never>(() => {})

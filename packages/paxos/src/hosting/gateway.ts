@@ -19,6 +19,7 @@ import {
   patience,
   remembersCalls,
   replicasKnowSenders,
+  routesOwnKeys,
   seal,
   type Sealed,
   TELL_BATCH,
@@ -231,6 +232,7 @@ export const gateway = behavior(import.meta, {
   options: { answers: { interleave: true }, settled: { interleave: true } },
   supervision: { onFault: 'resume' },
 })
+routesOwnKeys(gateway.name)
 
 // whoever has asked is told again, or has ended
 expendable('way to replicas', ['answers', 'settled'])

@@ -18,6 +18,7 @@ import {
   resides,
   seal,
   type Sealed,
+  servesKey,
   sites,
   stopsLast,
   surroundings,
@@ -57,7 +58,7 @@ interface State {
   peers: Peers | undefined
   effects: SideEffects | undefined
   relays: Relays | undefined
-  majority?: MajorityWatch
+  readonly majority: MajorityWatch
   /** Writes a last snapshot. It takes the context of the `stopping` hook, as that of the replica's life has ended. */
   close: ((hook: ReplicaContext) => Promise<void>) | undefined
   /** A client has asked it who leads, as each one does. */
@@ -328,7 +329,14 @@ expendable('replica', ['receive', 'open', 'submit', 'read', 'waits', 'leads', 's
 
 function fresh(spec: ReplicaSpec, stored: Stored<Sealed> | undefined): State {
   const none = { supervisor: undefined, driver: undefined, peers: undefined, effects: undefined, relays: undefined }
-  return { spec, stored, ...none, close: undefined, next: undefined }
+  return {
+    spec,
+    stored,
+    ...none,
+    majority: new MajorityWatch(spec.options.electionTimeout),
+    close: undefined,
+    next: undefined,
+  }
 }
 /** Without a disk, where it is now: the node that it began on may have left. */
 function nodeOfDisk(ctx: ReplicaContext): string | undefined {
@@ -364,6 +372,7 @@ function begin(
     () => new RecordedActor(ctx, inner, self as AnyRef),
     sealed => unseal(ctx, sealed),
   )
+  servesKey(ctx, () => machine.key)
   const peers = new Peers(ctx, replica(inner, undefined))
   // no clock of days within a life: those jump
   const base = ctx.now() - clock(ctx)
@@ -399,24 +408,15 @@ function begin(
     leads: isLeading => effects.leads(isLeading),
   }
   const driver: ReplicaDriver = new ReplicaDriver(spec, machine, stored, port)
-  const majority = new MajorityWatch(spec.options.electionTimeout)
   const close = async (hook: ReplicaContext): Promise<void> => {
     current = hook
-    if (majority.observe(true, 0)) reportMajority(hook, spec.group, true)
+    watchMajority(hook, true)
     const writes = driver.close()
     publishReports(hook, spec, driver)
     // if the store has failed, the next start replays the log and checks the result
     if (writes.length > 0) await write(writes).catch(() => {})
   }
-  Object.assign(ctx.state, {
-    driver,
-    peers,
-    effects,
-    relays,
-    majority,
-    close,
-    stored: undefined,
-  } satisfies Partial<State>)
+  Object.assign(ctx.state, { driver, peers, effects, relays, close, stored: undefined } satisfies Partial<State>)
   sites(ctx, 'tick')
 }
 
@@ -488,7 +488,7 @@ function hasLostVoters(ctx: ReplicaContext): boolean {
 }
 function watchMajority(ctx: ReplicaContext, hasMajority: boolean): void {
   const { spec, majority } = ctx.state
-  if (majority!.observe(hasMajority, clock(ctx))) reportMajority(ctx, spec.group, hasMajority)
+  if (majority.observe(hasMajority, clock(ctx))) reportMajority(ctx, spec.group, hasMajority)
 }
 
 /** What a turn has brought about beyond the replica itself. */

@@ -52,13 +52,13 @@ export class ReportQueue {
 
 /** Makes events of this node's system from them. `key` is empty unless the group is the actor of a key. */
 export function publish(ctx: Pick<Context, 'lookup'>, group: string, key: string, reports: readonly Report[]): void {
-  const actor = group as ActorId
+  const about = { actor: group as ActorId, ...(key !== '' && { key }) }
   for (const report of reports) {
     if (report.kind === 'fault') {
       const { method, error } = report
-      announce(ctx, 'fault', { actor, ...(key !== '' && { key }), method, error, decision: 'resume' })
-    } else if (report.kind === 'deadLetter') deadLetter(ctx, group, report.method, report.reason)
-    else announce(ctx, 'log', { actor, level: 'warn', text: missingText(group, report.methods), data: undefined })
+      announce(ctx, 'fault', { ...about, method, error, decision: 'resume' })
+    } else if (report.kind === 'deadLetter') deadLetter(ctx, group, report.method, report.reason, undefined, about.key)
+    else announce(ctx, 'log', { ...about, level: 'warn', text: missingText(group, report.methods), data: undefined })
   }
 }
 function missingText(group: string, methods: readonly string[]): string {

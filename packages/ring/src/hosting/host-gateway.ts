@@ -27,6 +27,7 @@ import {
   lasting,
   type NumberedTell,
   patience,
+  routesOwnKeys,
   TELL_BATCH,
   tellOnce,
   withKey,
@@ -78,6 +79,7 @@ export const hostGateway = behavior(import.meta, {
   options: { route: { deadline: Infinity } },
   supervision: { onFault: 'resume' },
 })
+routesOwnKeys(hostGateway.name, name => (JSON.parse(name) as [string, string])[1])
 
 /** What a group of these is called. */
 export const hostGatewayName = (group: string, key: string): string => JSON.stringify([group, key])

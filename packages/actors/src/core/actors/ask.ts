@@ -10,6 +10,7 @@ import { Aborted, Expired, type Ran, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
 import type { ActorThread } from './thread.ts'
+import { addKey } from './keys.ts'
 
 export class Chain {
   readonly actor: Address
@@ -46,6 +47,12 @@ export interface Asker {
   handle(): { thread: number; number: number }
 }
 
+/** What an ask knows of the ref of a key (keyed-ref.ts). */
+export interface KeyedTarget {
+  readonly id: string
+  readonly userKey: string | undefined
+}
+
 export class Ask extends TimerNode implements Asker {
   readonly core: ActorThread
   /** Whom it waits for: whoever was asked, or got the message from there. */
@@ -59,6 +66,8 @@ export class Ask extends TimerNode implements Asker {
   /** Whether the handler has begun, where this thread can know it. */
   ran: Ran = 'no'
   onLateReply: ((value: unknown) => void) | undefined = undefined
+  /** The ref of a group through which it was asked. */
+  via: KeyedTarget | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
   /** Its number while a late reply is expected. */
@@ -140,6 +149,7 @@ export class Ask extends TimerNode implements Asker {
   fail(error: TroupeError): void {
     if (this.settled) return
     this.#close()
+    if (this.via !== undefined) addKey(error, this.via.userKey, this.via.id)
     this.#reject(error)
   }
 

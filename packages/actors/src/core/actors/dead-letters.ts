@@ -1,6 +1,6 @@
 // Messages that could not be delivered, published at the end of the slice.
 //
-// Invariants: every dead letter is counted; those with the same actor, method and reason are one event with their
+// Invariants: every dead letter is counted; those with the same actor, key, method and reason are one event with their
 // count, so that a sender in an endless loop costs a number, not memory. Beyond MOST different ones in a slice, the
 // rest are counted by reason alone. What a package's actors say to each other, and say again where it is lost, is no
 // dead letter once its receiver has ended: users read of those to find out which of their own messages are lost.
@@ -25,6 +25,8 @@ export type Undelivered = Exclude<DeadReason, 'overflow'> | 'doubt'
 /** Messages that could not be delivered. */
 export interface DeadLetter {
   readonly to: ActorId
+  /** The key that they were for, if they were sent to the actor of one. */
+  readonly key?: string
   readonly method: string
   readonly reason: DeadReason
   /** If a group has given a tell up: why, in words. It describes the first of those that are counted together. */
@@ -72,13 +74,13 @@ export class DeadLetters {
     this.#platform = platform
   }
 
-  add(to: ActorId, sent: string, reason: DeadReason, givenUp?: GivenUp): void {
+  add(to: ActorId, sent: string, reason: DeadReason, givenUp?: GivenUp, key?: string): void {
     const method = handlerIn(sent)
-    const key = `${to} ${method} ${reason} ${givenUp?.ran}`
-    const known = this.#letters.get(key)
+    const kind = `${to} ${method} ${reason} ${givenUp?.ran} ${key}`
+    const known = this.#letters.get(kind)
     if (known !== undefined) known.count++
     else if (this.#letters.size >= MOST) this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
-    else this.#addTo(key, { to, method, reason, ...givenUp, count: 1 })
+    else this.#addTo(kind, { to, ...(key !== undefined && { key }), method, reason, ...givenUp, count: 1 })
   }
 
   #addTo(key: string, letter: DeadLetter): void {

@@ -58,10 +58,24 @@ export interface KeyedGroup {
   readonly protocol: Protocol
   /** Whom to send to what is for a key. */
   way(key: string): Address
+  /** The key as users know it, of what is routed by this one; undefined if they know none. */
+  userKey(key: string): string | undefined
   /** Refs of this protocol lead to its keys. */
   hasRefsOf(protocol: Protocol): void
   /** The group through which messages for its one actor must go, as that is also the actor of a key there. */
   outer(protocol: Protocol): KeyedGroup | undefined
+}
+
+/** The first actor on the way of a key's messages. */
+class RouterRef extends ActorRef {
+  readonly #via: RoutedRef
+  constructor(address: Address, via: RoutedRef, limits: AskLimits | undefined) {
+    super(address, via.owner, limits)
+    this.#via = via
+  }
+  override get via(): RoutedRef {
+    return this.#via
+  }
 }
 
 export class RoutedRef extends ActorRef {
@@ -81,6 +95,9 @@ export class RoutedRef extends ActorRef {
 
   override get id(): ActorId {
     return idOf(this.group, this.key)
+  }
+  get userKey(): string | undefined {
+    return this.group.userKey(this.key)
   }
   override get tell(): object {
     return (this.#tells ??= new this.protocol.Tells(speaker(this)))
@@ -135,7 +152,7 @@ export class RoutedRef extends ActorRef {
     const as = owner?.extra?.as
     if (as?.group !== group || as.key !== key || owner!.isLeaving) return undefined
     owner!.extra!.hasCalledItself = true
-    return new ActorRef(owner!.address, owner, this.limits)
+    return new RouterRef(owner!.address, this, this.limits)
   }
   override sendTell(method: number, shape: number, argument: unknown): void {
     const recorded = this.owner?.extra?.recorded
@@ -218,7 +235,7 @@ export class RoutedRef extends ActorRef {
     const { core } = this.group
     if (core.over)
       return Promise.reject(new SystemClosed(`${this.id}.${name}: the system is closed`, { actor: this.id }))
-    const by = new ActorRef(method === STOP_KEY ? this.group.way(this.key) : this.#wayOf(args), this.owner, limits)
+    const by = new RouterRef(method === STOP_KEY ? this.group.way(this.key) : this.#wayOf(args), this, limits)
     return core.ask(by, core.platform.methods.intern(method), name, MANY_ARGUMENTS, args)
   }
   #nameOf(method: number): string {

@@ -9,7 +9,7 @@ import type { TroupeError } from '../errors.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Loaded, Method } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
-import type { RoutedRef } from './keyed-ref.ts'
+import type { KeyedGroup, RoutedRef } from './keyed-ref.ts'
 import type { ActorThread } from './thread.ts'
 
 export interface LiveActor {
@@ -56,7 +56,7 @@ export interface Sending {
   /** It has sent itself a message through `as`, since the last idle check. Its router has not seen that one. */
   hasCalledItself: boolean
   /** Set where it is a gateway. */
-  readonly group: object | undefined
+  readonly group: KeyedGroup | undefined
 }
 
 /** Takes a frame that must not be sent yet. */

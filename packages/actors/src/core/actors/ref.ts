@@ -4,7 +4,7 @@
 // sent through it carries sender, deadline and call chain of the owner's turn; other refs send as nobody. A ref passed
 // on is rebound to whoever gets it. It is not thenable, compares by `id` and costs no closure a message.
 import type { Address } from './address.ts'
-import type { Asker, From } from './ask.ts'
+import type { Asker, From, KeyedTarget } from './ask.ts'
 import { checkCaller, type Identity, speaker } from './caller.ts'
 import { FLUSH, handlerIn, hasCaller } from '../behaviors/built-in.ts'
 import type { LiveActor } from './live-actor.ts'
@@ -15,6 +15,7 @@ import { isOnNode, type Place, threadOf } from '../peers/places.ts'
 import { travel, type TravelKind } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
+import { identify } from './keys.ts'
 
 export interface AskLimits {
   deadline?: number | undefined
@@ -42,6 +43,10 @@ export class ActorRef {
 
   get id(): ActorId {
     return this.address.id
+  }
+  /** The ref of a key whose ask goes this way. */
+  get via(): KeyedTarget | undefined {
+    return undefined
   }
   /** The actor that can be watched by it. */
   get actor(): Address {
@@ -90,7 +95,7 @@ export class ActorRef {
     const moved = isOnNode(to) ? new Promise<void>(resolve => resolve(begin())) : begin()
     if (this.owner === undefined || !this.owner.address.equals(this.address)) return moved
     moved.catch((error: unknown) =>
-      core.emit('moveFailed', { actor: this.id, to, error: core.failures.portable(error) }),
+      core.emit('moveFailed', { ...identify(this.address), to, error: core.failures.portable(error) }),
     )
     return Promise.resolve()
   }

@@ -40,7 +40,7 @@ export interface ActorThread extends BehaviorThread {
   failTo(thread: number, number: number, error: Error): void
   /** How many bytes the last copy has. */
   readonly copied: { readonly bytes: number }
-  deadLetter(to: Address, method: string, reason: DeadReason): void
+  deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
   emit(event: string, data: unknown): void
 
   // ── what else is asked of an actor, wherever it is ────────────────────────────────────────────────────────────

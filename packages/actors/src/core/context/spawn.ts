@@ -31,6 +31,7 @@ import { beginStopping } from '../supervision/lifecycle.ts'
 import { FIRST_FAR } from '../platform.ts'
 import { PendingStarts } from './pending-starts.ts'
 import type { ContextThread } from './thread.ts'
+import { identify } from '../actors/keys.ts'
 
 export interface SpawnOptions {
   /** The thread it shall stand on: beside its parent, or on the least loaded, where none is given. */
@@ -124,7 +125,12 @@ export class Spawning {
   /** A child could not start. */
   tellParent(parent: Address, error: unknown): void {
     const core = this.#core
-    core.emit('fault', { actor: parent.id, method: 'spawn', error: core.failures.portable(error), decision: 'resume' })
+    core.emit('fault', {
+      ...identify(parent),
+      method: 'spawn',
+      error: core.failures.portable(error),
+      decision: 'resume',
+    })
   }
 
   /**

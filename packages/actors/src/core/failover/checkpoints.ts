@@ -15,6 +15,7 @@ import { RecordWriter } from './checkpoint-record.ts'
 import { CheckpointFailed, type TroupeError } from '../errors.ts'
 import type { Loaded } from '../behaviors/protocol.ts'
 import type { FailoverThread } from './thread.ts'
+import { identify } from '../actors/keys.ts'
 
 export class Checkpoints {
   readonly #core: FailoverThread
@@ -119,7 +120,7 @@ export class Checkpoints {
     if (checkpoint === undefined) return
     const error = fault instanceof CheckpointFailed ? undefined : this.#save(checkpoint)
     checkpoint.outbox?.release()
-    if (error !== undefined) core.emit('fault', { actor: address.id, method: CHECKPOINT, error, decision: 'resume' })
+    if (error !== undefined) core.emit('fault', { ...identify(address), method: CHECKPOINT, error, decision: 'resume' })
   }
   /** Its hook before a move has run. What cannot be kept cannot be moved either, which is found next. */
   leaving({ extra }: Cell): void {
@@ -176,7 +177,7 @@ export class Checkpoints {
   #full(cell: Cell): void {
     this.gone(cell)
     const { platform, limits } = this.#core
-    this.#core.emit('vaultFull', { actor: cell.address.id, thread: platform.thread, bytes: limits.vault })
+    this.#core.emit('vaultFull', { ...identify(cell.address), thread: platform.thread, bytes: limits.vault })
   }
 }
 

@@ -18,7 +18,8 @@ import type { ActorNumbers } from '../platform.ts'
 //   SENDER    3 words: home | birth, the serial's low bits, the serial's high bits (16) | protocol (16)
 //   DEADLINE  1 word: ms of the system's clock, modulo 2^32; absent when it is more than 2^31 ms away
 //   CHAIN     1 word: how many entries; 5 words each: three as of a sender, turn, method
-//   TRACE     7 words, right before the arguments: a W3C trace context (metrics/trace-context.ts). Threads that follow no traces skip it
+//   TRACE     7 words and a tail, right before the arguments: a W3C trace context (metrics/trace-context.ts). Threads that
+//             follow no traces skip it
 
 export const VERSION = 2
 export const HEADER_WORDS = 6
@@ -51,6 +52,8 @@ export const OWN = -1
 export const SENDER_WORDS = 3
 export const CHAIN_WORDS = 5
 export const TRACE_WORDS = 7
+/** Room for the 8,192 bytes of baggage and the 512 of `tracestate` that W3C asks for. */
+export const MAX_TRACE_TAIL_BYTES = 12_288
 
 /** The arguments are hot primitives, one after the other. */
 export const PRIMITIVES = 0
@@ -122,6 +125,28 @@ export function kindIn(head: number): number {
 }
 export function targetHigh(head: number): number {
   return (head >>> 16) & 255
+}
+
+/** Where the section TRACE of a tell or an ask is, or its arguments if it has none. */
+export function behindChain(words: Int32Array, base: number): number {
+  const flags = words[base + 1]! >>> 8
+  let at = base + HEADER_WORDS
+  if ((flags & ROUTED) !== 0) at += ROUTED_WORDS
+  if ((flags & SENDER) !== 0) at += SENDER_WORDS
+  if ((flags & DEADLINE) !== 0) at++
+  return (flags & CHAIN) === 0 ? at : at + 1 + words[at]! * CHAIN_WORDS
+}
+/** Where the section TRACE of any frame is; -1 if it has none. */
+export function traceAt(words: Int32Array, base: number): number {
+  const head = words[base + 1]!
+  return (head & (TRACE << 8)) !== 0 && kindIn(head) <= ASK ? behindChain(words, base) : -1
+}
+export function traceTailBytes(words: Int32Array, at: number): number {
+  return words[at + TRACE_WORDS - 1]! >>> 8
+}
+/** The length of the section TRACE at word `at`. */
+export function traceWords(words: Int32Array, at: number): number {
+  return TRACE_WORDS + ((traceTailBytes(words, at) + 3) >> 2)
 }
 
 // ── frames that wait ─────────────────────────────────────────────────────────────────────────────────────────

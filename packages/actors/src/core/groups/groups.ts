@@ -15,6 +15,7 @@ import { nearSource } from '../behaviors/by-name.ts'
 import { ASK, type HeldFrame, kindIn, routedCopy, TELL, wordsOf } from '../frames/frame.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { type KeyedGroup, ROUTE, ROUTE_ONCE, STOP_KEY } from '../actors/keyed-ref.ts'
+import { ownKeysOf } from '../actors/keys.ts'
 import type { LiveRoute } from '../moving/live-route.ts'
 import { beginStopping, requestStop } from '../supervision/lifecycle.ts'
 import type { GroupThread } from './thread.ts'
@@ -53,6 +54,11 @@ export class Group implements KeyedGroup {
     // one that is gone has a successor, which the gateway finds
     if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.gateway
     return router
+  }
+  userKey(key: string): string | undefined {
+    const keyOfGroup = ownKeysOf(this.protocol.name)
+    if (keyOfGroup === undefined && key !== '') return key
+    return keyOfGroup?.(this.name) ?? this.core.groups.keyIn(this.name)
   }
   hasRefsOf(protocol: Protocol): void {
     if (protocol === this.#refs) return
@@ -107,6 +113,8 @@ export class Groups {
   readonly #core: GroupThread
   /** By name; those of one name that are of different kinds are different groups. */
   readonly #all = new Map<string, Group>()
+  /** Of those whose keys are the users'. */
+  readonly #keyedNames = new Set<string>()
   /** By router, also of those that have ended. */
   readonly #routers = new Map<ActorId, Group>()
   /** The groups whose behavior has a layer around it, which may be a host. */
@@ -119,8 +127,16 @@ export class Groups {
   get(protocol: Protocol, name: string): Group {
     const key = `${protocol.name} ${name}`
     let group = this.#all.get(key)
-    if (group === undefined) this.#all.set(key, (group = new Group(this.#core, name, protocol)))
+    if (group !== undefined) return group
+    this.#all.set(key, (group = new Group(this.#core, name, protocol)))
+    if (ownKeysOf(protocol.name) === undefined) this.#keyedNames.add(name)
     return group
+  }
+  /** The key in `GROUP/KEY`, if this thread knows that group. */
+  keyIn(id: string): string | undefined {
+    for (let at = id.indexOf('/'); at >= 0; at = id.indexOf('/', at + 1))
+      if (this.#keyedNames.has(id.slice(0, at))) return id.slice(at + 1)
+    return undefined
   }
   /** That actor is, or was, a router of the group. */
   serves({ id }: Address, group: Group): void {

@@ -57,7 +57,8 @@ export class Lineage {
   }
   #store(lineage: number): LinkRefusal | undefined {
     try {
-      return void this.#host.store(lineage)
+      this.#host.store(lineage)
+      return undefined
     } catch (error) {
       return { reason: 'not-admitted', message: `a node cannot write to its dataDir: ${(error as Error).message}` }
     }

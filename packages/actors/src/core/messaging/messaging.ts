@@ -35,8 +35,8 @@ export abstract class Messaging implements Receiver {
   abstract readonly nodes: MessagingThread['nodes']
   abstract readonly outbound: Outbound
   abstract readonly failures: Failures
-  abstract deadLetter(to: Address, method: string, reason: DeadReason): void
-  abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered): void
+  abstract deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
+  abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
 
   /** What messages are copied with; its `bytes` count the last copy. */
   readonly #copier = new Copier()
@@ -105,14 +105,14 @@ export abstract class Messaging implements Receiver {
     if (cell !== undefined && fence === undefined) return this.#tellHere(to, cell, owner, method, shape, argument)
     const name = (): string => this.platform.methods.text(method)
     const reason = fence === undefined ? this.unreachable(to) : undefined
-    if (reason !== undefined) return this.deadLetter(to, name(), reason)
+    if (reason !== undefined) return this.deadLetter(to, name(), reason, argument)
     let sent: boolean
     try {
       sent = this.outbound.tell(to, owner?.address, method, shape, argument, outbox ?? fence)
     } catch (error) {
       throw this.failures.unsendable(error, root(to, name(), shape), to.id, name(), 'no')
     }
-    if (!sent) this.deadLetter(to, name(), 'full')
+    if (!sent) this.deadLetter(to, name(), 'full', argument)
   }
 
   /** Why nothing can be sent to an actor that is not here, if so. */
@@ -152,6 +152,7 @@ export abstract class Messaging implements Receiver {
     const promise = ask.promise()
     const now = this.platform.now()
     ask.begun = now
+    ask.via = ref.via
     ask.onLateReply = limits?.onLateReply
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
     // who asks on behalf of an ask waits no longer than that one does
@@ -176,8 +177,9 @@ export abstract class Messaging implements Receiver {
     const fence = fenceTo(owner, to)
     if (cell === undefined || fence !== undefined) {
       const reason = fence === undefined ? this.unreachable(to) : undefined
-      if (reason !== undefined) return this.undeliverable(to, head, ask, reason)
-      if (!this.outbound.ask(ask, method, shape, argument, fence)) return this.undeliverable(to, head, ask, 'full')
+      if (reason !== undefined) return this.undeliverable(to, head, ask, reason, argument)
+      if (!this.outbound.ask(ask, method, shape, argument, fence))
+        return this.undeliverable(to, head, ask, 'full', argument)
       ask.ran = 'unknown'
       return
     }
@@ -209,7 +211,7 @@ export abstract class Messaging implements Receiver {
   forward(any: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void {
     const to = any.cell === undefined ? this.routes.of(any) : any
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
-    if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired')
+    if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
     const outbox = outboxOf(owner)
     const fence = fenceTo(owner, to)
     const { cell } = to
@@ -225,7 +227,7 @@ export abstract class Messaging implements Receiver {
       return
     }
     const reason = fence === undefined ? this.unreachable(to) : undefined
-    if (reason !== undefined) return this.undeliverable(to, head, from, reason)
+    if (reason !== undefined) return this.undeliverable(to, head, from, reason, argument)
     let held: HeldFrame
     try {
       held = this.outbound.mail(to, head, from, argument, true)
@@ -236,7 +238,7 @@ export abstract class Messaging implements Receiver {
     asker?.goesTo(to)
     const holder = outbox ?? fence
     if (holder !== undefined) holder.hold(to, held)
-    else if (!this.routes.dispatch(to, held, false)) this.undeliverable(to, head, from, 'full')
+    else if (!this.routes.dispatch(to, held, false)) this.undeliverable(to, head, from, 'full', argument)
   }
   /**
    * An ask of this thread has been forwarded on another one: whoever asks hears of the loss of the thread that has it

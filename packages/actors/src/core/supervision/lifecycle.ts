@@ -37,6 +37,7 @@ import type { Address } from '../actors/address.ts'
 import type { Mailbox, Taken } from '../turns/mailbox.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import * as deathWatch from './death-watch.ts'
+import { identify, keyOf } from '../actors/keys.ts'
 
 /** What turns ask for, of all this. */
 export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop }
@@ -189,7 +190,7 @@ function overdue(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
 function decide(cell: Cell, error: unknown, method: string, ended: boolean): void {
   const { core, address, status } = cell
   const actor = address.id
-  const key = cell.extra?.as?.key
+  const key = cell.extra?.as?.key ?? keyOf(address)
   const keyed = key === undefined ? undefined : { key }
   if (status === 'stopping' || status === 'stopped' || status === 'waiting') {
     const onItsWay = status === 'waiting' ? 'restart' : 'stop'
@@ -237,7 +238,7 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
     if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
     const again = (): void => {
       if (cell.status !== 'waiting') return
-      core.emit('restarted', { actor: address.id, error: core.failures.portable(error), times })
+      core.emit('restarted', { ...identify(address), error: core.failures.portable(error), times })
       if (cell.status === 'waiting') start(cell, 'restarted') // a listener may have stopped it
     }
     core.timers.set(new Alarm(again), core.platform.now() + delay)
@@ -251,8 +252,8 @@ function restart(cell: Cell, error: unknown, delay: number, times: number): void
 export function blame(core: SupervisionThread, reason: unknown): void {
   if (isReaderLeft(reason)) return
   const cell = core.scheduler.suspect
-  const actor = cell?.address.id
-  core.emit('unhandledRejection', { actor, thread: core.platform.thread, error: core.failures.portable(reason) })
+  const whose = cell === undefined ? { actor: undefined } : identify(cell.address)
+  core.emit('unhandledRejection', { ...whose, thread: core.platform.thread, error: core.failures.portable(reason) })
   if (cell !== undefined && cell.status === 'running') fault(cell, reason, 'unhandled rejection', undefined)
 }
 
@@ -455,7 +456,7 @@ function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError
       const method = core.platform.methods.text(message.head >> METHOD_SHIFT)
       ;(message.from as Asker).fail(core.failures.ended(address, method, error))
     }
-    core.undeliverable(address, message.head, message.from, 'stopped')
+    core.undeliverable(address, message.head, message.from, 'stopped', message.argument)
   }
 }
 

@@ -49,10 +49,16 @@ import { LeaseGate } from '../groups/lease-gate.ts'
 import { Alarm, Timers } from '../timers.ts'
 import { Turn } from '../turns/turn.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
+import { identify } from '../actors/keys.ts'
+import { meantBy } from '../groups/routed-message.ts'
 
 const POOLED_MAILBOXES = 1024
 /** Of up to 2 MB each. */
 const POOLED_LARGE = 4
+
+/** Gives the value of a request's header, by its name in lower case. */
+export type HeaderOf = (name: string) => string | null | undefined
+export type TraceHeaders = { readonly [name in 'traceparent' | 'tracestate' | 'baggage']?: string }
 
 export class Core extends Messaging implements BalanceThread {
   readonly platform: ThreadPlatform
@@ -161,12 +167,18 @@ export class Core extends Messaging implements BalanceThread {
   }
 
   /**
-   * Calls `send` as part of the trace that a W3C `traceparent` names, where this thread follows any
+   * Calls `send` as part of the trace that a request's headers name, where this thread follows any
    * (metrics/traced-core.ts).
    */
-  inTrace<T>(_traceparent: string, send: () => T): T {
+  inTrace<T>(_header: HeaderOf, send: () => T): T {
     return send()
   }
+  /** The W3C headers of the active trace, for a request that leaves the cluster. */
+  traceHeaders(): TraceHeaders {
+    return {}
+  }
+  /** Exports the spans that this thread still has. Never rejects. */
+  async flushSpans(): Promise<void> {}
   /** The same call for later, as part of the trace that it belongs to now. */
   deferred(send: () => void): () => void {
     return send
@@ -194,14 +206,16 @@ export class Core extends Messaging implements BalanceThread {
 
   // ── what could not be delivered ───────────────────────────────────────────────────────────────────────────────
 
-  deadLetter(to: Address, method: string, reason: DeadReason): void {
-    this.deadLetters.add(to.id, method, reason)
+  deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void {
+    const meant = meantBy(this, to, method, argument)
+    this.deadLetters.add(to.id, meant.method, reason, undefined, meant.key)
   }
 
   /** Ends a message that cannot be handled: its ask fails, and it is a dead letter. */
-  undeliverable(to: Address, head: number, from: From, reason: Undelivered): void {
-    const method = handlerIn(this.platform.methods.text(head >> METHOD_SHIFT))
-    if (reason !== 'doubt') this.deadLetters.add(to.id, method, reason)
+  undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void {
+    const meant = meantBy(this, to, this.platform.methods.text(head >> METHOD_SHIFT), argument)
+    const method = handlerIn(meant.method)
+    if (reason !== 'doubt') this.deadLetters.add(to.id, method, reason, undefined, meant.key)
     if ((head & ASKED) !== 0) (from as Asker).fail(this.failures.undelivered(to, method, reason))
   }
 
@@ -269,7 +283,7 @@ export class Core extends Messaging implements BalanceThread {
     this.platform.emit(event, data)
   }
   log(cell: Cell, level: string, text: string, data: unknown): void {
-    this.platform.emit('log', { actor: cell.address.id, level, text, data: this.failures.portable(data) })
+    this.platform.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })
   }
 
   /** All other threads that have not ended. */

@@ -186,7 +186,7 @@ export class Inbound {
     if (kind === frame.HANDOFF) return core.handoffs.returned(words, base)
     if (kind !== frame.TELL && kind !== frame.ASK) return
     const to = this.target(words, base)
-    core.deadLetter(to, core.platform.methods.text(words[base + 4]! & 0xffff), 'lost')
+    core.deadLetter(to, core.platform.methods.text(words[base + 4]! & 0xffff), 'lost', argumentsOf(words, base))
     if (kind === frame.ASK) failFirst(core, words, base, to)
   }
 
@@ -222,12 +222,12 @@ export class Inbound {
       chain = this.#chain(words, at)
       at += 1 + words[at]! * frame.CHAIN_WORDS
     }
-    if ((flags & frame.TRACE) !== 0) at += frame.TRACE_WORDS
+    if ((flags & frame.TRACE) !== 0) at += frame.traceWords(words, at)
 
     const source = asked ? new RemoteAsk(core, from, words[base + 5]!, sender, chain, until) : sender
     const mailHead = (method << METHOD_SHIFT) | (asked ? ASKED : 0)
     const reason = why ?? (core.peers.answersForLost(address.home) ? 'lost' : 'stopped')
-    if (cell === undefined) return core.undeliverable(address, mailHead, source, reason)
+    if (cell === undefined) return core.undeliverable(address, mailHead, source, reason, argumentsOf(words, base))
     const wait = chain === undefined ? 'no' : waits(cell, method, chain)
     if (wait === 'cycle')
       return (source as RemoteAsk).fail(core.failures.cycle(address, core.platform.methods.text(method), chain!))
@@ -302,6 +302,18 @@ export class Inbound {
     }
     return chain
   }
+}
+
+/** The arguments of a tell or an ask that has several, valid as long as its frame: for its dead letter. */
+function argumentsOf(words: Int32Array, base: number): Parcel | unknown[] | undefined {
+  const head = words[base + 1]!
+  const count = (head >>> 2) & 63
+  if (count < 2) return undefined
+  let at = frame.behindChain(words, base)
+  if ((head & (frame.TRACE << 8)) !== 0) at += frame.traceWords(words, at)
+  const bytes = new Uint8Array(words.buffer, words.byteOffset, words.byteLength)
+  if ((head & 3) !== frame.PACKED) return readPrimitives(bytes, at * 4, count)
+  return new Parcel(bytes, at * 4, base * 4 + words[base]! - frame.unusedIn(head))
 }
 
 /** Whether a call is for an actor. */

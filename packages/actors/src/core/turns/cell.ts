@@ -115,16 +115,16 @@ export class Cell implements LiveActor {
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
     if (this.status === 'stopped' || this.status === 'stopping' || (extra !== undefined && extra.draining)) {
-      return this.core.undeliverable(this.address, head, from, 'stopped')
+      return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && loaded.interleaves && loaded.methods[head >> METHOD_SHIFT]?.interleave === true) {
       return this.acceptAside(head, from, argument, bytes)
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     const limits = loaded ?? this.core.limits
-    if (extra?.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from)
+    if (extra?.intake?.admits(head, mailbox.count) === false) return this.refuse(head, from, argument)
     if (mailbox.count >= limits.capacity || (mailbox.bytes + bytes > limits.bytes && mailbox.count > 0)) {
-      if (!this.#makeRoom(mailbox, head, from, bytes)) return
+      if (!this.#makeRoom(mailbox, head, from, argument, bytes)) return
     }
     mailbox.push(head, from, argument, bytes)
     if (!this.queued && this.turn === undefined) this.core.scheduler.enqueue(this)
@@ -135,7 +135,7 @@ export class Cell implements LiveActor {
     const aside = (this.more.aside ??= this.core.newMailbox())
     const limits = this.loaded ?? this.core.limits
     if (aside.count >= limits.capacity || (aside.bytes + bytes > limits.bytes && aside.count > 0)) {
-      if (!this.#makeRoom(aside, head, from, bytes)) return
+      if (!this.#makeRoom(aside, head, from, argument, bytes)) return
     }
     aside.push(head, from, argument, bytes)
     this.core.scheduler.enqueue(this)
@@ -159,25 +159,25 @@ export class Cell implements LiveActor {
   }
 
   /** Makes room as the behavior says; false when the new message is the one that goes. */
-  #makeRoom(queue: Mailbox, head: number, from: From, bytes: number): boolean {
+  #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
     const { loaded, status } = this
     // what was taken in before a move is taken in after it, whatever its bytes are as a frame
     if (status === 'arriving' || status === 'moved') return true
     if (loaded === undefined || loaded.overflow !== 'dropOldest') {
-      this.refuse(head, from)
+      this.refuse(head, from, argument)
       return false
     }
     const oldest: Taken = { head: 0, from: undefined, argument: undefined }
     while (queue.count > 0 && (queue.count >= loaded.capacity || queue.bytes + bytes > loaded.bytes)) {
       queue.take(oldest)
-      this.refuse(oldest.head, oldest.from)
+      this.refuse(oldest.head, oldest.from, oldest.argument)
     }
     return true
   }
   /** The message has no room. */
-  refuse(head: number, from: From): void {
+  refuse(head: number, from: From, argument?: unknown): void {
     if (this.extra?.intake !== undefined) this.extra.intake.refused++
-    this.core.undeliverable(this.address, head, from, 'full')
+    this.core.undeliverable(this.address, head, from, 'full', argument)
   }
 
   /** Only a child can be ended for being idle, so other actors keep no list. */

@@ -44,7 +44,7 @@ export interface TurnThread extends ActorThread {
   deferred(send: () => void): () => void
 
   /** Ends a message that cannot be handled: its ask fails, and it is a dead letter. */
-  undeliverable(to: Address, head: number, from: From, reason: Undelivered): void
+  undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
   /** To an actor here, which may be waiting for this very ask. The argument is its own. */
   deliver(cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void
   /** Why nothing can be sent to an actor that is not here, if so. */

@@ -20,6 +20,7 @@ import { Turn, type TurnContext } from './turn.ts'
 import { abandon, OVER } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
+import { identify } from '../actors/keys.ts'
 
 /** Runs turns until none can begin, or the batch or the slice is over. */
 export function run(cell: Cell): void {
@@ -115,7 +116,7 @@ function begin(cell: Cell, turn: Turn): void {
   if ((head & ASKED) !== 0) {
     const asker = turn.from as Asker
     if (asker.settled || asker.until <= core.scheduler.now) {
-      return core.undeliverable(cell.address, head, asker, 'expired')
+      return core.undeliverable(cell.address, head, asker, 'expired', turn.argument)
     }
     asker.begin()
   }
@@ -299,7 +300,7 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
   if (error instanceof Refusal) asker?.fail(core.failures.refusal(error, address, method.name))
   else {
     const expired = core.failures.own(error)
-    core.emit('fault', { actor: address.id, method: method.name, error: expired, decision: 'resume' })
+    core.emit('fault', { ...identify(address), method: method.name, error: expired, decision: 'resume' })
     asker!.fail(expired)
   }
   proceed(cell)
@@ -319,13 +320,20 @@ export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error
   const group = extra?.group?.name
   const to = group === undefined ? address.id : [group, argument[0] as string].filter(Boolean).join('/')
   const name = String(routedTo(argument))
+  const key = extra?.group === undefined ? String(argument[0]) || undefined : extra.group.userKey(String(argument[0]))
   if (error === undefined || (error instanceof Refusal && error.code === 'closing'))
-    core.deadLetters.add(to as ActorId, name, 'stopped')
+    core.deadLetters.add(to as ActorId, name, 'stopped', undefined, key)
   else
-    core.deadLetters.add(to as ActorId, name, 'lost', {
-      detail: error instanceof Error ? error.message : inWords(error),
-      ran: 'no',
-    })
+    core.deadLetters.add(
+      to as ActorId,
+      name,
+      'lost',
+      {
+        detail: error instanceof Error ? error.message : inWords(error),
+        ran: 'no',
+      },
+      key,
+    )
 }
 
 function reply(turn: Turn, value: unknown): void {

@@ -124,7 +124,7 @@ export class FrameGate {
       at++
     }
     if ((flags & frame.CHAIN) !== 0) at = this.#chain(at)
-    if ((flags & frame.TRACE) !== 0) at += frame.TRACE_WORDS
+    if ((flags & frame.TRACE) !== 0) at = this.#trace(at)
     this.#arguments(head, at, 'some')
   }
 
@@ -261,6 +261,11 @@ export class FrameGate {
     const at = this.#base + frame.FIRST_SENDER
     this.#words[at] = this.#thread(this.#words[at]!, frame.FIRST_SENDER)
     return frame.ROUTED_WORDS
+  }
+  #trace(at: number): number {
+    this.#need(at + frame.TRACE_WORDS)
+    if (frame.traceTailBytes(this.#words, this.#base + at) > frame.MAX_TRACE_TAIL_BYTES) this.#bad('trace context', at)
+    return at + frame.traceWords(this.#words, this.#base + at)
   }
   #chain(at: number): number {
     this.#need(at + 1)

@@ -54,6 +54,8 @@ export interface FarPaths {
 export class FarLanes {
   /** Threads with which this one speaks by connections of their own. */
   paths: FarPaths | undefined
+  /** Whether the node of a thread is known to read the tail of a trace context. Release 8 would end the link. */
+  readsTraceTail: (thread: number) => boolean = () => true
   readonly #post: PostToHub
   readonly #codec: Codec
   /** By thread: whether to wait. */
@@ -75,7 +77,9 @@ export class FarLanes {
   }
 
   post(to: number, own: Uint8Array, length: number, system: boolean, kept: boolean): boolean {
-    const size = this.#write(own, length)
+    let size = this.#write(own, length)
+    const trace = frame.traceAt(this.#words, 0)
+    if (trace >= 0 && !this.readsTraceTail(to)) size = this.#dropTraceTail(trace, size)
     if (size + 8 > SESSION_LIMITS.record) {
       this.#resize(SCRATCH)
       throw new NotSendable('', `too much for another node to take: ${size} bytes at once; at most ${MOST_AT_ONCE}`)
@@ -181,6 +185,14 @@ export class FarLanes {
       (head & 0xc000_0000) | ((size - to) << 28) | kept | (encoding === frame.FLAT ? frame.PACKED : encoding)
     return size
   }
+  /** Gives the frame's new length. */
+  #dropTraceTail(at: number, size: number): number {
+    const words = this.#words
+    const [tail, body] = [at + frame.TRACE_WORDS, at + frame.traceWords(words, at)]
+    words[tail - 1] = words[tail - 1]! & 255
+    words.copyWithin(tail, body, size >> 2)
+    return size - (body - tail) * 4
+  }
   #copy(own: Uint8Array, length: number): number {
     this.#reserve(length)
     copyFrame(this.#ownWords, own, 0, this.#words, this.#bytes, 0, length)
@@ -262,7 +274,7 @@ function bodyAt(words: Int32Array): { state: number; body: number } {
       if ((flags & frame.SENDER) !== 0) at += frame.SENDER_WORDS
       if ((flags & frame.DEADLINE) !== 0) at++
       if ((flags & frame.CHAIN) !== 0) at += 1 + words[at]! * frame.CHAIN_WORDS
-      if ((flags & frame.TRACE) !== 0) at += frame.TRACE_WORDS
+      if ((flags & frame.TRACE) !== 0) at += frame.traceWords(words, at)
   }
   return { state: at * 4, body: at * 4 }
 }

@@ -33,6 +33,7 @@ import type { NodeParts, SystemParts } from './system-parts.ts'
 import { NOBODY } from '../lanes/thread-board.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
+import { RELEASE_9 } from '../../core/peers/release.ts'
 
 /** Below this a heap that was full has room again, as far as events go. */
 const ROOMY_HEAP = 0.75
@@ -142,6 +143,7 @@ export class NodePlatform implements ThreadPlatform {
       this.#far = new FarLanes(post, this.codec, this.#own.stops)
       this.#paths = this.#openPaths?.(this, this.#own, core)
       this.#far.paths = this.#paths
+      this.#far.readsTraceTail = thread => core.nodes.releaseOf(thread) >= RELEASE_9
     }
     this.#loader = new ModuleLoader(this.codec)
     const { lanes } = this

@@ -1,0 +1,32 @@
+// What a message that a router or gateway could not take was meant for: a call of `route` says nothing to users.
+//
+// Invariant: reading it never throws, whatever the arguments are.
+import type { Address } from '../actors/address.ts'
+import { ROUTE, ROUTE_ONCE, routedTo, STOP_KEY } from '../actors/keyed-ref.ts'
+import { keyOf } from '../actors/keys.ts'
+import { Parcel } from '../frames/frame.ts'
+import type { GroupThread } from './thread.ts'
+
+/** The method and key that users know a message by. `argument`: as a mailbox or a frame has it. */
+export function meantBy(
+  core: GroupThread,
+  to: Address,
+  method: string,
+  argument: unknown,
+): { readonly method: string; readonly key: string | undefined } {
+  const isRouted = (method === ROUTE || method === ROUTE_ONCE) && to.protocol.methods.has(STOP_KEY)
+  const args = isRouted ? decoded(core, argument) : undefined
+  if (!Array.isArray(args) || typeof args[0] !== 'string') return { method, key: keyOf(to) }
+  const meant: unknown = method === ROUTE ? routedTo(args) : args[3]
+  const group = to.present?.extra?.group
+  const key = group === undefined ? args[0] || undefined : group.userKey(args[0])
+  return { method: typeof meant === 'string' ? meant : method, key }
+}
+function decoded(core: GroupThread, argument: unknown): unknown {
+  if (!(argument instanceof Parcel)) return argument
+  try {
+    return core.platform.codec.decode(argument.bytes, argument.start, argument.end, core)
+  } catch {
+    return undefined
+  }
+}
