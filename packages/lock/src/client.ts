@@ -6,12 +6,12 @@
 // lock that is given out counts from an ask that did not wait. Nobody is asked to wait longer than STAY at a time: a
 // client that has died leaves the queue when it has not asked again for as long.
 import { Expired, InvalidCall, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { lasting, lifeOf } from '@troupe/actors/hosting'
+import { lasting, lifeOf, localNodeOf } from '@troupe/actors/hosting'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
 import { HeldLock, RENEWAL } from './held-lock.ts'
 import { ALL } from './lock.ts'
-import type { ServerReport } from './lock-report.ts'
+import { requestId, type ServerReport } from './lock-report.ts'
 import { Busy, checkOptions, lockErrorOf, LockLost, WaitTimeout } from './lock-errors.ts'
 
 export type { Grant }
@@ -209,7 +209,7 @@ class Acquisition {
     this.#life = life
     this.#signal = signal && life ? AbortSignal.any([signal, life]) : (signal ?? life)
     this.#platform = target.platform ?? platformOf(target.locks)
-    this.#id = this.#platform.id()
+    this.#id = requestId(this.#platform.id(), localNodeOf(target.locks))
     this.#begun = this.#platform.now()
   }
 
