@@ -6,7 +6,7 @@
 // that break this order. Tests may import anything in their own package. Paths are relative to the repository, with
 // `/`. Every rule returns one line for each violation.
 import { globSync, readFileSync } from 'node:fs'
-import { dirname, posix, relative } from 'node:path'
+import { dirname, posix, relative, sep } from 'node:path'
 import { parseAst } from 'vitest/node'
 
 export type Tree = ReadonlyMap<string, string>
@@ -388,12 +388,15 @@ export function treeOf(root: string): Tree {
     exclude: (entry: { name: string }) => skipped.test(entry.name),
     withFileTypes: true,
   } as const
-  const entries = [...globSync('**/*', options), ...globSync('{.[!g]*,.gitignore,.ci/*}', options)]
+  const entries = [
+    ...globSync('**/*', options),
+    ...globSync('{.[!g]*,.gitignore,.gitattributes,.ci/*,.github/**/*}', options),
+  ]
   const files = entries.filter(entry => entry.isFile() && !binary.test(entry.name))
   return new Map(
     files
       .map(({ parentPath, name }) => `${parentPath}/${name}`)
-      .map(path => [relative(root, path), readFileSync(path, 'utf8')]),
+      .map(path => [relative(root, path).replaceAll(sep, '/'), readFileSync(path, 'utf8')]),
   )
 }
 

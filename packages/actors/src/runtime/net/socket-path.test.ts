@@ -40,7 +40,7 @@ test.skipIf(isWindows)('a user without a name has a folder, too', () => {
 })
 
 /** As long as the folder for temporary files on macOS. */
-const MAC_TMPDIR = '/var/folders/zz/zyxvpxvq6csfxvn_n0000000000000/T'
+const MAC_TMPDIR = '/'.padEnd(48, 'm')
 
 /** The default path of a node, without XDG_RUNTIME_DIR. */
 function pathIn(temporary: string, username: string, cluster: string, name: string): string {
