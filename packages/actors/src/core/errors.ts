@@ -214,12 +214,18 @@ export function inWords(value: unknown): string {
     case 'object':
       return value === null ? 'null' : 'an object'
     case 'string':
-      return `the string '${value}'`
+      return `the string '${withoutLogin(value)}'`
     case 'symbol':
       return 'a symbol'
     default:
       return String(value)
   }
+}
+
+/** Hides the user and password of a URL: errors end up in logs. */
+function withoutLogin(text: string): string {
+  const [start, end] = [text.indexOf('://') + '://'.length, text.lastIndexOf('@')]
+  return text.includes('://') && end > start ? `${text.slice(0, start)}***${text.slice(end)}` : text
 }
 
 /** What an error says, whatever it is. */

@@ -5,12 +5,14 @@
 import { checkParts } from '../core/behaviors/definition.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
+import { encodeLogin, type Login, sharedLogin, splitUrl } from './login.ts'
 
 /** How a node reaches NATS, and proves who it is. */
 export interface NatsOptions {
   /**
    * The addresses of one NATS server, or of several of one cluster of servers: `'nats://host:4222'`. With `tls://`, a
-   * server without TLS is refused.
+   * server without TLS is refused. `'nats://user:password@host'` and `'nats://token@host'` log in, unless there are
+   * `credentials`. Commas may separate several URLs.
    * @default required
    */
   servers: string | readonly string[]
@@ -35,7 +37,12 @@ export interface NatsOptions {
 
 /** The same, checked. */
 export interface NatsSettings extends NatsOptions {
+  /** Without users and passwords. */
   readonly servers: readonly string[]
+  /** The path of a `.creds` file. */
+  readonly credentials?: string
+  /** A password or a token, encoded (login.ts). */
+  readonly login?: string
 }
 
 /**
@@ -44,22 +51,30 @@ export interface NatsSettings extends NatsOptions {
  */
 export function nats(options: NatsOptions): NodeTransport {
   checkParts('nats', options, ['servers', 'credentials', 'tls', 'domains'] satisfies (keyof NatsOptions)[])
-  const { credentials, tls, domains } = options
+  const { tls, domains } = options
+  const { servers, logins } = serversOf(options.servers)
+  const credentials = options.credentials === undefined ? sharedLogin(logins) : credentialsOf(options.credentials)
   const settings: NatsSettings = {
-    servers: serversOf(options.servers),
-    ...(credentials !== undefined && { credentials: credentialsOf(credentials) }),
+    servers,
+    ...(typeof credentials === 'string' && { credentials }),
+    ...(typeof credentials === 'object' && { login: encodeLogin(credentials) }),
     ...(tls !== undefined && { tls: filesOf(tls) }),
     ...(domains !== undefined && { domains: domainsOf(domains) }),
   }
+  Object.defineProperty(settings, Symbol.for('nodejs.util.inspect.custom'), {
+    value: (): NatsSettings => ({ ...settings, ...(settings.login !== undefined && { login: '***' }) }),
+  })
   const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
   return { module: new URL(`./nats-worker${extension}`, import.meta.url).href, options: settings }
 }
 
-function serversOf(given: unknown): readonly string[] {
-  const list = typeof given === 'string' ? [given] : given
-  const isAddress = (one: unknown): boolean => typeof one === 'string' && /^((nats|tls):\/\/)?[^\s/]+$/.test(one)
-  if (Array.isArray(list) && list.length > 0 && list.every(isAddress)) return list as string[]
-  throw new InvalidCall(`nats: servers is ${inWords(given)}; pass 'nats://host:4222', 'tls://host:4222', or several`)
+function serversOf(given: unknown): { servers: string[]; logins: (Login | undefined)[] } {
+  const list: unknown = typeof given === 'string' ? given.split(/,\s*(?=[a-z]+:\/\/)/) : given
+  const urls = Array.isArray(list) && list.every(one => typeof one === 'string') ? list.map(splitUrl) : []
+  if (urls.length > 0 && urls.every(({ address }) => /^((nats|tls):\/\/)?[^\s/]+$/.test(address)))
+    return { servers: urls.map(({ address }) => address), logins: urls.map(({ login }) => login) }
+  const shown = typeof given === 'string' ? urls.map(({ address }) => address).join() : given
+  throw new InvalidCall(`nats: servers is ${inWords(shown)}; pass 'nats://host:4222', 'tls://host:4222', or several`)
 }
 function credentialsOf(given: NonNullable<NatsOptions['credentials']>): typeof given {
   const parts = typeof given === 'object' && given !== null ? Object.entries(given) : []

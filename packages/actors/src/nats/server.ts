@@ -11,6 +11,7 @@ import type * as client from '@nats-io/transport-node'
 import type { NatsConnection, NodeConnectionOptions } from '@nats-io/transport-node'
 import type { NodeIdentity } from '../core/links/errors.ts'
 import type { NodeIdentity as PlatformNode } from '../core/platform.ts'
+import { decodeLogin } from './login.ts'
 import type { NatsSettings } from './options.ts'
 import { token } from './subjects.ts'
 
@@ -59,20 +60,28 @@ export async function connectTo(
   const client = await optional('nats()', '@nats-io/transport-node', () => import('@nats-io/transport-node'))
   const options = optionsFor(client, settings, self)
   const at = settings.servers.join(', ')
-  const { AuthorizationError, UserAuthenticationExpiredError } = client.errors
   for (;;) {
     try {
       return await client.connect(options)
     } catch (cause) {
       const { message } = cause as Error
-      if (cause instanceof AuthorizationError || cause instanceof UserAuthenticationExpiredError) {
-        const what = settings.credentials === undefined ? 'asks for credentials' : 'does not take these credentials'
+      if (isAboutCredentials(cause as Error)) {
+        const what =
+          (settings.credentials ?? settings.login) === undefined
+            ? 'asks for credentials'
+            : 'does not take these credentials'
         throw new Unusable(`the NATS server at ${at} ${what} (${message}): see nats({ credentials })`, { cause })
       }
       waits(`no NATS server can be used at ${at} (${message}): see nats({ servers, tls })`)
     }
     await sleep(RETRY)
   }
+}
+
+/** Whether a server has refused a login, or has ended one that expired or was revoked. */
+export function isAboutCredentials({ name, message }: Error): boolean {
+  // the client is an optional package, so its errors are known by their names; it has none for a revocation
+  return name === 'AuthorizationError' || /authentication (expired|revoked)/i.test(message)
 }
 
 /** Where a node may hear, whoever answers it. */
@@ -82,6 +91,7 @@ export const inboxPrefixOf = ({ cluster, name }: NodeIdentity): string =>
 function optionsFor(client: Client, settings: NatsSettings, self: NodeIdentity): NodeConnectionOptions {
   const { cluster, name } = self
   const { servers, credentials, tls } = settings
+  const login = settings.login === undefined ? undefined : decodeLogin(settings.login)
   const secured = tls !== undefined || servers.some(address => address.startsWith('tls:'))
   return {
     servers: [...servers],
@@ -97,10 +107,8 @@ function optionsFor(client: Client, settings: NatsSettings, self: NodeIdentity):
     // by itself the client first tries the server that it has just left, which may stand still
     reconnectToServer: all => all.reduce((best, one) => (one.lastConnect < best.lastConnect ? one : best)),
     ...(secured && { tls: filesFor(tls) }),
-    ...(typeof credentials === 'string' && { authenticator: client.credsAuthenticator(readAgain(credentials)) }),
-    ...(typeof credentials === 'object' && 'token' in credentials && { token: credentials.token }),
-    ...(typeof credentials === 'object' &&
-      'user' in credentials && { user: credentials.user, pass: credentials.password }),
+    ...(credentials !== undefined && { authenticator: client.credsAuthenticator(readAgain(credentials)) }),
+    ...(login && ('token' in login ? { token: login.token } : { user: login.user, pass: login.password })),
   }
 }
 function filesFor({ ca, cert, key }: NonNullable<NatsSettings['tls']> = {}): NonNullable<NodeConnectionOptions['tls']> {

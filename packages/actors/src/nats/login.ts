@@ -1,0 +1,39 @@
+// Passwords and tokens for NATS: taken out of the servers' URLs, and kept out of everything that a program prints.
+//
+// Invariants: the addresses in the settings have no user or password, so any message may name them. The login travels
+// beside them in base64, as in HTTP's Basic scheme. That is no encryption: it keeps the text out of logs of the options,
+// and still survives the copy to another thread or process.
+import { InvalidCall } from '../core/errors.ts'
+
+export type Login = { readonly user: string; readonly password: string } | { readonly token: string }
+
+/** Splits `nats://user:password@host` or `nats://token@host`. A password may contain `@`, `:` and `/` unescaped. */
+export function splitUrl(url: string): { address: string; login: Login | undefined } {
+  const [, scheme = '', userInfo, host] = /^([a-z]+:\/\/)?(.*)@([^@]*)$/is.exec(url) ?? []
+  if (userInfo === undefined) return { address: url, login: undefined }
+  const [, user, password] = /^([^:]*):(.*)$/s.exec(userInfo) ?? []
+  const login =
+    user === undefined ? { token: unescaped(userInfo) } : { user: unescaped(user), password: unescaped(password!) }
+  return { address: scheme + host, login: userInfo === '' ? undefined : login }
+}
+function unescaped(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text // its `%` is no escape
+  }
+}
+
+/** The one login of these URLs, if any has one. Throws InvalidCall if they differ: the client uses one for all. */
+export function sharedLogin(logins: readonly (Login | undefined)[]): Login | undefined {
+  const given = logins.filter(login => login !== undefined)
+  if (new Set(given.map(encodeLogin)).size <= 1) return given[0]
+  throw new InvalidCall('nats: the URLs in servers have different users, passwords or tokens; give all the same one')
+}
+
+export function encodeLogin(login: Login): string {
+  return Buffer.from(JSON.stringify(login)).toString('base64')
+}
+export function decodeLogin(encoded: string): Login {
+  return JSON.parse(Buffer.from(encoded, 'base64').toString()) as Login
+}
