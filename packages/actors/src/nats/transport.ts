@@ -16,7 +16,7 @@ import { NO_EVENTS } from '../runtime/net/socket.ts'
 import type { Accept, Carrier, CarrierEvents, ConnectionEvents, Found } from '../runtime/net/transport.ts'
 import type { Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'
 import { type Kind, NatsLine, type Way, type Word } from './connection.ts'
-import { type ServerEvents, watchServer } from './server.ts'
+import { isAboutCredentials, type ServerEvents, watchServer } from './server.ts'
 import { nameOf, token } from './subjects.ts'
 
 const KiB = 1024
@@ -51,7 +51,10 @@ export class NatsTransport implements Carrier {
   #limit = 0
   #isThere = true
   #isMember = false
+  #isWithdrawn = false
   #isClosed = false
+  /** Whether a refusal of its credentials was reported since this node last had a server. */
+  #isRefused = false
   #denied: Error | undefined
   /** Who has answered, or looks for others as well; and whether one is in a cluster. */
   readonly #found = new Set<string>()
@@ -105,7 +108,7 @@ export class NatsTransport implements Carrier {
   }
   #deny(error: Error): void {
     const { operation, subject } = error as Partial<{ operation: string; subject: string }>
-    if (subject === undefined) return // the client connects again
+    if (subject === undefined) return this.#reportCredentials(error) // the client connects again
     const [what, line] =
       operation === 'publish'
         ? ['publish to', `publish: { allow: ["${this.#cluster}.*.*.${this.#name}.>"] }`]
@@ -114,6 +117,15 @@ export class NatsTransport implements Carrier {
     if (this.#denied !== undefined) return
     this.#denied = new Error(text, { cause: error })
     if (this.#isMember) process.emitWarning(text, 'TroupeWarning')
+  }
+  /** Without this, the node would look like one behind a broken network. */
+  #reportCredentials(error: Error): void {
+    if (this.#isRefused || !isAboutCredentials(error)) return
+    this.#isRefused = true
+    const effect = 'It keeps trying, and reaches no other node meanwhile'
+    const advice = 'renew its .creds file, or restart it with other nats({ credentials })'
+    const text = `the NATS server refuses the credentials of node ${nameOf(this.#name)} (${error.message}). ${effect}: ${advice}`
+    process.emitWarning(text, 'TroupeWarning')
   }
 
   // ── who is there ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -141,13 +153,17 @@ export class NatsTransport implements Carrier {
   settle(): void {
     this.#isMember = true
   }
+  withdraw(): void {
+    this.#isWithdrawn = true
+  }
   #call(): void {
-    if (!this.#isThere) return
+    if (!this.#isThere || this.#isWithdrawn) return
     const reply = `${this.#cluster}.n.${this.#name}.${this.#name}.${this.#life}.hello`
     this.#nc.publish(`${this.#cluster}.hello.all.${this.#name}.${this.#life}`, undefined, { reply })
   }
   /** Whoever is connected with this node knows of it. */
   #answer({ subject }: Msg): void {
+    if (this.#isWithdrawn) return
     const [, , , , from, life] = subject.split('.')
     const peer = `${nameOf(from!)}~${life}`
     if ([...this.#lines.values()].some(one => one.peer === peer && one.line.isOpen)) return
@@ -239,6 +255,7 @@ export class NatsTransport implements Carrier {
   }
   #back(): void {
     this.#isThere = true
+    this.#isRefused = false
     for (const { line } of [...this.#lines.values()]) line.ask()
     this.#call()
   }

@@ -211,6 +211,7 @@ export class Cluster {
       case 'failed':
       case 'refused':
       case 'waits':
+      case 'warning':
       case 'turnedAway':
         return
     }

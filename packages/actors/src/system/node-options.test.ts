@@ -77,3 +77,9 @@ test('TCP without TLS is for one machine, and who has the secret', () => {
   const options = { name: 'a', listen: 'tcp://127.0.0.1:4000', insecure: true, secret }
   expect(nodeSettings(options, 1, socketsOf)).toMatchObject({ insecure: true, secret })
 })
+
+test.each([0, 1.5, 1_025, '3'])('expect: %j is refused', size => {
+  expect(() => nodeSettings({ name: 'a', expect: size as number }, 1, socketsOf)).toThrow(
+    /expect is .*; it must be an integer from 1 to 1024/,
+  )
+})

@@ -30,10 +30,16 @@ export interface NodeOptions {
   advertise?: string | readonly string[]
   /**
    * Addresses of nodes that are in the cluster, or will be. A node on the same machine with the default `listen` can be
-   * given by its name.
+   * given by its name. A host name stands for all its IP addresses.
    * @default none: this node starts a cluster
    */
   join?: readonly string[]
+  /**
+   * This node founds a cluster only while it is in touch with so many nodes, itself included. Give all nodes a number
+   * above half of them: then no two clusters are founded apart. Joining a cluster that runs needs no such number.
+   * @default 1
+   */
+  expect?: number
   /** A string that all nodes of the cluster know, of 16 characters or more. @default none */
   secret?: string
   /**
@@ -91,6 +97,7 @@ const PARTS = [
   'listen',
   'advertise',
   'join',
+  'expect',
   'secret',
   'tls',
   'insecure',
@@ -101,6 +108,7 @@ const PARTS = [
   'recover',
 ] satisfies (keyof NodeOptions)[]
 const LONGEST_ZONE = 64
+const MAX_NODES = 1_024
 const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/
 /** All addresses of a machine: good to listen at, but nobody can call it there. */
 const ANYWHERE = /^tcp:\/\/(0(\.0)*|\[[0:]+\]):/
@@ -111,7 +119,7 @@ const LOOPBACK = /^tcp:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): NodeWishes {
   checkParts('createSystem: node', options, PARTS)
-  const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '' } = options
+  const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
     throw new InvalidCall(
@@ -130,6 +138,10 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     for (const address of [...listen, ...advertise, ...seeds]) checkSafe(address, insecure, secret !== undefined)
   }
   checkReachable(listen, advertise)
+  if (!Number.isInteger(expect) || expect < 1 || expect > MAX_NODES)
+    throw new InvalidCall(
+      `createSystem: node: expect is ${inWords(expect)}; it must be an integer from 1 to ${MAX_NODES}`,
+    )
   if (paths !== undefined && typeof paths !== 'boolean')
     throw new InvalidCall(`createSystem: node: paths is ${inWords(paths)}; it must be true or false`)
   if (typeof zone !== 'string' || zone.length > LONGEST_ZONE)
@@ -141,7 +153,20 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
   const reach =
     paths === false ? undefined : reachOf([...ways, ...socketsOf(cluster, name)], advertise, over !== undefined)
   const own = over ? { listen: [], advertise: [] } : { listen, advertise }
-  return { name, incarnation: now, cluster, ...own, join: seeds, secret, tls, insecure, paths: reach, over, zone }
+  return {
+    name,
+    incarnation: now,
+    cluster,
+    ...own,
+    join: seeds,
+    expect,
+    secret,
+    tls,
+    insecure,
+    paths: reach,
+    over,
+    zone,
+  }
 }
 
 /** Where its threads listen. A node that listens for TCP itself has its port, so the system chooses those of threads. */

@@ -13,10 +13,16 @@ export const NO_HISTORY = `${COMMIT} is not in the history of this clone: fetch 
 
 /** Undefined where this clone does not have that commit. */
 export async function earlierMembership(): Promise<Release | undefined> {
+  const release = await membershipOf(COMMIT)
+  return release && { ...release, Membership: ofAllVoters(release.Membership), forWire: message => message }
+}
+
+/** The protocol as that commit has it; undefined where this clone does not have the commit. */
+export async function membershipOf(commit: string): Promise<Release | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'troupe-membership-'))
   const cwd = join(import.meta.dirname, '../..')
   try {
-    const tar = execFileSync('git', ['archive', COMMIT, 'src/core', 'src/client'], {
+    const tar = execFileSync('git', ['archive', commit, 'src/core', 'src/client'], {
       cwd,
       maxBuffer: 1 << 26,
       stdio: 'pipe',
@@ -24,8 +30,8 @@ export async function earlierMembership(): Promise<Release | undefined> {
     execFileSync('tar', ['-x'], { cwd: folder, input: tar })
     const load = (file: string): Promise<object> => import(join(folder, 'src/core/membership', file))
     const { Membership } = (await load('membership.ts')) as Pick<Release, 'Membership'>
-    const { membershipMessage } = (await load('messages.ts')) as Pick<Release, 'membershipMessage'>
-    return { Membership: ofAllVoters(Membership), membershipMessage, forWire: message => message }
+    const { membershipMessage, forWire } = (await load('messages.ts')) as Omit<Release, 'Membership'>
+    return { Membership, membershipMessage, forWire }
   } catch (error) {
     if (String(error).includes('not a valid object name')) return undefined
     throw error

@@ -18,6 +18,8 @@ export class Audit {
   /** When somebody held a quorum's leases. */
   #lastSide = 0
   steps = 0
+  /** Whether nodes may found several clusters. Then the rules hold within each of them. */
+  allowsSeveral = false
 
   constructor(world: World) {
     this.#world = world
@@ -50,7 +52,7 @@ export class Audit {
     const living = sides.filter(([node]) => node.alive && !node.expelled)
     for (const [one, hers] of living) {
       for (const [other, his] of living) {
-        if (hers.some(id => his.includes(id))) continue
+        if (hers.some(id => his.includes(id)) || this.#areApart(one, other)) continue
         this.#fail(`${one.id} has a quorum with ${hers.join()}, and ${other.id} with ${his.join()}`)
       }
     }
@@ -60,6 +62,9 @@ export class Audit {
       const now = this.#world.now + node.skew
       if (node.membership.quorumUntil(now) > now) this.#fail(`${node.id} has a quorum through somebody, who has none`)
     }
+  }
+  #areApart(one: SimNode, other: SimNode): boolean {
+    return this.allowsSeveral && one.membership.roster?.cluster !== other.membership.roster?.cluster
   }
   #oneRoster({ id, membership: { roster } }: SimNode): void {
     if (roster === undefined) return
@@ -81,7 +86,7 @@ export class Audit {
     const subject = this.#world.get(member.id)
     if (to !== 'down' || subject === undefined || !subject.alive || subject.expelled) return
     const now = this.#world.now + subject.skew
-    if (subject.membership.quorumUntil(now) > now) {
+    if (subject.membership.quorumUntil(now) > now && !this.#areApart(node, subject)) {
       this.#fail(`${node.id} declares ${member.id} down, which has a quorum`)
     }
   }

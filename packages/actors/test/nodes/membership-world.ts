@@ -6,8 +6,10 @@
 // goes on.
 import type { MembershipEffect, MembershipEvent, MembershipSettings } from '../../src/core/membership/events.ts'
 import { forWire, membershipMessage } from '../../src/core/membership/messages.ts'
+import type { Objection } from '../../src/core/membership/objections.ts'
 import { nameOf, type NodeId } from '../../src/core/membership/roster.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
+import { type VoteRecord, withRecord } from '../../src/core/membership/vote-records.ts'
 import { Membership } from '../../src/core/membership/membership.ts'
 import type { Random } from '../../src/testing/simulation/random.ts'
 import { Agenda } from './agenda.ts'
@@ -37,12 +39,17 @@ export interface SimNode {
   /** Its process is gone, and its machine says so. */
   evident: boolean
   readonly links: Set<NodeId>
+  /** When its disk has finished all writes. */
+  diskIdleAt: number
 }
 export interface Told {
   readonly at: number
   readonly node: SimNode
   readonly effect: MembershipEffect
 }
+
+const objectionOf = (node: SimNode, to: SimNode): Objection | undefined =>
+  node.membership.objection(to.id, to.release !== CURRENT)
 
 export class World {
   readonly random: Random
@@ -62,6 +69,10 @@ export class World {
   darkUntil = 0
   /** What travels of a message. The receiver's check copies it once more. */
   copy: (message: object) => unknown = message => structuredClone(message)
+  /** The vote records in each node's folder, by name. A node without an entry has no folder. */
+  readonly folders = new Map<string, readonly VoteRecord[]>()
+  /** The longest time that a write takes, ms. */
+  diskDelay = 10
   readonly told: Told[] = []
   /** Called after each step of a node, if anything. */
   watch: (node: SimNode, effects: readonly MembershipEffect[]) => void = () => {}
@@ -111,6 +122,7 @@ export class World {
       addresses: [address],
       join,
       about: new Uint8Array(),
+      records: this.folders.get(name),
       ...this.settings,
       ...about,
     }
@@ -129,8 +141,11 @@ export class World {
       left: false,
       evident: false,
       links: new Set(),
+      diskIdleAt: 0,
     }
     this.nodes.push(node)
+    if (settings.records !== undefined && release === CURRENT)
+      this.#store(node, { id: node.id, roster: null, accepted: null })
     if (!this.#byId.has(node.id)) this.#byId.set(node.id, node)
     this.#byAddress.set(address, node)
     const tick = (): void => {
@@ -192,11 +207,22 @@ export class World {
     if (effect.kind === 'send') return this.#send(node, effect)
     if (effect.kind === 'connect') return this.#connect(node, effect)
     if (effect.kind === 'disconnect') return this.close(node.id, effect.id)
+    if (effect.kind === 'store') return this.#store(node, effect.record)
     this.told.push({ at: this.now, node, effect })
     if (effect.kind === 'expelled') {
       node.expelled = true
       this.#hangUp(node, true)
     }
+  }
+  /** A process that ends meanwhile may have written the record without hearing of that. */
+  #store(node: SimNode, record: VoteRecord): void {
+    const name = nameOf(node.id)
+    const writtenAt = Math.max(this.now, node.diskIdleAt) + (this.random.unit() * this.diskDelay) / 2
+    node.diskIdleAt = writtenAt + (this.random.unit() * this.diskDelay) / 2
+    this.at(writtenAt, () => {
+      if (node.alive) this.folders.set(name, withRecord(this.folders.get(name) ?? [], record))
+    })
+    this.at(node.diskIdleAt, () => this.step(node, { kind: 'stored', record }))
   }
 
   // ── the network ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -251,10 +277,10 @@ export class World {
       }
       if (target.pausedUntil > this.now) return fail('unreachable', 100)
       if (id !== undefined && target.id !== id) return fail('replaced', this.#latency())
-      const objection = target.membership.objection(node.id) ?? node.membership.objection(target.id)
+      const objection = objectionOf(target, node) ?? objectionOf(node, target)
       if (objection !== undefined) {
         const why = objection.kind === 'expelled' ? 'expelled' : 'rejected'
-        const told = target.membership.objection(node.id) === undefined ? 'rejected' : why
+        const told = objectionOf(target, node) === undefined ? 'rejected' : why
         return this.after(1, () => this.step(node, { kind: 'failed', why: told, reason: objection.why, ...about }))
       }
       node.links.add(target.id)

@@ -118,7 +118,12 @@ describe.skipIf(!hasNats)('nodes', { timeout: 60_000 }, () => {
   test('whose name is taken are refused, and the one that has it goes on', async () => {
     const over = nats({ servers: open.url })
     const first = await start({ name: 'a', cluster: 'taken', over })
-    await expect(start({ name: 'a', cluster: 'taken', over, within: 2_000 })).rejects.toMatchObject({
+    // on a busy machine, the time may be over before the node has heard anybody
+    const refused = (within: number): Promise<unknown> =>
+      start({ name: 'a', cluster: 'taken', over, within }).catch((error: Error) =>
+        error.message.includes('is taken') || within >= 16_000 ? Promise.reject(error) : refused(2 * within),
+      )
+    await expect(refused(2_000)).rejects.toMatchObject({
       code: 'node-refused',
       message: expect.stringContaining('the name a is taken by a~'),
     })

@@ -3,7 +3,8 @@
 //
 // The chair is the most senior voter that is heard; it alone puts a new roster to the vote, when somebody has ended,
 // was heard by nobody for too long, or wants to join. Two that both take themselves for it, as they do not hear each
-// other, cost time and nothing else. One roster at a time: what is wanted meanwhile waits for the next.
+// other, cost time and nothing else. One roster at a time: what is wanted meanwhile waits for the next. If the chair
+// leaves a newcomer waiting, as the two cannot reach each other, the next voter that hears the newcomer proposes it.
 //
 // Invariant: a member is left out only if it has ended, or no voter whom this node hears, directly or through others,
 // hears it, while this node heard a quorum all the time.
@@ -13,6 +14,7 @@ import type { Peer } from './peer.ts'
 import { Quorum } from './quorum.ts'
 import { electorate, isLed, nameOf, type NodeId, type Roster, rosterAfter } from './roster.ts'
 import type { MembershipTimes } from './times.ts'
+import { type VoteRecord, VoteRecorder } from './vote-records.ts'
 import { type Motion, Votes } from './votes.ts'
 
 /** So many members vote, where there are more. */
@@ -27,6 +29,8 @@ export class Council {
   readonly #times: MembershipTimes
   readonly votes: Votes
   readonly quorum: Quorum
+  /** Undefined: this node has no folder. */
+  readonly #recorder: VoteRecorder | undefined
   roster: Roster | undefined = undefined
   /** The roster's members, each with its place there, and voters. */
   #all: ReadonlyMap<NodeId, number> = new Map()
@@ -38,13 +42,16 @@ export class Council {
   /** Since when it hears no quorum; and from when on silence counts. */
   #alone: number | undefined
   #counting = 0
+  /** Since when a newcomer that this node hears has waited without any new roster; and when it last checked that. */
+  #unadmittedSince: number | undefined
+  #newcomersCheckedAt = 0
 
   constructor(
     self: NodeId,
     members: Members,
     peers: ReadonlyMap<NodeId, Peer>,
     times: MembershipTimes,
-    { voters = MOST_VOTERS, placesOf = () => [] }: Pick<MembershipSettings, 'voters' | 'placesOf'>,
+    { voters = MOST_VOTERS, placesOf = () => [], records }: Pick<MembershipSettings, 'voters' | 'placesOf' | 'records'>,
   ) {
     this.#most = voters
     this.#placesOf = placesOf
@@ -52,7 +59,8 @@ export class Council {
     this.#members = members
     this.#peers = peers
     this.#times = times
-    this.votes = new Votes(self)
+    this.#recorder = records && new VoteRecorder(self)
+    this.votes = new Votes(self, proposal => this.#recorder?.isStored(proposal) ?? true)
     this.quorum = new Quorum(self, peers, times, voters)
   }
 
@@ -62,6 +70,7 @@ export class Council {
     this.#all = new Map(roster.members.map((id, place) => [id, place]))
     this.#voting = new Set(roster.voters)
     this.votes.begin(roster.number)
+    this.#unadmittedSince = undefined
   }
   get number(): number {
     return this.roster?.number ?? 0
@@ -135,6 +144,22 @@ export class Council {
   hear(motion: Motion, now: number): boolean {
     return this.isVoter(this.self) && this.votes.merge(motion, now, this.#granted(now))
   }
+  /** What this node must store before it can vote. Each record is returned once. */
+  nextRecord(): VoteRecord | undefined {
+    return this.isMember(this.self) ? this.#recorder?.next(this.roster!, this.votes.pending) : undefined
+  }
+  /** A record of this node is on disk. True if it has voted because of that. */
+  stored(record: VoteRecord, now: number): boolean {
+    this.#recorder?.stored(record)
+    return this.votes.accept(now, this.#granted(now))
+  }
+  /** A voter has ended, and left this record. This node's roster must be at least as new as the record's. */
+  inherit({ id, roster, accepted }: VoteRecord, now: number): void {
+    if (!this.isVoter(id) || this.quorum.isExcluded(id)) return
+    if (accepted !== null && roster?.number === this.number && this.isVoter(this.self))
+      this.votes.inherit(accepted, now, this.#granted(now))
+    this.quorum.exclude(id, now)
+  }
   /**
    * Only a voter's lease is a promise: others decide nothing. One that does not have the roster yet gets it with the
    * same heartbeat: so a newcomer can go on from its first moment as a member, if whoever admitted it ends.
@@ -151,7 +176,7 @@ export class Council {
     if (this.roster === undefined || !this.isVoter(this.self)) return undefined
     this.quorum.heed(this.rosters, id => this.#members.ended(id), now)
     this.#count(now)
-    if (this.#isChair()) this.#preside(now, spread)
+    if (this.#isChair() || this.#isNewcomerOverdue(now)) this.#preside(now, spread)
     const longest = this.#times.lease + this.#times.margin
     const ended = (id: NodeId): boolean => this.#members.ended(id)
     const enough = (has: (id: NodeId) => boolean): boolean => this.#enough(has, now)
@@ -186,6 +211,16 @@ export class Council {
   #isChair(): boolean {
     return this.roster!.voters.find(id => this.#heard(id)) === this.self
   }
+  /** Each voter waits one more turn than the voter before it, so that they do not compete. */
+  #isNewcomerOverdue(now: number): boolean {
+    if (now >= this.#newcomersCheckedAt + this.#times.every) {
+      this.#newcomersCheckedAt = now
+      this.#unadmittedSince = this.#newcomers().length > 0 ? (this.#unadmittedSince ?? now) : undefined
+    }
+    if (this.#unadmittedSince === undefined) return false
+    const rank = this.roster!.voters.filter(id => this.#heard(id)).indexOf(this.self)
+    return now - this.#unadmittedSince >= (rank + 1) * this.#times.vote
+  }
   #preside(now: number, spread: () => void): void {
     const { motion, since } = this.votes
     const mine = motion?.ballot.by === this.self
@@ -198,6 +233,8 @@ export class Council {
       return spread()
     }
     if (motion && now - since < this.#times.vote) return
+    // a proposal spreads by itself; another ballot costs each voter another write, which slow disks would never finish
+    if (motion?.value && this.#recorder !== undefined) return
     // who is to vote of many takes its time to find, and voters hear from many all the time
     if (this.isLed && now < this.#looked + this.#times.tick) return
     this.#looked = now
@@ -212,18 +249,21 @@ export class Council {
   /** The roster as it should be, if that is another one. */
   #wanted(now: number): Roster | undefined {
     const roster = this.roster!
-    const newcomers = this.#members.all().filter(({ id, state }) => {
-      return !hasEnded(state) && !this.isMember(id) && this.#isReady(id) && this.#members.named(nameOf(id))?.id === id
-    })
     const changes = {
       stays: (id: NodeId) => !this.#members.ended(id) && !this.#isGone(id, now),
       held: (id: NodeId) => this.quorum.holds(id, now),
-      newcomers: newcomers.map(({ id }) => id),
+      newcomers: this.#newcomers(),
       elect: (members: readonly NodeId[]) => this.#elect(members),
     }
     const next = rosterAfter(roster, changes, this.self)
     const same = next.members.join() === roster.members.join() && next.voters.join() === roster.voters.join()
     return same ? undefined : next
+  }
+  #newcomers(): NodeId[] {
+    const newcomers = this.#members.all().filter(({ id, state }) => {
+      return !hasEnded(state) && !this.isMember(id) && this.#isReady(id) && this.#members.named(nameOf(id))?.id === id
+    })
+    return newcomers.map(({ id }) => id)
   }
   #isReady(id: NodeId): boolean {
     const peer = this.#peers.get(id)

@@ -7,6 +7,7 @@ import type { MembershipMessage } from './messages.ts'
 import type { Fact, FactState } from './members.ts'
 import type { NodeId } from './roster.ts'
 import type { MembershipTimes } from './times.ts'
+import type { VoteRecord } from './vote-records.ts'
 
 /**
  * The state of a node: `'joining'`, `'up'`, `'suspect'` (this node does not hear it at the moment), `'leaving'`,
@@ -44,6 +45,13 @@ export interface MembershipSettings {
    * only joins.
    */
   readonly join: readonly string[]
+  /** This node founds a cluster only while it is in touch with so many nodes, itself included: 1. */
+  readonly expect?: number | undefined
+  /**
+   * What earlier incarnations have stored in this node's folder. The driver must be sure that they have ended.
+   * Undefined: this node has no folder, and stores no votes.
+   */
+  readonly records?: readonly VoteRecord[] | undefined
   readonly about: Uint8Array
   /** Where a member is, the widest place first: those of one place may fail together. */
   readonly placesOf?: (member: Fact) => readonly string[]
@@ -81,6 +89,10 @@ export type MembershipEvent =
   | { readonly kind: 'needed'; readonly ids: ReadonlySet<NodeId> }
   /** Nobody else is there: this node may found a cluster, though it was to join one. */
   | { readonly kind: 'alone' }
+  /** The names in `join` have been resolved again: these are the addresses to join at. */
+  | { readonly kind: 'seeds'; readonly join: readonly string[] }
+  /** The record of a `store` is on disk; or the folder certainly has no record of this incarnation. */
+  | { readonly kind: 'stored'; readonly record: VoteRecord }
   /** This node tells something else of itself. */
   | { readonly kind: 'about'; readonly about: Uint8Array }
   /** This node is about to leave; and has nothing left that anybody needs. */
@@ -97,6 +109,8 @@ export type MembershipEffect =
    * now, as its name is taken, so only its connection ends.
    */
   | { readonly kind: 'disconnect'; readonly id: NodeId; readonly why: string; readonly mayReturn?: boolean }
+  /** Replaces this incarnation's record in its folder. The driver answers with `stored`, in order. */
+  | { readonly kind: 'store'; readonly record: VoteRecord }
   | {
       readonly kind: 'changed'
       readonly member: Member

@@ -14,12 +14,14 @@ import { type Fact, hasEnded, Members } from './members.ts'
 import type { Beat, MembershipMessage } from './messages.ts'
 import { type Objection, objectionTo, strangeIn } from './objections.ts'
 import { Peer } from './peer.ts'
-import { type NodeId, nodeIdOf, type Roster } from './roster.ts'
+import { nameOf, type NodeId, nodeIdOf, type Roster } from './roster.ts'
 import { Seeds } from './seeds.ts'
 import { hearSilences, packSilences } from './silences.ts'
 import { Sponsors } from './sponsors.ts'
+import { Stranding } from './stranding.ts'
 import { MEMBERSHIP_TIMES, type MembershipTimes } from './times.ts'
 import { View } from './view.ts'
+import type { VoteRecord } from './vote-records.ts'
 import { assertNever } from '../platform.ts'
 
 const MOST_MEMBERS = 1_024
@@ -32,6 +34,13 @@ const TICK = 1 / 1_024
 /** So many peers are told each piece of news at once. More of them have it with their next answers, or a roster. */
 const CROWD = 32
 
+/** What all heartbeats of one moment say about their sender. */
+interface Status {
+  readonly quorum: number
+  readonly isStalled: boolean
+  readonly favorite: NodeId | undefined
+}
+
 export class Membership {
   readonly id: NodeId
   readonly #times: MembershipTimes
@@ -40,6 +49,9 @@ export class Membership {
   readonly #council: Council
   readonly #seeds: Seeds
   readonly #view: View
+  readonly #stranding: Stranding
+  /** The votes of this node's earlier incarnations. */
+  readonly #records: readonly VoteRecord[]
   readonly #refusals = new Set<string>()
   #effects: MembershipEffect[] = []
   /** Who is to hear from this node at once. */
@@ -56,13 +68,15 @@ export class Membership {
   #over = false
 
   constructor(settings: MembershipSettings, now: number) {
-    const { name, incarnation, addresses, join, about } = settings
+    const { name, incarnation, addresses, about, records = [] } = settings
     this.id = nodeIdOf(name, incarnation)
     this.#times = { ...MEMBERSHIP_TIMES, ...settings.times }
     this.#council = new Council(this.id, this.#members, this.#peers, this.#times, settings)
     this.#sponsors = new Sponsors(this.id, 3 * this.#times.every)
     this.#view = new View(this.#members, this.#peers, this.#council, this.#times)
-    this.#seeds = new Seeds(this.id, addresses, join, this.#times, now)
+    this.#seeds = new Seeds(this.id, settings, this.#times, now)
+    this.#stranding = new Stranding(this.#council, this.#members, this.#peers, this.#times, settings.expect)
+    this.#records = records
     this.#members.merge({ id: this.id, state: 'joining', why: 'it starts', addresses, about, version: 1 }, true)
     this.#now = now
     this.#beatAt = now
@@ -93,9 +107,20 @@ export class Membership {
   get roster(): Roster | undefined {
     return this.#council.roster
   }
-  /** Why a node must not be talked with, for people on both sides of a handshake; undefined: it may. */
-  objection(id: NodeId): Objection | undefined {
-    return objectionTo(id, this.id, this.#members)
+  /**
+   * Why a node must not be talked with, for people on both sides of a handshake; undefined: it may. A member stays
+   * connected to a node whose name is taken: that node may prove that the name's holder has ended, or belong to a second
+   * cluster, and it must not found one. A node of an earlier release (`isEarlier`) would take that for an admission.
+   */
+  objection(id: NodeId, isEarlier = false): Objection | undefined {
+    if (this.#over) return { kind: 'refused', why: `node ${this.id} was expelled, and is about to end` }
+    const objection = objectionTo(id, this.id, this.#members)
+    const mayWait = objection?.isNameTaken && this.#council.isMember(this.id) && (!isEarlier || this.#isStalled)
+    return mayWait ? undefined : objection
+  }
+  /** Whether this node knows a roster, and has no quorum. */
+  get #isStalled(): boolean {
+    return this.#council.roster !== undefined && !this.#left && this.quorumUntil(this.#now) <= this.#now
   }
 
   /** Why this node is no member yet, for people; undefined where it is, or has been. */
@@ -123,7 +148,7 @@ export class Membership {
   #take(event: MembershipEvent): void {
     switch (event.kind) {
       case 'tick':
-        return
+        return this.#checkStranded()
       case 'connected':
         if (event.address !== undefined) this.#seeds.connected(event.address, event.id)
         return this.#connected(event.id)
@@ -141,6 +166,10 @@ export class Membership {
         return
       case 'alone':
         return this.#seeds.alone()
+      case 'seeds':
+        return this.#seeds.update(event.join, this.#now)
+      case 'stored':
+        return this.#council.stored(event.record, this.#now) ? this.#spreadVote() : undefined
       case 'about':
         return this.#members.tell(this.id, event.about)
       case 'leave':
@@ -153,6 +182,13 @@ export class Membership {
       default:
         assertNever(event)
     }
+  }
+  #checkStranded(): void {
+    const finding = this.#stranding.check(this.#isStalled, this.#now)
+    if (finding === undefined) return
+    const { why, stuck = [] } = finding
+    for (const to of stuck) this.#effects.push({ kind: 'send', to, message: { kind: 'expelled', by: this.id, why } })
+    this.#expel(this.id, why)
   }
   #announce(state: 'leaving' | 'left', why: string): void {
     this.#members.raise(this.id, state, why)
@@ -214,8 +250,14 @@ export class Membership {
   #receive(from: NodeId, message: MembershipMessage): void {
     const { kind } = message
     if (kind === 'expelled') return this.#expel(message.by, message.why)
-    if (kind === 'refused') return this.#refused(message.by, message.why)
-    const objection = this.objection(from) ?? strangeIn(from, message, this.#council.roster, this.#members)
+    if (kind === 'refused') {
+      if (message.isFinal && this.#waitsInVain(from)) return this.#expel(from, message.why)
+      return this.#refused(message.by, message.why)
+    }
+    const isForeign = message.cluster !== '' && message.cluster !== this.#council.roster?.cluster
+    const objection =
+      this.objection(from) ??
+      strangeIn(from, message, this.#council.roster, this.#members, isForeign && this.#isStalled)
     if (objection !== undefined) {
       if (objection.kind === 'expelled') this.#members.raise(from, 'down', objection.why)
       return this.#turnAway(from, objection)
@@ -224,14 +266,18 @@ export class Membership {
     if (peer === undefined || !peer.connected || !peer.hear(message, this.#now)) return
     if (message.lists) this.#seeds.listedBy(from)
     // this one is to give way: it will be told so, and learns nothing that would make it larger
-    const { roster } = this.#council
-    if (roster !== undefined && message.cluster !== '' && message.cluster !== roster.cluster) return
+    if (this.#council.roster !== undefined && isForeign) return
+    if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
+    for (const record of message.records ?? []) this.#inherit(record, from)
+    if (this.#over || message.isNameTaken || this.#refusesName(peer)) return
     peer.trust(message, this.#now)
     this.#council.quorum.heard(peer, this.#now)
-    if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
     // an earlier release passes on a roster as if all voted: which is so where it is a member itself
     const isWhole = message.canBeLed || message.roster?.members.includes(from) === true
-    if (message.roster !== null && isWhole) this.#adopt(message.roster)
+    // nodes that wait to join would hand each other the roster of a cluster that has ended, for ever
+    const isHearsay =
+      !this.#council.isMember(this.id) && !message.roster?.members.some(id => id === from || id === this.id)
+    if (message.roster !== null && isWhole && !isHearsay) this.#adopt(message.roster)
     if (this.#council.isLed && this.#council.isVoter(from)) this.#hearVoter(message, peer)
     for (const fact of message.facts) this.#learn(fact, from)
     if (this.#over) return
@@ -240,6 +286,34 @@ export class Membership {
       const { by } = message.motion.ballot
       this.#urgent.add(this.#peers.get(by)?.connected === true ? by : from)
     }
+  }
+  /** Whether this node waits to join, and no cluster with a quorum can admit it, now that `ended` has given up. */
+  #waitsInVain(ended: NodeId): boolean {
+    const mayAdmit = (peer: Peer): boolean =>
+      peer.id !== ended && peer.connected && peer.cluster !== '' && !peer.isStalled
+    return !this.#council.isMember(this.id) && ![...this.#peers.values()].some(mayAdmit)
+  }
+  /** Whether a living node has that peer's name. Then this node learns nothing from the peer, and tells it why once. */
+  #refusesName(peer: Peer): boolean {
+    const objection = objectionTo(peer.id, this.id, this.#members)
+    if (objection === undefined) return false
+    if (peer.wasRefused || this.#isStalled) return true
+    peer.wasRefused = true
+    this.#effects.push({ kind: 'send', to: peer.id, message: { kind: 'refused', by: this.id, why: objection.why } })
+    return true
+  }
+  /** `successor` has the folder of an incarnation that has ended, with this record of its last vote. */
+  #inherit(record: VoteRecord, successor: NodeId): void {
+    const { id, roster } = record
+    if (this.#over || !this.#council.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor)) return
+    if (roster !== null && roster.cluster !== this.#council.roster!.cluster) return
+    // a node that still answers has not ended: the folder is a clone of its disk
+    const peer = this.#peers.get(id)
+    if (peer !== undefined && peer.connected && !peer.detector.suspected) return
+    if (roster !== null) this.#adopt(roster)
+    if (this.#over || !this.#council.isMember(id)) return
+    this.#council.inherit(record, this.#now)
+    if (this.#members.raise(id, 'down', `${successor} has started with its dataDir`, true)) this.#spread()
   }
   /** What it knows of members that this node does not hear itself. */
   #hearVoter({ number, silences, ages, quorum }: Beat, voter: Peer): void {
@@ -270,13 +344,22 @@ export class Membership {
   }
   #expel(by: NodeId, why: string): void {
     if (this.#over || this.#left) return
+    if (this.#council.isMember(this.id) && this.#isStalled) this.#releaseJoiners()
     this.#over = true
     // it does so each time that it starts
-    const isFounder = this.#seeds.isAlone && this.#council.roster?.cluster === this.id
+    const isFounder = by !== this.id && this.#seeds.isAlone && this.#council.roster?.cluster === this.id
     const hint = isFounder
       ? '; this node started without join, and so started a cluster of its own: give it join, or a dataDir, where it remembers the other nodes'
       : ''
     this.#effects.push({ kind: 'expelled', by, why: `${why}${hint}` })
+  }
+  /** Nodes that wait for this one know of its cluster, and so would never found another. They start again. */
+  #releaseJoiners(): void {
+    const why = `node ${nameOf(this.id)} has ended without a majority, before it could admit this node`
+    for (const { id, connected } of this.#peers.values()) {
+      if (!connected || this.#council.isMember(id)) continue
+      this.#effects.push({ kind: 'send', to: id, message: { kind: 'refused', by: this.id, why, isFinal: true } })
+    }
   }
 
   // ── what follows ────────────────────────────────────────────────────────────────────────────────────────────
@@ -290,9 +373,9 @@ export class Membership {
         `the other members have continued without this node, as they had not heard it for too long`,
       )
     }
-    const wasVocal = this.#isVocal
+    const [wasVocal, wasMember] = [this.#isVocal, this.#council.isMember(this.id)]
     this.#council.begin(roster, this.#now)
-    if (this.#isVocal && !wasVocal) this.#members.renew()
+    if ((this.#isVocal && !wasVocal) || (members.has(this.id) && !wasMember)) this.#members.renew()
     for (const id of members) this.#members.raise(id, 'up', `admitted by ${roster.by}`)
     for (const id of members) if (id !== this.id && !this.#members.ended(id)) this.#peerOf(id)
     for (const id of before?.members ?? []) {
@@ -319,6 +402,8 @@ export class Membership {
       if (this.#over) return
       if (spreads) this.#spread(true)
     }
+    const record = this.#council.nextRecord()
+    if (record !== undefined) this.#effects.push({ kind: 'store', record })
     this.#effects.push(...this.#view.changes(this.#now))
     if (!this.#left) this.#effects.push(...this.#view.quorum(this.quorumUntil(this.#now), this.#now))
     this.#beat()
@@ -382,11 +467,14 @@ export class Membership {
     const asked = due ? this.#sponsorsToAsk() : []
     if (!due && this.#urgent.size === 0 && this.#answers.size === 0) return
     const quorum = Math.max(0, this.#lentUntil() - this.#now)
+    const isStalled = quorum === 0 && this.#isStalled
+    const favorite = this.#council.roster === undefined ? this.#seeds.favorite(this.#peers, this.#now) : undefined
+    const status = { quorum, isStalled, favorite }
     const some = due ? undefined : this.#urgent.union(this.#answers)
     for (const peer of some === undefined ? this.#peers.values() : this.#those(some)) {
       const asks = (due && this.#isClose(peer)) || this.#urgent.has(peer.id) || asked.includes(peer.id)
       if (!peer.connected || !(asks || this.#answers.has(peer.id))) continue
-      this.#effects.push({ kind: 'send', to: peer.id, message: this.#beatFor(peer, quorum, asks) })
+      this.#effects.push({ kind: 'send', to: peer.id, message: this.#beatFor(peer, asks, status) })
     }
     this.#urgent.clear()
     this.#answers.clear()
@@ -416,12 +504,30 @@ export class Membership {
     return peer.at >= 0 && (peer.lists || !peer.canBeLed || this.#isVocal)
   }
   #newsFor(peer: Peer): { facts: Fact[]; version: number } {
-    if (this.#tells(peer)) return this.#members.since(peer.told)
+    if (this.#tells(peer)) {
+      const { facts, version } = this.#members.since(peer.told)
+      return { facts: this.#council.isMember(this.id) ? facts : facts.flatMap(fact => this.#vouchedFor(fact)), version }
+    }
     const areMembers = this.#council.isMember(this.id) && this.#council.isMember(peer.id)
     return this.#members.own(this.id, peer.told, areMembers && peer.at >= 0)
   }
-  #beatFor(peer: Peer, quorum: number, asks: boolean): Beat {
+  /**
+   * What a node that is no member passes on: ends, and where the nodes are that it is connected with. Anything more could
+   * outlive its cluster, and keep a name taken in the next one.
+   */
+  #vouchedFor(fact: Fact): Fact[] {
+    if (fact.id === this.id || hasEnded(fact.state)) return [fact]
+    return this.#peers.get(fact.id)?.connected === true ? [{ ...fact, state: 'joining' }] : []
+  }
+  /** The votes of this node's earlier incarnations, if they may give that peer its quorum back. */
+  #recordsFor(peer: Peer): VoteRecord[] {
+    if (!peer.isStalled || this.#council.isMember(this.id)) return []
+    return this.#records.filter(({ roster }) => roster === null || roster.cluster === peer.cluster)
+  }
+  #beatFor(peer: Peer, asks: boolean, { quorum, isStalled, favorite }: Status): Beat {
     const { roster, number, votes, isLed } = this.#council
+    const isNameTaken = !this.#council.isMember(peer.id) && objectionTo(peer.id, this.id, this.#members)?.isNameTaken
+    const records = this.#recordsFor(peer)
     if (this.#council.mayGrant(peer)) peer.grant(this.#now)
     peer.tell(this.#at)
     const areVoters = this.#council.isVoter(this.id) && this.#council.isVoter(peer.id)
@@ -440,12 +546,16 @@ export class Membership {
       quorum,
       since: peer.told,
       seen: peer.seen,
-      ...this.#newsFor(peer),
+      ...(isNameTaken ? { facts: [], version: peer.told } : this.#newsFor(peer)),
       ages: this.#council.ages(peer, this.#now),
       silences: isLed && areVoters ? packSilences(roster!.members, this.#peers, this.#now) : NO_SILENCES,
       // another cluster is to see how large this one is
       roster: roster !== undefined && (isOther || (this.#tells(peer) && peer.number < number)) ? roster : null,
       motion: isLed && !areVoters ? null : (votes.motion ?? null),
+      ...(roster === undefined && { supports: favorite === peer.id }),
+      ...(isStalled && { isStalled }),
+      ...(isNameTaken && { isNameTaken }),
+      ...(records.length > 0 && { records }),
     }
   }
 }

@@ -7,6 +7,7 @@
 import { TroupeError } from '../errors.ts'
 import type { Fact } from './members.ts'
 import { isLed, type NodeId, type Roster } from './roster.ts'
+import { MAX_RECORDS, type VoteRecord } from './vote-records.ts'
 import type { Acceptance, Ballot, Motion, Proposal } from './votes.ts'
 
 /** Sent to each peer all the time, and at once when there is something to say. Times are of the sender's clock, ms. */
@@ -44,13 +45,29 @@ export interface Beat {
   readonly silences: Uint8Array
   readonly roster: Roster | null
   readonly motion: Motion | null
+  /** The sender wants the receiver to found the cluster. Earlier releases send none of the fields from here on. */
+  readonly supports?: boolean | undefined
+  /** The sender knows a roster, and has no quorum. */
+  readonly isStalled?: boolean | undefined
+  /** Another node has the receiver's name in the sender's cluster: the roster is only for comparing two clusters. */
+  readonly isNameTaken?: boolean | undefined
+  /** The votes of the sender's earlier incarnations, for a receiver that is stalled. */
+  readonly records?: readonly VoteRecord[] | undefined
 }
 export type MembershipMessage =
   | Beat
   /** The receiver is no member any more. */
   | { readonly kind: 'expelled'; readonly by: NodeId; readonly why: string }
-  /** The receiver cannot become one. */
-  | { readonly kind: 'refused'; readonly by: NodeId; readonly why: string }
+  | Refusal
+
+/** The receiver cannot become a member. */
+interface Refusal {
+  readonly kind: 'refused'
+  readonly by: NodeId
+  readonly why: string
+  /** The sender has ended without a quorum, so the receiver should forget the cluster that it has heard of. */
+  readonly isFinal?: boolean | undefined
+}
 
 /** A peer says about membership what makes no sense: its link is to be ended. */
 export class MembershipGarbled extends TroupeError {
@@ -121,6 +138,10 @@ const orNull =
   <T>(check: Check<T>): Check<T | null> =>
   (value, path) =>
     value === null ? null : check(value, path)
+const optional =
+  <T>(check: Check<T>): Check<T | undefined> =>
+  (value, path) =>
+    value === undefined ? undefined : check(value, path)
 function record<T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Check<T> {
   const checks = Object.entries<Check<unknown>>(fields).map(([key, check]) => ({ key, check, step: `.${key}` }))
   return (value, path) => {
@@ -155,6 +176,16 @@ function wireRoster({ members, voters, ...rest }: Roster): Omit<WireRoster, 'few
 }
 const ballot = record<Ballot>({ round: count, by: id })
 const proposal = record<Proposal>({ ballot, roster })
+/** Checks vote records that were sent or stored, and copies them. Throws MembershipGarbled. */
+export const voteRecords: Check<VoteRecord[]> = list(
+  record<VoteRecord>({ id, roster: orNull(roster), accepted: orNull(proposal) }),
+  MAX_RECORDS,
+)
+/** A vote record as it is sent and stored. */
+export function wireRecord({ id, roster, accepted }: VoteRecord): object {
+  return { id, roster: roster && wireRoster(roster), accepted: accepted && wireProposal(accepted) }
+}
+const wireProposal = ({ ballot, roster }: Proposal): object => ({ ballot, roster: wireRoster(roster) })
 const acceptance = record<Acceptance>({ by: id, quiet: ids, wait: time })
 const motion = record<Motion>({
   base: count,
@@ -196,9 +227,13 @@ const beat = record<Beat>({
   silences,
   roster: orNull(roster),
   motion: orNull(motion),
+  supports: optional(flag),
+  isStalled: optional(flag),
+  isNameTaken: optional(flag),
+  records: optional(voteRecords),
 })
 const expelled = record<{ kind: 'expelled'; by: NodeId; why: string }>({ kind: constant('expelled'), by: id, why })
-const refused = record<{ kind: 'refused'; by: NodeId; why: string }>({ kind: constant('refused'), by: id, why })
+const refused = record<Refusal>({ kind: constant('refused'), by: id, why, isFinal: optional(flag) })
 
 /** What a peer has sent, checked and copied. Throws MembershipGarbled. */
 export function membershipMessage(value: unknown): MembershipMessage {
@@ -211,14 +246,15 @@ export function membershipMessage(value: unknown): MembershipMessage {
 /** A message as it is sent. */
 export function forWire(message: MembershipMessage): object {
   if (message.kind !== 'beat') return message
-  const { roster, motion, ...rest } = message
+  const { roster, motion, records, ...rest } = message
   const { best, value } = motion ?? { best: null, value: null }
   return {
     ...rest,
+    ...(records && { records: records.map(wireRecord) }),
     roster: roster && wireRoster(roster),
     motion: motion && {
       ...motion,
-      best: best && { ...best, roster: wireRoster(best.roster) },
+      best: best && wireProposal(best),
       value: value && wireRoster(value),
     },
   }

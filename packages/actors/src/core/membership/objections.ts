@@ -14,6 +14,8 @@ const MOST_SEEDS = 600
 export interface Objection {
   readonly kind: 'expelled' | 'refused'
   readonly why: string
+  /** A living node has its name. */
+  readonly isNameTaken?: true
 }
 
 export function objectionTo(id: NodeId, self: NodeId, members: Members): Objection | undefined {
@@ -31,24 +33,26 @@ export function objectionTo(id: NodeId, self: NodeId, members: Members): Objecti
   if (other === undefined || other.id === id) return undefined
   if (other.state === 'joining' && compareIds(id, other.id) < 0) return undefined
   const what = 'choose another name, or wait until that one has ended'
-  return { kind: 'refused', why: `the name ${name} is taken by ${other.id}, which is ${other.state}: ${what}` }
+  const why = `the name ${name} is taken by ${other.id}, which is ${other.state}: ${what}`
+  return { kind: 'refused', why, isNameTaken: true }
 }
 
 /**
  * What its heartbeat shows: another cluster, which is to give way to this one; or a roster of a time when it was still
- * a member.
+ * a member. `isStalled`: this node has no quorum, so it expels nobody from a cluster that has one.
  */
 export function strangeIn(
   from: NodeId,
-  { cluster, number, roster: theirs }: Beat,
+  { cluster, number, roster: theirs, isStalled: areTheyStalled }: Beat,
   roster: Roster | undefined,
   members: Members,
+  isStalled: boolean,
 ): Objection | undefined {
   if (roster === undefined || cluster === '') return undefined
   if (cluster !== roster.cluster) {
     // an earlier release may not say how large its cluster is, and goes by the founders' clocks
     const isOurs = theirs === null ? compareIds(roster.cluster, cluster) < 0 : outweighs(roster, theirs)
-    if (!isOurs) return undefined
+    if (!isOurs || (isStalled && areTheyStalled !== true)) return undefined
     return {
       kind: 'expelled',
       why: `this node started in a cluster of its own; the larger one goes on, and can be joined at [${seedsIn(members)}]`,

@@ -46,6 +46,8 @@ export class Peer {
   number = 0
   cluster: NodeId = ''
   founds = false
+  /** It counts toward the expected size of a cluster that this node founds. */
+  supports = false
   /** It was told to join at this node's address. */
   lists = false
   /** It has heard this node. */
@@ -53,6 +55,10 @@ export class Peer {
   ages: ReadonlyMap<NodeId, number> = NO_AGES
   /** Of a release in which a few may vote for all. */
   canBeLed = false
+  /** It knows a roster, and has no quorum. */
+  isStalled = false
+  /** It was told that its name is taken. */
+  wasRefused = false
   /** These two do not beat to each other all the time. */
   isDistant = false
   /**
@@ -120,10 +126,12 @@ export class Peer {
     this.number = beat.number
     this.cluster = beat.cluster
     this.founds = beat.founds
+    this.supports = beat.supports ?? true // an earlier release does not choose
     this.lists = beat.lists
     this.knows ||= beat.heard >= 0
     this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
     this.canBeLed = beat.canBeLed
+    this.isStalled = beat.isStalled === true
     return true
   }
   /** A voter was in touch with it at that time, or has heard of one that was. */

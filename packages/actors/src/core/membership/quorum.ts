@@ -3,6 +3,7 @@
 // Nodes that are known to have ended count no more, but not at once: leases that they had granted to others still run.
 // So they are left out when those have run out, or everybody else is on this node's side anyway; and only by a node
 // that had a quorum when it heard of the end, as otherwise things may have been decided that it does not know of.
+// A node without a quorum needs the vote record of the one that has ended (vote-records.ts).
 //
 // Invariants: of any two nodes with a quorum at one time the sets of members whose leases they hold overlap.
 import type { Peer } from './peer.ts'
@@ -71,6 +72,16 @@ export class Quorum {
       this.#lastEnd = now
     }
     if (news.length > 0 && this.#direct(rosters, now)) for (const id of news) this.#ends.set(id, now)
+  }
+  /** A voter has ended, and this node knows its last vote: so it counts no more, whether this node has a quorum or not. */
+  exclude(id: NodeId, now: number): void {
+    if (this.#ends.has(id)) return
+    this.#ends.set(id, now)
+    this.#known.add(id)
+    this.#lastEnd = now
+  }
+  isExcluded(id: NodeId): boolean {
+    return this.#ends.has(id)
   }
   /**
    * Who is in no roster any more, is forgotten. One that voted until now may have told members that do not that it has a

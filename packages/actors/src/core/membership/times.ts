@@ -20,6 +20,15 @@ export interface MembershipTimes {
   readonly vote: number
   /** A seed that nobody hears of counts as not there, when a cluster is founded. */
   readonly found: number
+  /** After these times, a node without a quorum gives up for others that wait (stranding.ts). */
+  readonly stranded: {
+    /** No quorum is possible any more. */
+    readonly hopeless: number
+    /** The missing voters have successors, or another cluster works. */
+    readonly replaced: number
+    /** New nodes make a majority with those that are left. */
+    readonly outnumbered: number
+  }
   /** `tick` is called at least so often; what is later is this process's own pause. */
   readonly tick: number
 }
@@ -33,5 +42,6 @@ export const MEMBERSHIP_TIMES: MembershipTimes = {
   retry: [50, 1_000],
   vote: 800,
   found: 3_000,
+  stranded: { hopeless: 3_000, replaced: 15_000, outnumbered: 60_000 },
   tick: 50,
 }

@@ -7,7 +7,7 @@
 // are dead or have no lease left of any who accepted.
 //
 // Invariants: one roster of each number is decided. Whoever holds leases of a quorum has accepted every roster that is
-// decided meanwhile. Memory is enough: a process that ends is never this voter again.
+// decided meanwhile. Safety needs no disk: a process that ends is never this voter again.
 import type { NodeId, Roster } from './roster.ts'
 
 export interface Ballot {
@@ -40,7 +40,7 @@ export interface Motion {
 }
 
 /** Below 0 where the first is lower. */
-function compareBallots(a: Ballot, b: Ballot): number {
+export function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || (a.by < b.by ? -1 : a.by > b.by ? 1 : 0)
 }
 const higher = (a: Proposal | null, b: Proposal | null): Proposal | null =>
@@ -51,6 +51,7 @@ export type Granted = (next: Roster) => { quiet: NodeId[]; wait: number }
 
 export class Votes {
   readonly #self: NodeId
+  readonly #isStored: (proposal: Proposal) => boolean
   #base = 0
   motion: Motion | undefined = undefined
   /** When this motion's ballot was first heard of. */
@@ -60,8 +61,10 @@ export class Votes {
   /** When an acceptance was first heard of. */
   readonly #known = new Map<NodeId, number>()
 
-  constructor(self: NodeId) {
+  /** `isStored`: this voter accepts a proposal only once that holds (vote-records.ts). */
+  constructor(self: NodeId, isStored: (proposal: Proposal) => boolean = () => true) {
     this.#self = self
+    this.#isStored = isStored
   }
 
   /** A roster has been decided: what was voted on before is over. */
@@ -83,7 +86,7 @@ export class Votes {
   put(wanted: () => Roster, now: number, granted: Granted): void {
     const motion = this.motion!
     this.motion = { ...motion, value: motion.best?.roster ?? wanted() }
-    this.#accept(now, granted)
+    this.accept(now, granted)
   }
 
   /** Takes in what another knows. True if this voter has voted, which the proposer should hear of soon. */
@@ -95,7 +98,18 @@ export class Votes {
     else this.#join(theirs, now)
     const promising = !this.motion!.promised.includes(this.#self)
     if (promising) this.#promise()
-    return this.#accept(now, granted) || promising
+    return this.accept(now, granted) || promising
+  }
+  /**
+   * Takes over the last vote of a voter that has ended. That proposal may have been decided, so this voter treats it as
+   * accepted, and reports it to every later ballot.
+   */
+  inherit(proposal: Proposal, now: number, granted: Granted): void {
+    const { ballot, roster } = proposal
+    this.merge({ base: this.#base, ballot, promised: [], best: null, value: roster, accepted: [] }, now, granted)
+    if (higher(this.accepted ?? null, proposal) === proposal) this.accepted = { ballot, roster, with: new Set() }
+    const motion = this.motion!
+    if (motion.value === null) this.motion = { ...motion, best: higher(motion.best, proposal) }
   }
   #adopt(motion: Motion, now: number): void {
     this.motion = motion
@@ -126,11 +140,20 @@ export class Votes {
     const mine = this.accepted ? { ballot: this.accepted.ballot, roster: this.accepted.roster } : null
     this.motion = { ...motion, promised: [...motion.promised, this.#self], best: higher(motion.best, mine) }
   }
-  #accept(now: number, granted: Granted): boolean {
+  /** The proposal that is being voted on, if this voter has not accepted it yet. */
+  get pending(): Proposal | null {
+    const { motion } = this
+    if (motion === undefined || motion.value === null || motion.accepted.some(({ by }) => by === this.#self))
+      return null
+    return { ballot: motion.ballot, roster: motion.value }
+  }
+  /** Accepts the pending proposal once it is stored. True if it did. */
+  accept(now: number, granted: Granted): boolean {
+    const { pending } = this
+    if (pending === null || !this.#isStored(pending)) return false
     const motion = this.motion!
-    if (motion.value === null || motion.accepted.some(({ by }) => by === this.#self)) return false
-    this.motion = { ...motion, accepted: [...motion.accepted, { by: this.#self, ...granted(motion.value) }] }
-    this.accepted = { ballot: motion.ballot, roster: motion.value, with: new Set() }
+    this.motion = { ...motion, accepted: [...motion.accepted, { by: this.#self, ...granted(pending.roster) }] }
+    this.accepted = { ...pending, with: new Set() }
     this.#note(now)
     return true
   }

@@ -64,6 +64,8 @@ export interface NodeSettings {
   /** What others are told of where it listens; empty: `listen`, with the ports that it was given. */
   readonly advertise: readonly string[]
   readonly join: readonly string[]
+  /** How many nodes must be in touch before this one founds a cluster, itself included. */
+  readonly expect: number
   readonly secret: string | undefined
   readonly tls: Certificates | undefined
   readonly insecure: boolean
@@ -100,6 +102,8 @@ export type HubNews =
   | { readonly kind: 'failed'; readonly error: Error }
   | { readonly kind: 'turnedAway'; readonly message: string }
   | { readonly kind: 'linkFailed'; readonly id: string; readonly message: string }
+  /** For `process.emitWarning` on the main thread, where the program listens. */
+  | { readonly kind: 'warning'; readonly name: string; readonly message: string }
   | { readonly kind: 'said' }
   | { readonly kind: 'unconfirmed'; readonly links: readonly Unconfirmed[] }
   | MemberNews

@@ -7,8 +7,8 @@ import { hostname } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { Peer } from '../../core/links/handshake.ts'
-import type { LinkRefusal } from '../../core/links/errors.ts'
 import { BLANK, Lineage } from '../../core/links/lineage.ts'
+import { type LinkRefusal, nodeId } from '../../core/links/errors.ts'
 import type { HubNews, HubOrder, NodeSettings } from '../../core/peers/node-settings.ts'
 import { HUB, MOST_FAR, Places } from '../../core/peers/places.ts'
 import { NAMES_PASS_ON } from '../../core/peers/release.ts'
@@ -21,6 +21,8 @@ import { type About, HubMembers, packAbout } from './members.ts'
 import { KnownNodes } from './known-nodes.ts'
 import { OwnNews } from './own-news.ts'
 import { storeLineage } from './recovery-record.ts'
+import { SeedAddresses } from './seed-addresses.ts'
+import { VoteFile } from './vote-file.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { Lease } from '../lanes/lease.ts'
 import type { Link, LinkEvents } from '../net/link.ts'
@@ -49,6 +51,8 @@ const PAUSE = 5
 const TICK = 50
 /** ms between two looks whether others are still there, for a node that is to join them. */
 const AGAIN = 1_000
+/** Between two lookups of the names in `join`, once this node is a member. */
+const LOOKUP_INTERVAL_MS = 5_000
 /** Ticks between two looks whether there is anything new to be told about this node. */
 const ABOUT = 10
 
@@ -64,8 +68,10 @@ class HubThread {
   readonly #pulses: Pulse[]
   readonly #count: number
   readonly #news: (news: HubNews) => void
+  readonly #dataDir: string | undefined
   readonly #known: KnownNodes | undefined
   readonly #lineage: Lineage
+  #votes: VoteFile | undefined
   /** Where the nodes speak over a server: then there are no sockets. */
   readonly #carrier: Carrier | undefined
   #members: HubMembers | undefined
@@ -86,6 +92,7 @@ class HubThread {
     this.#news = news
     this.#count = parts.threads - 1
     const { dataDir } = parts.node!
+    this.#dataDir = dataDir
     this.#known =
       dataDir === undefined || carrier !== undefined
         ? undefined
@@ -193,23 +200,30 @@ class HubThread {
   }
 
   async begin(): Promise<void> {
-    const { name, incarnation, listen, advertise } = this.#settings
+    const { name, incarnation, listen, advertise, foundsAlone } = this.#settings
     const carrier = this.#carrier
+    if (this.#dataDir !== undefined) this.#votes = await VoteFile.open(this.#dataDir, nodeId(this.#settings))
     const own: string[] = []
     for (const address of carrier ? [carrier.address] : listen) own.push(await this.#links.listen(address))
     const addresses = advertise.length > 0 ? advertise : own
-    const join = this.#settings.foundsAlone ? [] : carrier ? await this.#others(carrier) : this.#seeds(addresses)
-    const settings = { name, incarnation, addresses, join, about: packAbout(this.#describe()) }
+    const seeds = new SeedAddresses(foundsAlone ? [] : this.#seeds(addresses), addresses)
+    const expect = foundsAlone ? 1 : this.#settings.expect
+    const join = carrier && !foundsAlone ? await this.#others(carrier) : await seeds.resolve()
+    const settings = { name, incarnation, addresses, join, expect, about: packAbout(this.#describe()) }
     this.#members = new HubMembers(settings, {
       hub: this.#hub,
       links: this.#links,
       codec: this.#codec,
       lease: this.#lease,
       known: this.#known,
+      votes: this.#votes,
       now: () => this.#clock.awake(), // whom it has heard, and when, is what leases are made of
       news: news => {
         if (news.kind === 'changed' && news.self && news.to === 'up') this.#settle()
-        if (news.kind === 'expelled') this.#hub.expelled()
+        if (news.kind === 'expelled') {
+          this.#hub.expelled()
+          carrier?.withdraw()
+        }
         this.#news(news)
       },
     })
@@ -221,9 +235,20 @@ class HubThread {
       void this.#mayFound(carrier)
     }
     this.#news({ kind: 'open', addresses })
+    // these have connected while this node looked for its seeds
+    for (const { id, attached } of [...this.#links.all()]) if (attached) this.#members.step({ kind: 'connected', id })
     // behind what has come meanwhile: after a time without a processor a heartbeat is to say that this was heard
     this.#timer = setInterval(() => setImmediate(() => this.#timer && this.#tick()), TICK)
     this.#tick()
+    if (seeds.hasNames) void this.#followNames(seeds)
+  }
+  /** The addresses of a name change as nodes come and go. A member looks there for a cluster that was founded apart. */
+  async #followNames(seeds: SeedAddresses): Promise<void> {
+    while (this.#timer !== undefined) {
+      await setTimeout(this.#isSettled ? LOOKUP_INTERVAL_MS : AGAIN, undefined, { ref: false })
+      const join = await seeds.resolve()
+      if (this.#timer !== undefined) this.#members!.step({ kind: 'seeds', join })
+    }
   }
   #settle(): void {
     this.#isSettled = true
@@ -344,6 +369,7 @@ class HubThread {
     this.#timer = undefined
     await Promise.all([this.#links.close(), this.#known?.settled()])
     await this.#carrier?.close()
+    await this.#votes?.close() // last: the next owner of the lock tells others that this node has ended
     this.#lanes.end()
     this.#loop.close()
     parentPort!.unref()
@@ -354,6 +380,10 @@ class HubThread {
 async function run(task: HubTask): Promise<void> {
   const port = parentPort!
   const news = (news: HubNews): void => port.postMessage(news)
+  // the program hears only the warnings of its main thread; that node:sqlite is experimental is not its concern
+  process.removeAllListeners('warning').on('warning', ({ name, message }) => {
+    if (name !== 'ExperimentalWarning') news({ kind: 'warning', name, message })
+  })
   const early: HubOrder[] = []
   let thread: HubThread | undefined
   port.on('message', (order: HubOrder) => {

@@ -17,13 +17,16 @@ import type {
 import type { Fact } from '../../core/membership/members.ts'
 import { forWire, membershipMessage } from '../../core/membership/messages.ts'
 import { type NodeId, nodeIdOf } from '../../core/membership/roster.ts'
+import type { VoteRecord } from '../../core/membership/vote-records.ts'
 import { nameOf } from '../../core/peers/places.ts'
+import { RELEASE_9 } from '../../core/peers/release.ts'
 import type { MemberNews } from '../../core/peers/node-settings.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { assertNever } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
 import type { Codec } from '../codec/codec.ts'
 import type { KnownNodes } from './known-nodes.ts'
+import type { VoteFile } from './vote-file.ts'
 import type { Hub } from './hub.ts'
 import type { Lease } from '../lanes/lease.ts'
 import type { Link } from '../net/link.ts'
@@ -49,6 +52,8 @@ export interface MembersParts {
   readonly lease: Lease
   /** Where it notes who is there, if it has a place for that. */
   readonly known: KnownNodes | undefined
+  /** Undefined: this node stores no votes. */
+  readonly votes: VoteFile | undefined
   now(): number
   news(news: MemberNews): void
 }
@@ -80,7 +85,7 @@ export class HubMembers {
   constructor(settings: MembershipSettings, parts: MembersParts) {
     this.#parts = parts
     const placesOf = (member: Fact): readonly string[] => this.#placesOf(member)
-    this.#membership = new Membership({ placesOf, ...settings }, parts.now())
+    this.#membership = new Membership({ placesOf, records: parts.votes?.earlier, ...settings }, parts.now())
   }
 
   #placesOf(member: Fact): readonly string[] {
@@ -137,7 +142,7 @@ export class HubMembers {
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
   admit(peer: Peer): LinkRefusal | undefined {
-    const objection = this.#membership.objection(nodeIdOf(peer.name, peer.incarnation))
+    const objection = this.#membership.objection(nodeIdOf(peer.name, peer.incarnation), peer.release < RELEASE_9)
     if (objection === undefined) return undefined
     return { reason: objection.kind === 'expelled' ? 'declared-down' : 'name-taken', message: objection.why }
   }
@@ -169,6 +174,8 @@ export class HubMembers {
         return this.#connect(effect.id, effect.address, effect.addresses, [])
       case 'disconnect':
         return this.#disconnect(effect)
+      case 'store':
+        return void this.#store(effect.record)
       case 'changed':
         return this.#changed(effect)
       case 'majority':
@@ -182,6 +189,10 @@ export class HubMembers {
       default:
         return assertNever(effect)
     }
+  }
+
+  async #store(record: VoteRecord): Promise<void> {
+    if (await this.#parts.votes!.store(record)) this.step({ kind: 'stored', record })
   }
 
   get #others(): string[] {

@@ -89,6 +89,7 @@ export class HubThread {
     else if (news.kind === 'refused') this.#refused = news.why
     else if (news.kind === 'waits') this.#waits = news.why || this.#waits
     else if (news.kind === 'turnedAway') this.#refused = news.message
+    else if (news.kind === 'warning') process.emitWarning(news.message, news.name)
     else if (news.kind === 'failed') return this.#failed(news.error)
     else if (news.kind === 'changed' && news.self && news.to === 'up') this.#up?.(true)
     else if (news.kind === 'expelled') {

@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
 import { Authority } from '../../../test/nodes/link-certificates.ts'
 import type { Connection, Listener } from './transport.ts'
-import { TcpTransport, type Certificates, type TcpOptions } from './tcp.ts'
+import { pinned, TcpTransport, type Certificates, type TcpOptions } from './tcp.ts'
 
 const LIMITS = { connections: 16, unknown: 4, handshake: 300 }
 type Done = (error: null, address: string | { address: string; family: number }[], family?: number) => void
@@ -94,6 +94,11 @@ describe('with certificates', () => {
     const address = await listen({ tls: b })
     expect(await dial({ tls: a }, address)).toBe('b nodes 127.0.0.1')
     expect(accepted[0]?.credentials).toEqual({ by: 'certificate', names: ['a', 'nodes', '127.0.0.1'] })
+  })
+  test('one IP address of a name is dialed without a lookup, and the certificate must have the name', async () => {
+    const port = portOf(await listen({ tls: b }))
+    expect(await dial({ tls: a }, pinned(`tcp://nodes:${port}`, '127.0.0.1'))).toBe('b nodes 127.0.0.1')
+    expect(await dial({ tls: a }, pinned(`tcp://other:${port}`, '127.0.0.1'))).toMatch(/^error: .*not for other/)
   })
   test('whoever shows none, or one of another authority, gets nowhere, on either side', async () => {
     const rogue = theirs.for('b')

@@ -18,6 +18,9 @@ export type TcpOptions = { readonly tls: Certificates } | { readonly insecure: t
 
 const NOBODY: Credentials = { by: 'nobody', names: [] }
 
+/** An address that is dialed at this one IP address of its host name. The certificate must still have the name. */
+export const pinned = (address: string, ip: string): string => `${address} (${ip})`
+
 export class TcpTransport implements Transport {
   readonly scheme = 'tcp'
   #tls: Certificates | undefined
@@ -65,8 +68,8 @@ export class TcpTransport implements Transport {
   }
 
   connect(address: string, events: ConnectionEvents): Connection {
-    const { host, port } = this.#parse(address)
-    const to = { host, port, highWaterMark: SOCKET_ROOM }
+    const { host, port, ip = host } = this.#parse(address)
+    const to = { host: ip, port, highWaterMark: SOCKET_ROOM }
     if (this.#tls === undefined) {
       const socket = connect({ ...to, noDelay: true })
       const connection = new SocketConnection(socket, events, NOBODY, (error, heard) => whyEnded(error, heard, false))
@@ -95,18 +98,19 @@ export class TcpTransport implements Transport {
     return server.once('close', () => this.#secured.delete(server))
   }
 
-  #parse(address: string): { host: string; port: number } {
-    const found = /^tcp:\/\/(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9_.-]+):(\d{1,5})$/.exec(address)
+  #parse(address: string): { host: string; port: number; ip: string | undefined } {
+    const found = /^tcp:\/\/(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9_.-]+):(\d{1,5})(?: \(([\w:.%]+)\))?$/.exec(address)
     const port = Number(found?.[2])
     if (found === null || port > 65_535)
       throw new InvalidCall(`"${address}" is not a TCP address: write tcp://host:port`)
     const host = found[1]!.replaceAll(/[[\]]/g, '')
-    if (this.#tls === undefined && !isLoopback(host)) {
+    const ip = found[3]
+    if (this.#tls === undefined && !isLoopback(ip ?? host)) {
       throw new InvalidCall(
         `"${address}" can be reached by others, and insecure: true is for this machine alone: give { tls: { key, cert, ca } }`,
       )
     }
-    return { host, port }
+    return { host, port, ip }
   }
 }
 

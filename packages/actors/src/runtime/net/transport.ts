@@ -83,6 +83,8 @@ export interface Carrier extends Transport {
   find(): Promise<Found>
   /** This node is in a cluster now, which those who look for one are told. */
   settle(): void
+  /** This node was expelled: those who look for a cluster get no answer from it. */
+  withdraw(): void
   close(): Promise<void>
 }
 

@@ -1,0 +1,57 @@
+// What a node stores of its votes, so that its next incarnation can prove them to a survivor without a quorum.
+//
+// A voter stores each proposal before it accepts it. The next process that locks the folder therefore knows two things:
+// the earlier incarnation has ended, and it accepted nothing later than its record. README.md has the safety argument.
+//
+// Invariant: a record may name a proposal that its node never accepted, but never misses one that it did.
+import type { NodeId, Roster } from './roster.ts'
+import { compareBallots, type Proposal } from './votes.ts'
+
+export interface VoteRecord {
+  /** The incarnation that wrote it. */
+  readonly id: NodeId
+  /** The roster that admitted it, or on whose successor it voted last. Null: it never knew that it was a member. */
+  readonly roster: Roster | null
+  /** Its last vote on the successor of that roster. */
+  readonly accepted: Proposal | null
+}
+
+/** A folder keeps this many records of members, and as many of incarnations that were never admitted. */
+const MAX_RECORDS_OF_KIND = 3
+export const MAX_RECORDS = 2 * MAX_RECORDS_OF_KIND
+
+/** The records that a folder keeps, oldest first. Failed attempts to join never push out the record of a member. */
+export function withRecord(records: readonly VoteRecord[], record: VoteRecord): VoteRecord[] {
+  const all = [...records.filter(({ id }) => id !== record.id), record]
+  const members = all.filter(({ roster }) => roster !== null).slice(-MAX_RECORDS_OF_KIND)
+  const joiners = all.filter(({ roster }) => roster === null).slice(-MAX_RECORDS_OF_KIND)
+  return all.filter(one => members.includes(one) || joiners.includes(one))
+}
+
+/** Tracks which of this node's votes are on disk. */
+export class VoteRecorder {
+  readonly #self: NodeId
+  #requested: VoteRecord | undefined
+  #stored: Proposal | null = null
+
+  constructor(self: NodeId) {
+    this.#self = self
+  }
+
+  /** The record that this member must store now, if any. `pending`: the proposal that it wants to accept. */
+  next(roster: Roster, pending: Proposal | null): VoteRecord | undefined {
+    const last = this.#requested
+    if (last !== undefined && (pending === null || isSame(last.accepted, pending))) return undefined
+    return (this.#requested = { id: this.#self, roster, accepted: pending })
+  }
+  stored({ accepted }: VoteRecord): void {
+    this.#stored = accepted
+  }
+  isStored(proposal: Proposal): boolean {
+    return isSame(this.#stored, proposal)
+  }
+}
+
+function isSame(one: Proposal | null, other: Proposal): boolean {
+  return one !== null && one.roster.number === other.roster.number && compareBallots(one.ballot, other.ballot) === 0
+}

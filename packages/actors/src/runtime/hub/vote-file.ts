@@ -1,0 +1,164 @@
+// This node's vote records (core/membership/vote-records.ts) in its `dataDir`.
+//
+//     votes-NAME.json   { "format": 1, "file": "INODE BIRTHTIME", "records": [{ "id", "roster", "accepted" }] }
+//     votes-NAME.lock   locked while the node runs: whoever gets the lock knows that the earlier incarnations have ended
+//
+// Invariants: when `store` resolves, the file has that record or none of this incarnation. A missing record only costs
+// a restart of the survivors, but a stale one could split the cluster. So a copy of the file counts as empty.
+import type { BigIntStats } from 'node:fs'
+import { mkdir, open, rm } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { words } from '../../core/errors.ts'
+import { voteRecords, wireRecord } from '../../core/membership/messages.ts'
+import { nameOf, type NodeId } from '../../core/membership/roster.ts'
+import { type VoteRecord, withRecord } from '../../core/membership/vote-records.ts'
+import { replaceFile } from './replace-file.ts'
+
+const FORMAT = 1
+const RETRY_DELAY_MS = 1_000
+const SQLITE_BUSY = 5
+
+export class VoteFile {
+  /** The records of earlier incarnations. */
+  readonly earlier: readonly VoteRecord[]
+  readonly #path: string
+  readonly #unlock: () => void
+  #records: readonly VoteRecord[]
+  /** Whether the file may have a record of this incarnation. */
+  #isWritten = false
+  #isFailing = false
+  #isClosed = false
+  #writing: Promise<unknown> = Promise.resolve()
+
+  /** Undefined if the folder cannot be locked: then the node runs like one without a folder. */
+  static async open(folder: string, id: NodeId): Promise<VoteFile | undefined> {
+    const base = join(resolve(folder), `votes-${nameOf(id)}`)
+    const unlock = await lock(`${base}.lock`)
+    if (unlock === undefined) return undefined
+    const file = new VoteFile(`${base}.json`, await read(`${base}.json`), unlock)
+    // others may admit this node, and count on it, before it hears of that
+    void file.store({ id, roster: null, accepted: null })
+    return file
+  }
+  private constructor(path: string, earlier: readonly VoteRecord[], unlock: () => void) {
+    this.#path = path
+    this.#records = this.earlier = earlier
+    this.#unlock = unlock
+  }
+
+  /** Resolves with whether the node may act on the record; false only if the file was closed first. Never rejects. */
+  store(record: VoteRecord): Promise<boolean> {
+    const stored = this.#writing.then(() => this.#store(record))
+    this.#writing = stored
+    return stored
+  }
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#writing
+    this.#unlock()
+  }
+
+  async #store(record: VoteRecord): Promise<boolean> {
+    this.#records = withRecord(this.#records, record)
+    while (!this.#isClosed) {
+      try {
+        await this.#write()
+        this.#isFailing = false
+        return true
+      } catch (error) {
+        const isRemoved = await this.#remove()
+        const effect = isRemoved ? NO_PROOF : 'It does not vote on changes of the cluster until the disk works again'
+        if (!this.#isFailing) warn(error, effect)
+        this.#isFailing = true
+        if (isRemoved) return true
+      }
+      await sleep(RETRY_DELAY_MS)
+    }
+    return false
+  }
+  async #write(): Promise<void> {
+    const next = `${this.#path}.new`
+    const handle = await open(next, 'w', 0o600)
+    try {
+      const file = identityOf(await handle.stat({ bigint: true }))
+      await handle.writeFile(`${JSON.stringify({ format: FORMAT, file, records: this.#records.map(wireRecord) })}\n`)
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+    this.#isWritten = true
+    await replaceFile(next, this.#path)
+    await syncFolder(dirname(this.#path))
+  }
+  /** Whether the folder certainly has no record of this incarnation afterwards. */
+  async #remove(): Promise<boolean> {
+    if (!this.#isWritten) return true
+    try {
+      await rm(this.#path, { force: true })
+      await syncFolder(dirname(this.#path))
+    } catch (error) {
+      // ENOENT: the whole folder was deleted
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return false
+    }
+    this.#isWritten = false
+    return true
+  }
+}
+
+const NO_PROOF = 'If most nodes end at once, the others may have to restart, too'
+function warn(error: unknown, effect: string): void {
+  process.emitWarning(`this node cannot store its votes in its dataDir (${words(error)}). ${effect}`, 'TroupeWarning')
+}
+
+/** Node.js reaches a lock of the operating system only through SQLite. Returns what releases it. */
+async function lock(path: string): Promise<(() => void) | undefined> {
+  const sqlite = await import('node:sqlite').catch(() => undefined) // some other runtimes lack it
+  if (sqlite === undefined) return undefined
+  let database: InstanceType<typeof sqlite.DatabaseSync> | undefined
+  try {
+    await makeFolder(dirname(path))
+    database = new sqlite.DatabaseSync(path, { timeout: 0 })
+    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
+    return database.close.bind(database)
+  } catch (error) {
+    database?.close()
+    const isInUse = (error as { errcode?: number }).errcode === SQLITE_BUSY
+    warn(isInUse ? 'another running node of this name has it' : error, NO_PROOF)
+    return undefined
+  }
+}
+
+/** A file that is missing, damaged, of a later format or a copy proves nothing. */
+async function read(path: string): Promise<VoteRecord[]> {
+  try {
+    const handle = await open(path)
+    try {
+      const { format, file, records } = JSON.parse(await handle.readFile('utf8')) as Record<string, unknown>
+      const isOriginal = format === FORMAT && file === identityOf(await handle.stat({ bigint: true }))
+      return isOriginal ? voteRecords(records, 'records') : []
+    } finally {
+      await handle.close()
+    }
+  } catch {
+    return []
+  }
+}
+const identityOf = ({ ino, birthtimeNs }: BigIntStats): string => `${ino} ${birthtimeNs}`
+
+/** Replicas are stored in this folder, too: so it must be there after a power cut. */
+async function makeFolder(folder: string): Promise<void> {
+  const first = await mkdir(folder, { recursive: true })
+  if (first === undefined) return
+  for (let created = folder; created.length >= resolve(first).length; created = dirname(created))
+    await syncFolder(dirname(created))
+}
+async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === 'win32') return // it cannot open a folder, and need not
+  const handle = await open(folder)
+  try {
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
+}
