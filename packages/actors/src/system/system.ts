@@ -20,6 +20,7 @@ import { Quarantine } from '../core/failover/quarantine.ts'
 import { type Lines, Rollout, type Upgraded, type UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { whose } from '../core/turns/current-turn.ts'
 import { nodeId } from '../core/links/errors.ts'
+import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import type { HostThreads } from '../runtime/threads/host-threads.ts'
 import type { HubThread } from '../runtime/hub/thread.ts'
 import { NodePlatform, pathsFor } from '../runtime/threads/node-platform.ts'
@@ -137,6 +138,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #core: Core
   readonly #platform: NodePlatform
   readonly #hosts: HostThreads | undefined
+  readonly #wakePorts = new WakePorts()
   readonly #rollout: Rollout
   readonly #parts: SystemParts
   readonly #wanted: Checked
@@ -176,7 +178,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform = new NodePlatform(parts, 0, (event, data) => this.#emit(event, data), openPaths)
     this.#core = makeCore(this.#platform, limits)
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
-    this.#platform.start(this.#core)
+    this.#platform.start(this.#core, this.#wakePorts)
     if (this.#hosts !== undefined) this.#attend(this.#hosts, wanted)
     this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LINES)
   }
@@ -193,7 +195,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       memory: new SharedMemory(parts.memory!),
       task: { parts, limits, coreFrom: tracing?.module },
       quarantined: () => quarantine.all,
-      pool: { url, count, resourceLimits },
+      pool: { url, count, resourceLimits, wakePorts: this.#wakePorts },
       rules,
       events: {
         lost: (thread, error, turn) => {

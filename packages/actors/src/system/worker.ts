@@ -3,6 +3,7 @@
 // Invariants: an unhandled rejection is an event, and the fault of its actor where only one can have caused it; it
 // never ends the thread. The task ends when the first thread has said that the system is closed, or is gone itself; a
 // thread that another has taken the place of ends with its worker.
+import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import { NodePlatform, pathsFor } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
 import { blame } from '../core/supervision/lifecycle.ts'
@@ -16,6 +17,7 @@ export async function host({
   parts,
   limits,
   coreFrom,
+  wakePort,
 }: HostTask): Promise<void> {
   const makeCore = await coreMaker(coreFrom)
   const platform = new NodePlatform(parts, thread, undefined, await pathsFor(parts.node))
@@ -28,7 +30,7 @@ export async function host({
     }
     platform.onHeir = (lost, heir) => core.heir(lost, heir)
     core.onEnd = done
-    platform.start(core)
+    platform.start(core, wakePort && new WakePorts().add(0, wakePort))
     void core.upgrades.begin(upgrades)
     core.takeover.begin(inherits, quarantined)
   })

@@ -53,6 +53,14 @@ export interface KeyedTarget {
   readonly userKey: string | undefined
 }
 
+/** What few asks have. It is apart, as each field of an Ask costs every ask time. */
+class Hooks {
+  unfollow: (() => void) | undefined = undefined
+  onLateReply: ((value: unknown) => void) | undefined = undefined
+  /** The ask's number while a late reply is expected. */
+  lateNumber = -1
+}
+
 export class Ask extends TimerNode implements Asker {
   readonly core: ActorThread
   /** Whom it waits for: whoever was asked, or got the message from there. */
@@ -65,14 +73,11 @@ export class Ask extends TimerNode implements Asker {
   settled = false
   /** Whether the handler has begun, where this thread can know it. */
   ran: Ran = 'no'
-  onLateReply: ((value: unknown) => void) | undefined = undefined
   /** The ref of a group through which it was asked. */
   via: KeyedTarget | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
-  /** Its number while a late reply is expected. */
-  #lateNumber = -1
-  #unfollow: (() => void) | undefined = undefined
+  #hooks: Hooks | undefined = undefined
 
   constructor(
     core: ActorThread,
@@ -104,7 +109,15 @@ export class Ask extends TimerNode implements Asker {
     }
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
-    this.#unfollow = () => signal.removeEventListener('abort', abort)
+    ;(this.#hooks ??= new Hooks()).unfollow = () => signal.removeEventListener('abort', abort)
+  }
+
+  /** `listener` gets a reply that comes after the deadline or the abort. */
+  onLateReply(listener: (value: unknown) => void): void {
+    ;(this.#hooks ??= new Hooks()).onLateReply = listener
+  }
+  get #lateNumber(): number {
+    return this.#hooks?.lateNumber ?? -1
   }
 
   begin(): void {
@@ -143,7 +156,7 @@ export class Ask extends TimerNode implements Asker {
   }
 
   #late(value: unknown): void {
-    if (this.#lateNumber >= 0) this.onLateReply!(value)
+    if (this.#lateNumber >= 0) this.#hooks!.onLateReply!(value)
   }
 
   fail(error: TroupeError): void {
@@ -163,9 +176,9 @@ export class Ask extends TimerNode implements Asker {
   /** Fails although a reply may still come. */
   #giveUp(error: TroupeError): void {
     if (this.settled) return
-    const number = this.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
+    const number = this.#hooks?.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
     this.fail(error)
-    if (number >= 0) this.core.asks.expectLate((this.#lateNumber = number), this)
+    if (number >= 0) this.core.asks.expectLate((this.#hooks!.lateNumber = number), this)
   }
   begun = 0
 
@@ -174,7 +187,7 @@ export class Ask extends TimerNode implements Asker {
     const core = this.core
     if (this.slot >= 0) core.timers.clear(this)
     if (this.number >= 0) core.asks.remove(this)
-    this.#unfollow?.()
+    this.#hooks?.unfollow?.()
   }
 }
 

@@ -153,7 +153,7 @@ export abstract class Messaging implements Receiver {
     const now = this.platform.now()
     ask.begun = now
     ask.via = ref.via
-    ask.onLateReply = limits?.onLateReply
+    if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply)
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
     // who asks on behalf of an ask waits no longer than that one does
     const outer = limits?.lasting === true ? undefined : turn?.asker

@@ -11,6 +11,8 @@
 
 import { InvalidCall } from '../../core/errors.ts'
 import { HUB } from '../../core/peers/places.ts'
+import type { WakePorts } from './wake-ports.ts'
+
 /** Numbers of threads lie below; the next one is the hub's, which is no life of a line. */
 export const MOST_LIVES = HUB
 export const MOST_SLOTS = 2048
@@ -54,6 +56,8 @@ const BLOCK_WORDS = 192
 export class ThreadBoard {
   readonly slots: number
   readonly words: Int32Array<SharedArrayBuffer>
+  /** Set on a thread that has ports to wake others by. */
+  ports: Pick<WakePorts, 'wake'> | undefined = undefined
 
   constructor(control: SharedArrayBuffer, slots: number) {
     this.slots = slots
@@ -254,7 +258,8 @@ export class ThreadBoard {
     const word = Atomics.load(this.words, block(to) + STATE)
     if ((word & STATE_MASK) !== ASLEEP) return
     const running = (word & ~STATE_MASK) | RUNNING
-    if (Atomics.compareExchange(this.words, block(to) + STATE, word, running) === word) this.nudge(to)
+    if (Atomics.compareExchange(this.words, block(to) + STATE, word, running) !== word) return
+    if (this.ports?.wake(word >>> STATE_BITS) !== true) this.nudge(to)
   }
 
   /** Resolves whatever the thread waits on; it looks, and sleeps again if there is nothing. */

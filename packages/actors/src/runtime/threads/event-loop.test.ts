@@ -1,6 +1,8 @@
 // The event loop on a clock of its own, so that slices and spins end by counting; threads are played by several loops
 // in this one. What needs real threads is in test/lanes.threads.test.ts.
 
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { MessageChannel } from 'node:worker_threads'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { numbered, NumberedFrames } from '../../../test/numbered-frames.ts'
 import { EventLoop } from './event-loop.ts'
@@ -9,6 +11,7 @@ import { Lanes } from '../lanes/lanes.ts'
 import { Pulse } from '../lanes/pulse.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
 import { ASLEEP, RUNNING } from '../lanes/thread-board.ts'
+import { WakePorts } from '../lanes/wake-ports.ts'
 
 const macrotask = () => new Promise<void>(done => setImmediate(done))
 const macrotasks = async (count: number) => {
@@ -278,6 +281,77 @@ describe('several threads', () => {
     }
     const tries = spun.flatMap((did, i) => (did ? [i] : []))
     expect(tries).toEqual([0, 1, 2, 3, 68, 133])
+  })
+
+  test('long spins that are all in vain, as on a shared core, become rare', async () => {
+    const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+    let now = 0
+    const spinner = player(memory, 0, { clock: { now: () => (now += 0.01) }, expecting: () => true })
+    const sender = new Lanes(memory, 1)
+    const frames = new NumberedFrames(64)
+    let longSpins = 0
+    for (let i = 0; i < 1_000; i++) {
+      const before = spinner.loop.spun
+      await until(() => spinner.state() === 'asleep')
+      if (spinner.loop.spun - before > 0.15) longSpins++
+      sender.post(0, frames.write(0, i, 32), 32, false)
+      sender.flush()
+      await until(() => spinner.received.length === i + 1)
+    }
+    expect(longSpins).toBeGreaterThan(0)
+    expect(longSpins).toBeLessThanOrEqual(3)
+  })
+
+  describe('with ports', () => {
+    /** Each has a view of its own, as real threads do. */
+    function pair(parts: Partial<EventLoopParts> = {}) {
+      const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+      const { port1, port2 } = new MessageChannel()
+      const a = player(memory, 0, { ...parts, ports: new WakePorts().add(1, port1) })
+      const b = player(new SharedMemory(memory.parts), 1, { ports: new WakePorts().add(0, port2) })
+      return { a, b, board: memory.board, port2 }
+    }
+
+    test('threads wake each other by them alone, every time', async () => {
+      const { a, b, board } = pair()
+      const nudges = () => [0, 1].map(slot => Atomics.load(board.words, board.wakeAt(slot)))
+      const before = nudges()
+      for (let i = 0; i < 200; i++) {
+        if (i % 5 > 0) await until(() => a.state() === 'asleep' && b.state() === 'asleep')
+        if (i % 3 === 0) b.post(0, i)
+        else a.post(1, i)
+        await until(() => a.received.length + b.received.length === i + 1)
+      }
+      expect(nudges()).toEqual(before)
+    })
+
+    test('a wake-up that is lost with its sender is made up for by the loss', async () => {
+      const { a, b, board, port2 } = pair()
+      await until(() => a.state() === 'asleep')
+      b.post(0, 1)
+      await until(() => a.received.length === 1 && a.state() === 'asleep')
+      vi.spyOn(port2, 'postMessage').mockImplementation(() => {})
+      b.post(0, 2)
+      await macrotasks(5)
+      expect(a.received).toEqual([1])
+      board.declareLost(1)
+      await until(() => a.received.length === 2)
+    })
+
+    test("work runs in the loop's async context, not in that of the port", async () => {
+      const storage = new AsyncLocalStorage<string>()
+      const memory = SharedMemory.create(2, { cores: 2, total: 0 })
+      const { port1, port2 } = storage.run('port', () => new MessageChannel())
+      const contexts = new Set<string | undefined>()
+      const ports = storage.run('port', () => new WakePorts().add(1, port1))
+      const run = () => contexts.add(storage.getStore()).size < 0
+      const a = storage.run('loop', () => player(memory, 0, { ports, run }))
+      const b = player(new SharedMemory(memory.parts), 1, { ports: new WakePorts().add(0, port2) })
+      await until(() => a.state() === 'asleep')
+      b.post(0, 1)
+      await until(() => a.received.length === 1)
+      expect([...contexts]).toEqual(['loop'])
+    })
   })
 
   test('own work wakes a sleeping thread without anybody else', async () => {

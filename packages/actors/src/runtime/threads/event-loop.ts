@@ -1,18 +1,20 @@
 // Runs a thread's work between the turns of Node's event loop, and lets the thread sleep when there is none.
 // Invariants:
 // - A thread that is not asleep has a microtask or an immediate that will poll. One that goes to sleep says so on the
-//   board first, and then looks at its dirty bits. Whoever sets one after that wakes it
-//   (runtime/lanes/thread-board.ts).
+//   board first, and then looks at its dirty bits. Whoever sets one after that wakes it (lanes/thread-board.ts).
 // - All slices of work in one macrotask share SLICE ms. Then setImmediate gives timers and sockets their turn.
-// - At most one wait is pending. One that is left over from an earlier sleep serves the next.
+// - A sleeping thread has exactly one wait pending, also where a port may wake it (lanes/wake-ports.ts). One
+//   that is left over from an earlier sleep serves the next.
 // - Handlers run in the async context in which the loop was made. A callback runs in the context that requested it, so
 //   all are requested here. Otherwise handlers would see the AsyncLocalStorage of whoever woke the thread.
 // - An open loop holds one timer, which keeps the process alive; a pending wait does not. `close` leaves nothing.
 
+import { AsyncResource } from 'node:async_hooks'
 import type { Lanes } from '../lanes/lanes.ts'
 import type { Receive } from '../lanes/lane.ts'
 import type { Pulse } from '../lanes/pulse.ts'
 import { ASLEEP, RUNNING, SPINNING } from '../lanes/thread-board.ts'
+import type { WakePorts } from '../lanes/wake-ports.ts'
 
 /** Milliseconds of work between two turns of the event loop. */
 const SLICE = 2
@@ -32,6 +34,11 @@ const LONG_SPIN = 0.2
 const SOON = 0.1
 const VAIN = 4
 const DOUBTS = 64
+/**
+ * Two threads that share a core also wake each other soon, but there each long spin only delays the answer. So after
+ * one in vain, a thread lets chances for another pass: four times as many as the last time, up to this number.
+ */
+const MAX_SKIPPED_LONG_SPINS = 64
 /** How long it spins without a turn of the event loop, and looks between two readings of the clock. */
 const INNER_SPIN = 0.005
 const LOOKS = 16
@@ -48,6 +55,8 @@ const pause: () => void = Atomics.pause ?? (() => {})
 export interface EventLoopParts {
   /** Undefined in a system of one thread. */
   readonly lanes: Lanes | undefined
+  /** By which this thread wakes some others, and they wake it. The loop closes them. */
+  readonly ports?: WakePorts | undefined
   readonly clock: { now(): number }
   /** Runs ready actors until none is ready or the clock says `until`; true when more are ready. */
   run(until: number): boolean
@@ -98,6 +107,9 @@ export class EventLoop {
   /** Spins in vain since the last one that was not; sleeps until it spins again. */
   #vain = 0
   #doubts = 0
+  /** How many chances for a long spin it lets pass: from now on, and after the next one in vain. */
+  #skips = 0
+  #nextSkips = 1
   /** ms spent spinning. */
   spun = 0
 
@@ -105,6 +117,10 @@ export class EventLoop {
     this.#lanes = parts.lanes
     this.#parts = parts
     this.#prepare()
+    if (parts.lanes !== undefined && parts.ports !== undefined) {
+      parts.lanes.memory.board.ports = parts.ports
+      parts.ports.onWake = AsyncResource.bind(this.#onWoken)
+    }
     // Frames may have come while the thread was starting; and a thread without any must come to its rest.
     if (this.#lanes !== undefined) this.#arm()
   }
@@ -159,6 +175,7 @@ export class EventLoop {
     clearImmediate(this.#immediate)
     // Leaving the board wakes everybody, this thread too: so a pending wait resolves, into nothing.
     this.#lanes?.end()
+    this.#parts.ports?.close()
   }
 
   readonly #onMicrotask = (): void => {
@@ -179,8 +196,12 @@ export class EventLoop {
     else this.#rest()
   }
 
-  readonly #onWoken = (): void => {
+  readonly #onNudged = (): void => {
     this.#waiting = false
+    this.#onWoken()
+  }
+
+  readonly #onWoken = (): void => {
     if (this.#closed) return
     if (this.#state === ASLEEP) {
       this.#turn(RUNNING) // also where nothing has come: a sender whose frame has been read before may have said so
@@ -188,11 +209,14 @@ export class EventLoop {
     }
     this.#until = 0
     this.#slice()
-    if (this.#sleptAt !== 0 && this.#now - this.#sleptAt < SOON) {
-      this.#spin = LONG_SPIN
-      this.#doubts = 0
-    }
+    if (this.#sleptAt !== 0 && this.#now - this.#sleptAt < SOON) this.#tryLongSpin()
     this.#sleptAt = 0
+  }
+
+  #tryLongSpin(): void {
+    if (this.#skips > 0) return void this.#skips--
+    this.#spin = LONG_SPIN
+    this.#doubts = 0
   }
 
   /** Woken for nothing: somebody wants to know whether this thread goes on. */
@@ -209,7 +233,6 @@ export class EventLoop {
   #slice(): void {
     const lanes = this.#lanes
     if (lanes?.fenced === true) return this.close()
-    this.#arm()
     this.#slicing = true
     this.#parts.pulse?.beat()
     if (this.#until === 0) {
@@ -221,12 +244,15 @@ export class EventLoop {
     }
     if (this.#spinUntil !== 0) {
       this.#vain = 0
+      this.#nextSkips = 1
       this.#stopSpinning(this.#now)
     }
     try {
+      lanes?.flush() // first, so that receivers wake while this thread goes on
       do this.#more = this.#stint(lanes)
       while (this.#more && !this.#closed && (this.#now = this.#parts.clock.now()) < this.#until)
     } finally {
+      this.#arm()
       this.#slicing = false
       this.#again = false
       if (!this.#queued) {
@@ -296,6 +322,10 @@ export class EventLoop {
     this.#stopSpinning(now)
     const long = this.#spin === LONG_SPIN
     if (++this.#vain >= VAIN || long) this.#doubts = DOUBTS
+    if (long) {
+      this.#skips = Math.min(this.#nextSkips, MAX_SKIPPED_LONG_SPINS)
+      this.#nextSkips = 4 * this.#skips
+    }
     this.#spin = SPIN
     this.#sleptAt = long ? 0 : now
     this.#sleep(lanes)
@@ -318,7 +348,7 @@ export class EventLoop {
       return this.#arm()
     }
     this.#waiting = true
-    void wait.value.then(this.#onWoken)
+    void wait.value.then(this.#onNudged)
   }
 
   /** Says on the board what this thread does. A sender may have turned asleep to running first: then it is so. */

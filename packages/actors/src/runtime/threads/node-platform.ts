@@ -31,6 +31,7 @@ import { SharedMemory } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import type { NodeParts, SystemParts } from './system-parts.ts'
 import { NOBODY } from '../lanes/thread-board.ts'
+import type { WakePorts } from '../lanes/wake-ports.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
 import { RELEASE_9 } from '../../core/peers/release.ts'
@@ -132,8 +133,8 @@ export class NodePlatform implements ThreadPlatform {
     this.offloading = new PoolOffloading(this.#shapes, stray)
   }
 
-  /** Begins to serve the core. */
-  start(core: ServedThread): void {
+  /** Begins to serve the core. `ports`: by which this thread wakes others. */
+  start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
     const names = this.node && wireNames(core.places, this.protocols, () => this.now())
     this.codec = new Codec(this.#shapes, travelKinds, core, names)
@@ -162,6 +163,7 @@ export class NodePlatform implements ThreadPlatform {
     }
     this.#loop = new EventLoop({
       lanes,
+      ports,
       clock: this.#clock,
       run: until => {
         if (this.#far?.stalled === true) this.#far.flush()

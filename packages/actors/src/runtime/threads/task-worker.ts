@@ -4,7 +4,7 @@
 // threads it throws, out of an event if need be, and keeps the task as well. Invariants: each task ends, and none
 // begins after its end; one whose worker could not start says so, and why. The next task has a new try.
 import { setImmediate } from 'node:timers/promises'
-import type { Worker } from 'node:worker_threads'
+import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
 import { words } from '../../core/errors.ts'
 import { compileCache } from './compile-cache.ts'
@@ -43,7 +43,7 @@ export class TaskWorker {
   }
 
   /** Calls the function. Rejects with what it throws, or with why its thread has ended. */
-  async run(task: unknown, transferList: readonly ArrayBuffer[] = []): Promise<unknown> {
+  async run(task: unknown, transferList: readonly Transferable[] = []): Promise<unknown> {
     const { promise: lost, reject } = Promise.withResolvers<never>()
     this.#lost = reject
     try {
@@ -52,7 +52,7 @@ export class TaskWorker {
       this.#lost = undefined
     }
   }
-  async #begin(task: unknown, transferList: readonly ArrayBuffer[]): Promise<unknown> {
+  async #begin(task: unknown, transferList: readonly Transferable[]): Promise<unknown> {
     try {
       const pool = (this.#pool ??= this.#open())
       // Piscina's type of a transferList is that of another function's options

@@ -4,7 +4,8 @@
 // one that never began. Whether a worker has ended for good is known by its own `exit` event alone. A native call
 // cannot be ended, nor can the process before it has returned: a worker that is stuck in one is not waited for, and
 // keeps nothing but itself.
-import type { Worker } from 'node:worker_threads'
+import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
+import type { WakePorts } from '../lanes/wake-ports.ts'
 import { hostMark } from './host-mark.ts'
 import { TaskWorker } from './task-worker.ts'
 import type { SystemParts } from './system-parts.ts'
@@ -23,6 +24,8 @@ export interface PoolOptions {
   readonly url: URL
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined
+  /** The first thread's. Each thread that starts adds its own. */
+  readonly wakePorts?: WakePorts
 }
 
 /** What a host thread is given to begin with. */
@@ -38,6 +41,8 @@ export interface HostTask {
   readonly limits: Limits
   /** The module that makes its core, where that is not the plain one. */
   readonly coreFrom?: string | undefined
+  /** By which it and the first thread wake each other. The pool adds it. */
+  readonly wakePort?: MessagePort
 }
 
 /** ms after which a worker that was ended, and has not, is taken to be stuck in a native call. */
@@ -62,9 +67,11 @@ export class ThreadPool {
 
   /** Starts a host thread; `lost` hears of its end, unless that was expected, and never before this has returned. */
   start(task: HostTask, lost: (error: unknown) => void): void {
-    const { url, resourceLimits } = this.#options
+    const { url, resourceLimits, wakePorts } = this.#options
     const host = new TaskWorker({ url, name: 'host', resourceLimits, workerData: hostMark, idle: Infinity })
-    const ended = host.run(task).then(
+    const { port1, port2: wakePort } = new MessageChannel()
+    wakePorts?.add(task.thread, port1)
+    const ended = host.run({ ...task, wakePort }, [wakePort]).then(
       () => new Error('it ended by itself'),
       (error: unknown) => error,
     )
