@@ -260,7 +260,7 @@ describe('nothing is left', () => {
         await Promise.all(tasks.map(task => task.stop()))
         await Promise.allSettled(tasks.map(task => task.done))
         expect(sizes(world)).toEqual(NOTHING)
-        for (const { core } of world.threads) expect(core.names.findHere('6 waiter 1')).toBe(undefined)
+        expect(await world.threads[0]!.core.names.findFor('6 waiter 1')).toBe(undefined)
       })
     }
   })

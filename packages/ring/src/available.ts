@@ -25,6 +25,7 @@ import {
   namesIn,
   type Opener,
   sites,
+  spawnRoot,
   surroundings,
   whenExpelled,
 } from '@troupe/actors/hosting'
@@ -216,7 +217,7 @@ async function hostHere(system: Opener, settings: CopySettings): Promise<Ref<typ
     const known = await system.lookup(copyHost, name)
     if (known !== undefined) return known
     try {
-      return await system.spawn(copyHost, settings, { name })
+      return await spawnRoot(system, copyHost, settings, { name })
     } catch (error) {
       if (!(error instanceof NameTaken)) throw error
     }

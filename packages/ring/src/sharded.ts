@@ -17,13 +17,13 @@ import {
   type Ref,
   type SpawnOptions,
 } from '@troupe/actors'
-import { hosted, isHosted, keyed, type Opener, type Site, sites } from '@troupe/actors/hosting'
+import { hosted, isHosted, keyed, type Opener, type Site, sites, spawnRoot } from '@troupe/actors/hosting'
 import { isAvailable, openCopies } from './available.ts'
 import { hasCheckpoint } from './hosting/passivation.ts'
 import { type CopiesOf, copyGateway } from './hosting/copies.ts'
-import { difference, groupOf, type GroupSettings } from './hosting/group.ts'
+import { difference, groupOf, type GroupSettings, regionOn } from './hosting/group.ts'
 import { shardGateway } from './hosting/gateway.ts'
-import { type Opened, regionOn, shardRegion } from './hosting/shard-region.ts'
+import { type Opened, shardRegion } from './hosting/shard-region.ts'
 import type { TableCopy } from './hosting/shard-coordinator.ts'
 
 /**
@@ -130,7 +130,7 @@ async function regionHere(
     const known = await system.lookup(kind, name)
     if (known !== undefined) return known
     try {
-      return await system.spawn(kind, undefined, { name })
+      return await spawnRoot(system, kind, undefined, { name })
     } catch (error) {
       if (!(error instanceof NameTaken)) throw error
     }

@@ -154,7 +154,13 @@ export function stateOfParent(ctx: Sends): unknown {
 export async function bereft(ctx: Sends, parents: readonly AnyRef[]): Promise<void> {
   const { core } = receiver(ctx)
   const refs = parents as unknown as ActorRef[]
-  const others = core.nodes.everywhere.map(thread => core.calls.ask(thread, 'bereft', [refs]))
+  const nodes = [...new Set(refs.map(({ address }) => core.places.node(address.home)))]
+  const others = core.nodes.everywhere.map(thread => {
+    const ended = core.calls.ask(thread, 'bereft', [refs])
+    // The hub does not know what its main thread has spawned for itself.
+    if (refs.some(({ address }) => address.home === thread)) return ended
+    return core.stalls.unlessVouched(thread, { nodes }, ended, () => undefined)
+  })
   const all = Promise.allSettled([endChildren(core, refs), ...others]) // what is lost with its thread has ended, too
   await core.noted(all, 'the end of what others have left behind')
 }

@@ -33,6 +33,11 @@ export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }
   return { name: group, behavior: inner.name, shards, idle, init: inWords(init), isHosted: isHosted(inner), table }
 }
 
+/** What the region of a node is found by. */
+export function regionOn(node: string, { group }: Pick<GroupSettings, 'group'>): string {
+  return node === '' ? group : `${group} on ${node}`
+}
+
 /** What a group has that another one has not, and what that has instead; undefined where they are one. */
 export function difference(there: Group, here: Group): string | undefined {
   if (there.behavior !== here.behavior || there.shards !== here.shards)

@@ -10,7 +10,7 @@
 // coordinator that knows too little can only place them badly. A coordinator that has been replaced ends.
 import { behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
 import { bereft, expendable, isGone, type Router, type Site, sites } from '@troupe/actors/hosting'
-import { difference, type Group } from './group.ts'
+import { difference, type Group, regionOn } from './group.ts'
 import type { Report } from './shard.ts'
 import { measureLoads, ownersOf, type ShardLoads, ThreadAllocation } from './allocation.ts'
 import { rebalance } from './rebalance.ts'
@@ -169,8 +169,9 @@ expendable('shard steward', ['join', 'table'])
 
 async function round(ctx: CoordinatorContext): Promise<void> {
   const { state } = ctx
-  const all = sites(ctx).filter(site => site.state !== 'joining')
-  forget(state, all)
+  const admitted = sites(ctx).filter(site => site.state !== 'joining')
+  forget(state, admitted)
+  const all = admitted.some(cannotRunActors) ? await withoutBystanders(ctx, admitted) : admitted
   await invite(ctx, all)
   if (!isComplete(state, all)) return // whoever is missing joins, or is down some time
   if (state.shown.epoch === 0) await takeOver(ctx)
@@ -212,6 +213,22 @@ function forget({ members, invited }: State, all: readonly Site[]): void {
     region.stop().catch(() => {}) // it may have moved, as its node has left
   }
   for (const id of invited.keys()) if (!there.has(id)) invited.delete(id)
+}
+
+/** Whether the only thread of the node is blocked. */
+function cannotRunActors({ blocked, threads }: Site): boolean {
+  return blocked && threads.includes(0)
+}
+/** Leaves out the nodes that cannot answer an invitation, and have no region: they have no shard, and no copy of the table. */
+async function withoutBystanders(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
+  const { group, members } = ctx.state
+  const region = { name: `shard keeper(${group.behavior})` } as never
+  const takesPart = async (site: Site): Promise<boolean> =>
+    !cannotRunActors(site) ||
+    members.has(site.id) ||
+    (await ctx.lookup(region, regionOn(site.id, { group: group.name }))) !== undefined
+  const verdicts = await Promise.all(all.map(takesPart))
+  return all.filter((_, at) => verdicts[at])
 }
 
 async function invite({ state }: CoordinatorContext, all: readonly Site[]): Promise<void> {

@@ -15,7 +15,7 @@ import {
   thread,
 } from '@troupe/actors'
 import { composed, expendable, sites, spawnRoot, spawnSheltered } from '@troupe/actors/hosting'
-import { difference, type Group, groupOf, type GroupSettings } from './group.ts'
+import { difference, type Group, groupOf, type GroupSettings, regionOn } from './group.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type Copy, NO_TABLE, type Table, write } from './shard-table.ts'
@@ -129,9 +129,4 @@ function answer(ctx: Ctx, other: Group | undefined): void {
   const waiting = ctx.state.opening.splice(0)
   for (const one of waiting) one.resolve(other)
   if (other !== undefined && waiting.length > 0) ctx.stop()
-}
-
-/** What the region of a node is found by. */
-export function regionOn(node: string, { group }: Pick<GroupSettings, 'group'>): string {
-  return node === '' ? group : `${group} on ${node}`
 }

@@ -153,6 +153,13 @@ export function sourceNamed(kind: 'behavior' | 'wrapper', name: string): string 
     `several modules define '${name}': ${urls.map(([url]) => url).join(', ')}; give each a name of its own`,
   )
 }
+/** The kind, name and module of everything that modules have defined on this thread. */
+export function allSources(): [kind: 'behavior' | 'wrapper', name: string, url: string][] {
+  return [...modules].flatMap(([url, { behaviors, wrappers }]) => [
+    ...Array.from(behaviors.keys(), (name): ['behavior', string, string] => ['behavior', name, url]),
+    ...Array.from(wrappers.keys(), (name): ['wrapper', string, string] => ['wrapper', name, url]),
+  ])
+}
 /** All behaviors that modules have defined on this thread, goroutines among them. */
 export function allDefined(): BehaviorValue[] {
   return [...modules.values()].flatMap(({ behaviors }) => [...behaviors.values()])

@@ -29,6 +29,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     peers: { hasLost: () => false },
     places: { node: (name: string) => `${name}~1` },
     piping: 0,
+    later: () => () => {},
     sleep: async () => {},
   } as unknown as ClusterThread
   const [moved, left] = await new Drain(core, 1_000, true).run()

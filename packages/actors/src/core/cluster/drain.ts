@@ -10,12 +10,15 @@ import { type ActorId, MoveFailed, words } from '../errors.ts'
 import { isGateway } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/places.ts'
+import { before } from './deadline.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** ms between two looks at what is left. */
 const PAUSE = 5
 /** ms after which a thread has heard of a node that its program knows. */
 const HEARD = 100
+/** How long after the deadline a committed move may still be confirmed. */
+const COMMIT_GRACE_MS = 1_000
 
 /** An actor that could not leave. */
 export interface Left {
@@ -70,7 +73,8 @@ export class Drain {
         await Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
         if (this.#guests.every(cell => this.#staying.has(cell))) break
       }
-      await this.#moveAll(here)
+      // A move that is committed has no deadline, and its target may be blocked.
+      await before(this.#core, this.#until + COMMIT_GRACE_MS, this.#moveAll(here))
       await this.#core.sleep(PAUSE)
     }
     return [
@@ -119,8 +123,10 @@ export class Drain {
       this.#staying.set(cell, why)
       return undefined
     }
-    const same = capable.filter(({ behaviors }) => behaviors.includes(`${name}${behavior.version}`))
-    const best = same.length > 0 ? same : capable
+    const responsive = capable.filter(({ computes, threads }) => computes !== true || threads[0]?.[0] !== 0)
+    const able = responsive.length > 0 ? responsive : capable
+    const same = able.filter(({ behaviors }) => behaviors.includes(`${name}${behavior.version}`))
+    const best = same.length > 0 ? same : able
     return nodes.threadOf(nameOf(best[this.#turn++ % best.length]!.id), undefined, 'drain')
   }
 }

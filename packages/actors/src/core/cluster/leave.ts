@@ -4,16 +4,19 @@
 // Invariants: what begins here while it is drained goes, too. The heir does not leave before it has inherited, and
 // refuses if it leaves already: so nobody stands in for whoever is to stand in for him. Who cannot be reached in time
 // hears from others who the heir is (node-down.ts).
+import { before } from './deadline.ts'
 import { Drain, type Emptied, type Left } from './drain.ts'
 import { isLoss, NodeRefused } from '../errors.ts'
+import type { NodeInfo } from '../peers/node-settings.ts'
 import { NOBODY } from '../peers/places.ts'
+import { RELEASE_9 } from '../peers/release.ts'
+import { MIN_STEP_MS } from './retire.ts'
 import { stopHookedActors } from '../supervision/close.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** ms between two looks whether it can go on; that others have to part, whatever the deadline was. */
-const PAUSE = 1
-const LEAST = 1_000
+/** How long a thread has to agree to be the heir before the next one is asked as well. */
+const HEIR_TIMEOUT_MS = 500
 
 /** The result of `drain` and `leave`. */
 export interface Drained {
@@ -56,26 +59,44 @@ export async function leaveNode(core: ClusterThread, threads: readonly number[],
 }
 async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
   const { calls, retirements, platform } = core
-  while (retirements.isHeir && platform.now() < until) await core.sleep(PAUSE)
-  await Promise.all([retirements.empty(), ...threads.map(thread => calls.ask(thread, 'empty', []))])
-  const heir = await findHeir(core, [platform.thread, ...threads])
-  if (heir === NOBODY) return
-  const all = Promise.all([retirements.retire(heir), ...threads.map(one => calls.ask(one, 'retire', [heir]))])
-  await Promise.race([all, core.sleep(Math.max(LEAST, until - platform.now()))])
+  const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
+  await Promise.all([retirements.empty(until), ...threads.map(thread => calls.ask(thread, 'empty', [until]))])
+  const heir = await before(core, stepEnd(), findHeir(core, [platform.thread, ...threads]))
+  if (heir === undefined || heir === NOBODY) return
+  const partedBy = stepEnd()
+  const others = threads.map(thread => calls.ask(thread, 'retire', [heir, partedBy]))
+  // The heir parts after all others, so it gets a step of its own.
+  await before(core, partedBy + MIN_STEP_MS, Promise.all([retirements.retire(heir, partedBy), ...others]))
 }
 
-/** The thread of another node that stands in for those of this one; NOBODY where there is none that could. */
+/** The first thread of another node that agrees to stand in for those of this one; NOBODY if all refuse. */
 async function findHeir(core: ClusterThread, threads: readonly number[]): Promise<number> {
-  const { nodes, places, names, calls } = core
-  const up = nodes.others.filter(({ state }) => state === 'up').map(({ id }) => places.number(`${id}/0`))
-  // the one that has been there longest is the likeliest to stay
-  for (const thread of up.toSorted((a, b) => Number(b === names.keeper) - Number(a === names.keeper))) {
-    try {
-      await calls.ask(thread, 'standIn', [threadNumbers(threads)])
-      return thread
-    } catch (error) {
-      if (!isLoss(error) && !(error instanceof NodeRefused)) throw error
-    }
+  const { promise: found, resolve, reject } = Promise.withResolvers<number>()
+  const attempts: Promise<void>[] = []
+  for (const candidate of candidatesForHeir(core)) {
+    const attempt = core.calls.ask(candidate, 'standIn', [threadNumbers(threads)]).then(
+      () => resolve(candidate),
+      (error: unknown) => (isLoss(error) || error instanceof NodeRefused ? undefined : reject(error)),
+    )
+    attempts.push(attempt)
+    const heir = await before(core, core.platform.now() + HEIR_TIMEOUT_MS, Promise.race([found, attempt]))
+    if (heir !== undefined) return heir
   }
-  return NOBODY
+  return await Promise.race([found, Promise.all(attempts).then(() => NOBODY)])
+}
+
+/**
+ * One thread of each node that is up, the best first. Messages for the actors that were spawned here go by way of the
+ * heir from now on, so a host thread is better than a main thread, which a program may block.
+ */
+function candidatesForHeir({ nodes, places, names, stalls }: ClusterThread): number[] {
+  const threadOf = ({ id, release, threads }: NodeInfo): number =>
+    places.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
+  const rank = (thread: number): number => {
+    const risk = stalls.isBlocked(thread) ? 4 : places.isMain(thread) ? 2 : 0
+    // The node that keeps the names has been there longest, and is the likeliest to stay.
+    return places.mainOf(thread) === names.keeper ? risk : risk + 1
+  }
+  const up = nodes.others.filter(({ state }) => state === 'up')
+  return up.map(threadOf).toSorted((a, b) => rank(a) - rank(b))
 }

@@ -1,406 +1,315 @@
-// Actors by name. One thread keeps the table: thread 0 of the process, or, in a cluster, that of the node that has been
-// there longest, unless that computes; every other one asks it, by way of its own thread 0, which remembers what names
-// its process has.
+// Actors by name, as each thread uses them. The main thread lists the names of its process, and claims them again
+// whenever the registry (name-registry.ts) changes its node. So host threads go by way of their main thread. While that
+// is stalled they call the registry themselves, and the main thread catches up later.
 //
-// Invariants: a name belongs to one actor at a time, from before its start until it has stopped; names of different
-// behaviors do not meet, so what a lookup finds has the protocol that was asked for. When another node comes to keep
-// the table, each thread 0 claims the names of its process there again, and says when it has: before all have, nobody
-// is told that a name is free. Of two that have one name all the same, the later claim loses it, and is told.
+// Invariants: a name belongs to one actor at a time, from before its start until it has stopped. Names of different
+// behaviors do not meet, so a lookup finds the protocol that it has asked for. If two actors come to have one name all
+// the same, the later claim loses it, and `nameLost` says so.
 import { nameKey } from '../behaviors/protocol.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, notABehavior } from '../behaviors/definition.ts'
-import { Expired, InvalidCall, isLoss, NameTaken, NodeRefused, SystemClosed } from '../errors.ts'
-import { NamesAtHub } from './names-at-hub.ts'
-import { nameOf } from '../peers/places.ts'
+import { InvalidCall, NameTaken, NodeRefused, SystemClosed } from '../errors.ts'
+import { keyOf, NameRegistry, nameTaken } from './name-registry.ts'
+import { forgetNameAtHub, keepNameAtHub } from './names-at-hub.ts'
+import { NOT_HERE, RegistryClient, type RegistryCall } from './registry-client.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import { FIRST_FAR } from '../platform.ts'
-import type { AtKeeper, ClusterThread } from './thread.ts'
+import type { ClusterThread } from './thread.ts'
 
-/** ms between two attempts while it is not settled who keeps the table. */
-const AGAIN = 20
-/** ms that the first thread has to say that the keeper has not answered in time. */
-const SLACK = 500
+/** How much longer a host thread waits than its main thread, whose error says more. */
+const MAIN_THREAD_SLACK_MS = 500
 
-/** To a release, or where a name was passed on: this node does not keep the table. An error would be a dead letter. */
-const NOT_HERE = false
+/** The name of an actor of this process. */
+interface LocalName {
+  readonly name: string
+  readonly address: Address
+  /** False while its first claim is under way. */
+  isGranted: boolean
+  /** Set while its thread is lost: the thread that may revive it. */
+  heir?: number | undefined
+}
 
 export class Names {
   readonly #core: ClusterThread
-  readonly #table = new Map<string, Address>()
-  /** Of those that another node has claimed, for its own: its thread 0. */
-  readonly #claimers = new Map<string, number>()
-  /** On thread 0: those of this process that another node keeps for it. */
-  readonly #own = new Map<string, Address>()
-  /** On thread 0: whose actors have left this process, as long as the keeper has yet to hear of it. */
-  readonly #passing = new Map<string, unknown>()
-  /** Whose actor may be gone: the heir that is to say. */
-  readonly #doubtful = new Map<string, number>()
-  #keeper = 0
-  /** Whether this thread has been told who keeps the table. */
-  #told = false
-  /** Where the table is: first threads of other nodes that may have names which it does not hold yet. */
-  readonly #silent = new Set<number>()
-  readonly #hub: NamesAtHub
-  /** How those hear of it that wait for whoever has kept the table. */
-  readonly #waiting = new Set<() => void>()
+  readonly #client: RegistryClient
+  readonly #registry: NameRegistry
+  /** The ids of this thread's actors whose first claim is under way. */
+  readonly #claiming = new Set<string>()
+  /** On the main thread, by actor: two actors may have one name until the registry has decided. */
+  readonly #local = new Map<string, LocalName>()
+  /** On the main thread of a node: the granted ones by key, for lookups that need no registry. */
+  readonly #localByKey = new Map<string, Address>()
+  /** By actor: hand-overs to other nodes that the registry has not confirmed yet. */
+  readonly #passing = new Map<string, Promise<unknown>>()
+  /** On the main thread: the registry that all names are being reported to. */
+  #reporting: { readonly keeper: number } | undefined
 
   constructor(core: ClusterThread) {
     this.#core = core
-    this.#hub = new NamesAtHub((operation, number, args) => {
-      if (core.places.self !== '') core.calls.tellHub(operation, number, args)
-    })
+    this.#client = new RegistryClient(core)
+    this.#registry = new NameRegistry(core)
   }
 
-  /** The thread that keeps the table, as far as is known here. */
+  /** The thread that this one asks for names. */
   get keeper(): number {
-    return this.#core.platform.thread === 0 ? this.#keeper : 0
+    return this.#isMain ? this.#client.keeper : 0
   }
+  get #isMain(): boolean {
+    return this.#core.platform.thread === 0
+  }
+
+  // ── for the actors of this thread ─────────────────────────────────────────────────────────────────────────────
 
   async claim(name: string, address: Address): Promise<void> {
-    if (this.#core.platform.thread !== 0) {
-      const asked = this.#core.calls.ask(0, 'claim', [name, new ActorRef(address, undefined), true])
-      await this.#fromFirst(asked, `the claim of '${name}'`, () => void this.release(name, address))
-    } else await this.#claim(name, address)
+    this.#claiming.add(address.id)
+    try {
+      await (this.#isMain ? this.#claimNew(name, address) : this.#claimByMain(name, address))
+      if (this.#claiming.has(address.id)) keepNameAtHub(this.#core, name, address)
+    } finally {
+      this.#claiming.delete(address.id)
+    }
   }
-  async #claim(name: string, address: Address): Promise<void> {
-    const key = nameKey(address.protocol.name, name)
-    const own = this.#own.get(key)
-    if (own !== undefined && !own.equals(address)) throw taken(name, own)
-    await this.#atKeeper('claim', [name, new ActorRef(address, undefined), true], () => this.#claimNew(name, address))
-    if (this.#keeper !== 0) this.#own.set(key, address)
-    this.#hub.has(key, name, address)
+  #claimByMain(name: string, address: Address): Promise<unknown> {
+    const { calls } = this.#core
+    const call = this.#claimCall(name, address, true, () => this.#claiming.has(address.id))
+    // The probe lists the name on the main thread, or releases it if the actor has stopped meanwhile.
+    return this.#askMain(call, () => this.#client.call(call).then(() => calls.named(address, name)))
   }
   /** In a cluster it takes a while until others find it free: resolves then. */
   release(name: string, address: Address): Promise<void> | undefined {
-    const { platform, calls, places } = this.#core
-    const key = nameKey(address.protocol.name, name)
-    if (this.#own.get(key)?.equals(address)) this.#forget(key)
-    const { keeper } = this
-    if (keeper === platform.thread) {
-      this.releaseHere(name, address)
-      return undefined
-    }
-    const args = [name, new ActorRef(address, undefined)]
+    const { calls, places, stalls } = this.#core
+    this.#claiming.delete(address.id)
+    forgetNameAtHub(this.#core, address)
+    if (this.#isMain) return this.#releaseLocal(name, address)
+    const args = [name, refTo(address)]
     if (places.self === '') {
-      calls.send(keeper, 'release', args)
+      calls.send(0, 'release', args)
       return undefined
     }
-    if (platform.thread !== 0) return calls.ask(keeper, 'release', args).then(ignore, ignore)
-    const isWanted = (): boolean => this.#own.get(key)?.equals(address) !== true
-    return this.#atKeeper('release', args, () => this.releaseHere(name, address), isWanted).then(ignore, ignore)
+    const direct = (): Promise<unknown> => this.#client.call({ operation: 'release', args, here: ignore })
+    return stalls.unlessMainStalls(calls.ask(0, 'release', args), direct).then(ignore, ignore)
   }
+  /** A probe of the registry has found the actor alive on this thread. */
+  confirm(name: string, address: Address): void {
+    this.moved(name, address, this.#core.platform.thread)
+  }
+  /** An actor has come from another node to this thread, or has gone from here to another node. */
+  moved(name: string, address: Address, to: number): void {
+    const { calls, stalls, directory, routes } = this.#core
+    if (to < FIRST_FAR) keepNameAtHub(this.#core, name, address)
+    else forgetNameAtHub(this.#core, address)
+    if (this.#isMain) return this.movedBy(name, address, to)
+    const isHere = (): boolean => directory.at(routes.of(address)) !== undefined
+    const direct = (): Promise<unknown> =>
+      to < FIRST_FAR ? this.#client.call(this.#claimCall(name, address, false, isHere)) : this.#pass(name, address, to)
+    stalls.unlessMainStalls(calls.ask(0, 'nameMoved', [name, refTo(address), to]), direct).catch(ignore)
+  }
+
   async find(behavior: BehaviorValue, name: string): Promise<Address | undefined> {
     if (typeof behavior?.name !== 'string') throw new InvalidCall(notABehavior('lookup', behavior))
     return this.findFor(nameKey(behavior.name, name))
   }
   async findFor(key: string): Promise<Address | undefined> {
-    const { platform, calls, places, over } = this.#core
-    // a process by itself knows that nobody has a name any more
+    const { places, over } = this.#core
+    // A process by itself knows that nobody has a name any more.
     if (over && places.self !== '') throw new SystemClosed('lookup: the system is closed')
-    // a name of this process is its own, also while whoever keeps the table cannot be reached
-    const own = this.#own.get(key)
-    if (own !== undefined) return own
-    const found =
-      platform.thread === 0
-        ? await this.#atKeeper('find', [key], () => refTo(this.#findSurely(key)))
-        : await this.#fromFirst(calls.ask(0, 'find', [key]), 'lookup')
-    return (found as ActorRef | undefined)?.address
-  }
-  /**
-   * Asks whoever keeps the table, which may change meanwhile: as long as an ask may take, or as that is wanted. What a
-   * node has said that keeps it no more counts for nothing.
-   */
-  async #atKeeper(
-    operation: AtKeeper,
-    args: unknown[],
-    here: () => unknown,
-    isWanted?: () => boolean,
-  ): Promise<unknown> {
-    const { platform, limits } = this.#core
-    const until = isWanted === undefined ? platform.now() + limits.askDeadline : Infinity
-    while (isWanted?.() !== false) {
-      const keeper = this.#keeper
-      try {
-        const value = keeper === 0 ? here() : await this.#asked(keeper, operation, args, until)
-        if (keeper === this.#keeper && value !== NOT_HERE) return value
-        if (value === NOT_HERE) await this.#core.sleep(AGAIN)
-      } catch (error) {
-        if (!(isLoss(error) || error instanceof NodeRefused) || platform.now() > until) throw error
-        await this.#core.sleep(AGAIN)
-      }
+    // This works also while the registry cannot be reached.
+    const local = this.#localByKey.get(key)
+    if (local !== undefined) return local
+    const here = (): ActorRef | undefined => {
+      const address = this.#checkedRegistry.find(key)
+      return address && refTo(address)
     }
-    return undefined
+    const call: RegistryCall = { operation: 'find', args: [key], here, label: 'lookup' }
+    const direct = (): Promise<unknown> => this.#client.call(call)
+    return ((await (this.#isMain ? direct() : this.#askMain(call, direct))) as ActorRef | undefined)?.address
   }
 
-  /** Gives nothing of use once another node keeps the table. `until`: when whoever wants it has to hear something. */
-  async #asked(keeper: number, operation: AtKeeper, args: unknown[], until: number): Promise<unknown> {
-    const asked = this.#core.calls.ask(keeper, operation, args)
-    const { promise: over, resolve } = Promise.withResolvers<void>()
-    this.#waiting.add(resolve)
+  /** A process by itself waits for its main thread, however long that computes. */
+  #askMain(call: RegistryCall, direct: () => Promise<unknown>): Promise<unknown> {
+    const { calls, places, limits, stalls } = this.#core
+    if (stalls.isMainStalled) return direct()
+    const asked = calls.ask(0, call.operation, call.args)
+    if (places.self === '') return asked
+    const answer = stalls.unlessMainStalls(asked, direct)
+    return this.#client.within(answer, call, limits.askDeadline + MAIN_THREAD_SLACK_MS, 0)
+  }
+  #claimCall(name: string, address: Address, isNew: boolean, isWanted: () => boolean): RegistryCall {
+    const here = (): void => this.#checkedRegistry.claim(name, address, isNew, 0)
+    const call: RegistryCall = { operation: 'claim', args: [name, refTo(address), isNew], here, isWanted }
+    if (!isNew) return call
+    return { ...call, label: `the claim of '${name}'`, undo: () => this.#core.calls.named(address, name) }
+  }
+  /** Tells the registry which process has the actor, because that one may be lost before it has claimed the name. */
+  #pass(name: string, address: Address, to: number): Promise<unknown> {
+    const claimer = this.#core.places.mainOf(to)
+    const passed = Promise.withResolvers<unknown>()
+    // The actor may be back, and have left again, before the registry has answered.
+    const isWanted = (): boolean => this.#passing.get(address.id) === passed.promise
+    this.#passing.set(address.id, passed.promise)
+    const args = [name, refTo(address), new ThreadNumber(claimer)]
+    const here = (): void => this.#checkedRegistry.passed(name, address, 0, claimer)
+    const call = this.#client.call({ operation: 'namePassed', args, here, isWanted })
+    passed.resolve(call.catch(ignore).then(() => isWanted() && this.#passing.delete(address.id)))
+    return passed.promise
+  }
+
+  // ── on the main thread, for its process ───────────────────────────────────────────────────────────────────────
+
+  async #claimNew(name: string, address: Address): Promise<void> {
+    const holder = this.#localByKey.get(keyOf(name, address))
+    if (holder !== undefined && !holder.equals(address)) throw nameTaken(name, holder)
+    const local: LocalName = { name, address, isGranted: false }
+    this.#local.set(address.id, local)
+    const isWanted = (): boolean => this.#local.get(address.id) === local
     try {
-      const first = Promise.race([asked, over])
-      if (until === Infinity) return await first
-      const undo = (): void => {
-        if (operation === 'claim') this.#core.calls.send(keeper, 'release', args.slice(0, 2))
-      }
-      const what = operation === 'claim' ? `the claim of '${String(args[0])}'` : 'lookup'
-      return await this.#within(first, what, until - this.#core.platform.now(), keeper, undo)
-    } finally {
-      this.#waiting.delete(resolve)
-    }
-  }
-  /** What the first thread says to another one. In a process by itself it is waited for, however long it computes. */
-  #fromFirst<T>(asked: Promise<T>, what: string, undo?: () => void): Promise<T> {
-    const { places, limits } = this.#core
-    return places.self === '' ? asked : this.#within(asked, what, limits.askDeadline + SLACK, 0, undo)
-  }
-  /** Rejects with Expired after `ms`, as who keeps the names may compute; what is done later than that is undone. */
-  async #within<T>(asked: Promise<T>, what: string, ms: number, by: number, undo: () => void = ignore): Promise<T> {
-    const { promise: late, reject } = Promise.withResolvers<never>()
-    const prevent = this.#core.later(ms, () => {
-      asked.then(undo, ignore)
-      const keeper = `${this.#core.places.words(by)} keeps the names of the cluster`
-      reject(
-        new Expired(
-          `${what}: ${keeper}, and has not answered within ${Math.round(ms)} ms; a handler may be blocking that thread`,
-        ),
-      )
-    })
-    try {
-      return await Promise.race([asked, late])
-    } finally {
-      prevent()
-    }
-  }
-
-  /** An actor has come from another node, or has gone to one: whose process is to claim its name again, if need be. */
-  moved(name: string, address: Address, to: number): void {
-    const { platform, calls, places } = this.#core
-    if (platform.thread !== 0) return calls.send(0, 'nameMoved', [name, new ActorRef(address, undefined), to])
-    const key = nameKey(address.protocol.name, name)
-    if (to >= FIRST_FAR) {
-      this.#forget(key)
-      const claimer = places.number(`${places.node(to)}/0`)
-      // it may be lost before it has claimed the name
-      const args = [name, new ActorRef(address, undefined), new ThreadNumber(claimer)]
-      // the actor may be back, and have left again, before a keeper has answered
-      this.#passing.set(key, args)
-      const isWanted = (): boolean => this.#passing.get(key) === args
-      void this.#atKeeper('namePassed', args, () => this.passed(name, address, 0, claimer), isWanted)
-        .catch(ignore)
-        .then(() => isWanted() && this.#passing.delete(key))
-      return
-    }
-    this.#passing.delete(key)
-    this.#own.set(key, address)
-    this.#hub.has(key, name, address)
-    // who keeps the table may have changed while neither process had the actor
-    void this.#claimAgain(key, address)
-  }
-
-  // ── where the table is ────────────────────────────────────────────────────────────────────────────────────────
-
-  /** By another thread: for its actor, or in the name of its process. `isNew`: it has not had the name before. */
-  claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
-    if (from < FIRST_FAR) return this.#claim(name, address)
-    this.#checkKeeper()
-    if (isNew) this.#claimNew(name, address)
-    else this.claimHere(name, address)
-    this.#claimers.set(nameKey(address.protocol.name, name), from)
-  }
-  /** A process has claimed all names that it had. */
-  claimedBy(from: number): void {
-    this.#checkKeeper()
-    this.#silent.delete(from)
-  }
-  releaseBy(name: string, address: Address, from: number): Promise<void> | false | undefined {
-    if (from < FIRST_FAR) return this.release(name, address)
-    this.releaseHere(name, address)
-    return this.#isKeeper ? undefined : NOT_HERE
-  }
-  /** By a process: see `passed`. */
-  passedBy(name: string, address: Address, from: number, to: number): false | undefined {
-    this.passed(name, address, from, to)
-    return this.#isKeeper ? undefined : NOT_HERE
-  }
-  /** A process has given the actor of a name to another one, which is to claim it. */
-  passed(name: string, address: Address, from: number, to: number): void {
-    const key = nameKey(address.protocol.name, name)
-    const claimer = this.#claimers.get(key) ?? 0
-    if (claimer !== from || !this.#table.get(key)?.equals(address)) return // claimed since
-    if (this.#core.peers.hasLost(to)) this.#free(key)
-    else if (to !== 0) this.#claimers.set(key, to)
-    else this.#claimers.delete(key)
-  }
-  findBy(key: string, from: number): Promise<Address | undefined> {
-    if (from >= FIRST_FAR) this.#checkKeeper()
-    // whoever asks would take SystemClosed for the end of its own system
-    if (from >= FIRST_FAR && this.#core.over)
-      throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
-    return this.findFor(key)
-  }
-  get #isKeeper(): boolean {
-    return this.#keeper === 0 && this.#told && this.#core.platform.isReplaced?.() !== true
-  }
-  #checkKeeper(): void {
-    if (this.#keeper !== 0 || this.#core.platform.isReplaced?.() === true)
-      throw new NodeRefused('another node has taken over the names of the cluster; try again')
-    if (this.#core.places.self !== '' && !this.#told)
-      throw new NodeRefused('it is not known yet which node keeps the names of the cluster; try again')
-  }
-  /** Throws NodeRefused while a name that is not in the table may belong to somebody. */
-  #checkAll(): void {
-    this.#checkKeeper()
-    const [silent] = this.#silent
-    const { places } = this.#core
-    if (silent === undefined) return
-    throw new NodeRefused(
-      `node ${nameOf(places.node(silent))} has not reported the names of its actors yet, so the name may be taken; try again`,
-    )
-  }
-  #claimNew(name: string, address: Address): void {
-    if (this.#told) this.#checkKeeper()
-    const key = nameKey(address.protocol.name, name)
-    const holder = this.#table.get(key)
-    if (holder === undefined) this.#checkAll()
-    else if (!holder.equals(address)) this.#checkAlive(key, holder)
-    this.claimHere(name, address)
-  }
-  /**
-   * Throws NodeRefused where the node of a name's actor is down: whether it ended there, or had gone elsewhere, is
-   * known as soon as all have heard of that.
-   */
-  #checkAlive(key: string, holder: Address): void {
-    const { nodes, routes } = this.#core
-    if (nodes.isDown(this.#claimers.get(key) ?? routes.placeOf(holder)))
-      throw new NodeRefused(`the node of ${holder.id} is down, and not all other nodes know that yet; try again`)
-  }
-  #findSurely(key: string): Address | undefined {
-    if (this.#told) this.#checkKeeper()
-    if (!this.#table.has(key)) this.#checkAll()
-    return this.findHere(key)
-  }
-
-  claimHere(name: string, address: Address): void {
-    const key = nameKey(address.protocol.name, name)
-    const holder = this.#table.get(key)
-    if (holder !== undefined && !holder.equals(address)) throw taken(name, holder)
-    this.#table.set(key, address)
-    this.#claimers.delete(key)
-  }
-  releaseHere(name: string, address: Address): void {
-    const key = nameKey(address.protocol.name, name)
-    if (this.#table.get(key)?.equals(address)) this.#free(key)
-  }
-  #free(key: string): void {
-    this.#hub.hasNoMore(key)
-    this.#table.delete(key)
-    this.#claimers.delete(key)
-    this.#doubtful.delete(key)
-  }
-
-  /** This process has it no more. */
-  #forget(key: string): void {
-    this.#own.delete(key)
-    this.#hub.hasNoMore(key)
-  }
-
-  findHere(key: string): Address | undefined {
-    return this.#table.get(key)
-  }
-
-  /** On thread 0: another node, or this one again, keeps the table from now on. */
-  keptBy(thread: number): void {
-    const { routes, platform } = this.#core
-    if (platform.thread !== 0 || (this.#told && thread === this.#keeper)) return
-    this.#told = true
-    for (const [key, address] of this.#table) if (routes.placeOf(address) < FIRST_FAR) this.#own.set(key, address)
-    this.#table.clear()
-    this.#claimers.clear()
-    this.#keeper = thread
-    for (const hear of this.#waiting) hear()
-    this.#silent.clear()
-    if (thread === 0) for (const one of this.#others()) this.#silent.add(one)
-    void this.#claimAll(thread)
-  }
-  /**
-   * The first threads of nodes that may have names; of those that are gone as long as others may have actors from
-   * there.
-   */
-  *#others(): Iterable<number> {
-    const { nodes, places, peers } = this.#core
-    for (const { id, state } of nodes.all) {
-      const thread = places.number(`${id}/0`)
-      if (peers.isOpen(thread) || (state !== 'joining' && !this.#core.peers.hasLost(thread))) yield thread
-    }
-  }
-  async #claimAll(keeper: number): Promise<void> {
-    await Promise.all([...this.#own].map(([key, address]) => this.#claimAgain(key, address)))
-    const isWanted = (): boolean => this.#keeper === keeper
-    if (keeper !== 0) await this.#atKeeper('claimed', [], ignore, isWanted).catch(ignore)
-  }
-  async #claimAgain(key: string, address: Address): Promise<void> {
-    const name = nameIn(key, address)
-    try {
-      const here = (): void => this.claimHere(name, address)
-      // it may end, or leave for another node, meanwhile
-      const isWanted = (): boolean => this.#own.get(key)?.equals(address) === true
-      await this.#atKeeper('claim', [name, new ActorRef(address, undefined), false], here, isWanted)
-      if (this.#keeper === 0) this.#own.delete(key)
+      await this.#client.call(this.#claimCall(name, address, true, isWanted))
+      if (isWanted()) this.#grant(local)
     } catch (error) {
-      if (!(error instanceof NameTaken)) return // claimed again once another node keeps the table
-      this.#forget(key)
+      if (isWanted()) this.#forget(name, address)
+      throw error
+    }
+  }
+  #grant(local: LocalName): void {
+    local.isGranted = true
+    if (this.#core.places.self !== '') this.#localByKey.set(keyOf(local.name, local.address), local.address)
+  }
+  #forget(name: string, address: Address): void {
+    const key = keyOf(name, address)
+    this.#local.delete(address.id)
+    if (this.#localByKey.get(key)?.equals(address) === true) this.#localByKey.delete(key)
+  }
+  #releaseLocal(name: string, address: Address): Promise<void> | undefined {
+    this.#forget(name, address)
+    this.#passing.delete(address.id)
+    if (this.#core.places.self === '') {
+      this.#registry.release(name, address)
+      return undefined
+    }
+    const here = (): void => this.#checkedRegistry.release(name, address)
+    const isWanted = (): boolean => !this.#local.has(address.id)
+    return this.#client
+      .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
+      .then(ignore, ignore)
+  }
+  /** `moved`, for any thread of this process. */
+  movedBy(name: string, address: Address, to: number): void {
+    this.#forget(name, address)
+    if (to >= FIRST_FAR) return void this.#pass(name, address, to)
+    this.#passing.delete(address.id)
+    const local: LocalName = { name, address, isGranted: true }
+    this.#local.set(address.id, local)
+    if (!this.#localByKey.has(keyOf(name, address))) this.#grant(local)
+    void this.#claimAgain(local)
+  }
+  async #claimAgain(local: LocalName): Promise<void> {
+    const { name, address } = local
+    // The actor may end, or leave for another node, meanwhile.
+    const isWanted = (): boolean => this.#local.get(address.id) === local
+    try {
+      await this.#client.call(this.#claimCall(name, address, false, isWanted))
+      if (isWanted()) this.#grant(local)
+    } catch (error) {
+      if (!(error instanceof NameTaken) || !isWanted()) return
+      this.#forget(name, address)
+      forgetNameAtHub(this.#core, address)
       this.#core.emit('nameLost', { actor: address.id, name, error: this.#core.failures.portable(error) })
     }
   }
 
+  /** Another node, or this one again, keeps the registry from now on. */
+  keptBy(thread: number): void {
+    if (!this.#client.movedTo(thread) || !this.#isMain) return
+    this.#registry.reset(thread === 0)
+    void this.#reportAll(thread)
+  }
+  /** The registry has not heard that this process has claimed all its names. */
+  reportAgain(from: number): void {
+    if (this.#isMain && from === this.#client.keeper && this.#reporting === undefined) void this.#reportAll(from)
+  }
+  async #reportAll(keeper: number): Promise<void> {
+    const reporting = (this.#reporting = { keeper })
+    const isWanted = (): boolean => this.#reporting === reporting
+    const claims = [...this.#local.values()].filter(({ isGranted }) => isGranted).map(local => this.#claimAgain(local))
+    await Promise.all(claims)
+    // Neither process may have listed an actor that has just left.
+    await Promise.all(this.#passing.values())
+    await this.#client.call({ operation: 'claimed', args: [], here: ignore, isWanted }).catch(ignore)
+    if (isWanted()) this.#reporting = undefined
+  }
+
+  // ── calls from other threads: of this process, or to the registry ─────────────────────────────────────────────
+
+  /** `isNew`: the actor has not had the name before. */
+  claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
+    if (from < FIRST_FAR) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
+    this.#checkedRegistry.claim(name, address, isNew, this.#core.places.mainOf(from))
+  }
+  /** A process has claimed all names that it had. */
+  claimedBy(from: number): void {
+    this.#checkedRegistry.reported(from)
+  }
+  releaseBy(name: string, address: Address, from: number): Promise<void> | false | undefined {
+    if (from < FIRST_FAR) return this.#releaseLocal(name, address)
+    this.#registry.release(name, address)
+    return this.#isKeeper ? undefined : NOT_HERE
+  }
+  passedBy(name: string, address: Address, from: number, to: number): false | undefined {
+    if (!this.#isKeeper) return NOT_HERE
+    this.#registry.passed(name, address, this.#core.places.mainOf(from), to)
+    return undefined
+  }
+  async findBy(key: string, from: number): Promise<Address | undefined> {
+    if (from < FIRST_FAR) return this.findFor(key)
+    const registry = this.#checkedRegistry
+    // The caller would take SystemClosed for the end of its own system.
+    if (this.#core.over) throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
+    return registry.find(key)
+  }
+
+  get #isKeeper(): boolean {
+    const { keeper, isKnown } = this.#client
+    return this.#isMain && keeper === 0 && isKnown && this.#core.platform.isReplaced?.() !== true
+  }
+  /** Throws NodeRefused unless this thread keeps the registry. */
+  get #checkedRegistry(): NameRegistry {
+    if (this.#core.places.self === '' || this.#isKeeper) return this.#registry
+    if (!this.#client.isKnown)
+      throw new NodeRefused('it is not known yet which node keeps the names of the cluster; try again')
+    throw new NodeRefused('another node has taken over the names of the cluster; try again')
+  }
+
   // ── threads that are lost ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** A lost thread has an heir, which may revive those that had a name there: until it has said so, they keep it. */
+  /** A lost thread has an heir, which may revive the actors that had a name there. Until then they keep it. */
   inherited(thread: number, heir: number): void {
-    const { routes } = this.#core
-    this.#silent.delete(thread)
-    for (const [key, address] of this.#table) {
-      if ((this.#claimers.get(key) ?? routes.placeOf(address)) === thread) this.#doubtful.set(key, heir)
+    if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, true)
+    for (const local of this.#local.values()) {
+      if (local.heir === thread || this.#core.routes.placeOf(local.address) === thread) local.heir = heir
     }
-    for (const [key, of] of this.#doubtful) if (of === thread) this.#doubtful.set(key, heir)
   }
-  /** An heir has revived what it can: of all others that have ended the names are free. */
+  /** An heir has revived what it can: `keys`. The others have ended, or had moved on. */
   revived(heir: number, keys: readonly string[]): void {
-    const kept = new Set(keys)
-    for (const [key, of] of this.#doubtful) {
-      if (of !== heir) continue
-      this.#doubtful.delete(key)
-      if (kept.has(key)) continue
-      // it has ended, or has gone elsewhere and this thread has not heard of it
-      const address = this.#table.get(key)
-      if (address !== undefined) this.#core.calls.named(address, nameIn(key, address))
+    if (heir >= FIRST_FAR) return
+    const revived = new Set(keys)
+    for (const local of [...this.#local.values()]) {
+      if (local.heir !== heir) continue
+      local.heir = undefined
+      if (!revived.has(keyOf(local.name, local.address))) this.#core.calls.named(local.address, local.name)
     }
   }
-  /** Frees the names of a thread that was lost. */
+  /** Frees the names of a thread that was lost, and has no heir. */
   lostThread(thread: number): void {
-    const { routes } = this.#core
-    this.#silent.delete(thread)
-    for (const [key, address] of this.#table) {
-      const of = this.#claimers.get(key) ?? this.#doubtful.get(key)
-      if (of === thread || (routes.placeOf(address) === thread && !this.#claimers.has(key))) this.#free(key)
-    }
-    for (const [key, address] of this.#own) {
-      if (routes.placeOf(address) === thread) void this.release(nameIn(key, address), address)
+    if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, false)
+    for (const { name, address, heir } of [...this.#local.values()]) {
+      if (heir === thread || this.#core.routes.placeOf(address) === thread) void this.release(name, address)
     }
   }
 }
 
-const ignore = (): void => {}
+function ignore(): void {}
 
-function taken(name: string, { id }: Address): NameTaken {
-  return new NameTaken(`the name '${name}' belongs to ${id}; look that actor up, or choose another name`, { actor: id })
-}
-
-function nameIn(key: string, { protocol }: Address): string {
-  return key.slice(nameKey(protocol.name, '').length)
-}
-function refTo(address: Address | undefined): ActorRef | undefined {
-  return address && new ActorRef(address, undefined)
+function refTo(address: Address): ActorRef {
+  return new ActorRef(address, undefined)
 }

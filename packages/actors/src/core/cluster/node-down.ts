@@ -97,7 +97,7 @@ export class NodeLosses {
     const { nodes, platform } = this.#core
     const others = nodes.everywhere
     loss.isAsked = true
-    for (const thread of others) if (!loss.said.has(thread)) waiting.add(thread)
+    for (const thread of others) if (!loss.said.has(thread)) this.#waitFor(id, waiting, thread)
     const roll = isCommon ? this.rollCalls.rollOf(others) : undefined
     if (roll === undefined) return this.#tell(id, [...others, ...nodes.retired])
     loss.roll = roll
@@ -181,8 +181,14 @@ export class NodeLosses {
     const { said, isAsked } = this.#of(id)
     const waiting = this.#waiting.get(id)
     if (waiting === undefined || !isAsked || waiting.has(thread) || said.has(thread)) return
-    waiting.add(thread)
+    this.#waitFor(id, waiting, thread)
     this.#tell(id, [thread])
+  }
+  /** A stalled main thread that has had no actor of that node has nothing to tell. */
+  #waitFor(id: string, waiting: Set<number>, thread: number): void {
+    waiting.add(thread)
+    const heard = (others: readonly number[]): void => this.heard(id, others, thread)
+    this.#core.stalls.requestVouch(thread, { nodes: [id], areGone: true }, () => waiting.has(thread), heard)
   }
   /**
    * A thread has ended, by itself or with its node: then that is the next that all have to say that they have heard.
@@ -213,11 +219,30 @@ export class NodeLosses {
   goneBefore(ids: readonly string[], threads: readonly number[], standIns: readonly number[]): void {
     const { nodes, places } = this.#core
     this.standIns(threads, standIns)
+    this.#inherit(threads.filter((_, at) => standIns[at] === this.#core.platform.thread))
     for (const id of ids) {
       if (id === places.self || nodes.knows(id)) continue
       this.#of(id)
       const met = places.of(id).find(thread => nodes.hasMet(thread))
       if (met !== undefined && !nodes.hasDown(id)) this.inquire(met)
+    }
+  }
+
+  /** Tells the successor of a host thread which threads of departed nodes it stands in for. */
+  handOver(lost: number, heir: number): void {
+    const { calls, peers, places } = this.#core
+    const threads = peers.before(lost).filter(thread => places.node(thread) !== places.node(lost))
+    if (threads.length === 0 || places.node(heir) !== places.node(lost)) return
+    const ids = [...new Set(threads.map(thread => places.node(thread)))]
+    calls.send(heir, 'goneBefore', [ids, threadNumbers(threads), threadNumbers(threads.map(() => heir))])
+  }
+  /** It must know that before it is told where their actors are, or it would forget them. */
+  #inherit(threads: readonly number[]): void {
+    const { nodes, peers, platform } = this.#core
+    for (const thread of threads) {
+      if (peers.heirOf(thread) !== undefined || nodes.knows(this.#core.places.node(thread))) continue
+      peers.revived([thread])
+      nodes.threadRetired(thread, platform.thread)
     }
   }
 

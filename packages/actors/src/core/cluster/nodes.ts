@@ -27,6 +27,8 @@ export class Nodes {
   /** Spawns since a node last told how many actors it has. */
   readonly #spawned = new Map<number, number>()
   readonly losses: NodeLosses
+  /** Whether the hub has told this thread of all members. It names the oldest one last. */
+  areKnown = false
 
   constructor(core: ClusterThread) {
     this.#core = core
@@ -70,9 +72,13 @@ export class Nodes {
     return thread >= FIRST_FAR && this.#down.has(this.#core.places.node(thread))
   }
 
+  /** Of the node that a thread is of; undefined for this node, and for one that is not known. */
+  infoOf(thread: number): NodeInfo | undefined {
+    return this.#all.get(this.#core.places.node(thread))
+  }
   /** What the release of a thread's node can do; 0 where that is not known. */
   releaseOf(thread: number): number {
-    return this.#all.get(this.#core.places.node(thread))?.release ?? 0
+    return this.infoOf(thread)?.release ?? 0
   }
 
   /** Something is for a thread of another node: whether that can still be sent. */
@@ -119,7 +125,8 @@ export class Nodes {
 
   /** All other threads, of this node and of others, that may host actors. */
   get everywhere(): number[] {
-    return [...this.#core.others(), ...this.hosts]
+    // A successor may run before it has noticed that the thread before it is gone.
+    return [...this.#core.others().filter(thread => !this.#core.peers.answersFor(thread)), ...this.hosts]
   }
 
   /** A node that this thread may not have been told of yet, in order, as its program hears of it. */
@@ -134,9 +141,11 @@ export class Nodes {
     const before = this.#all.get(node.id)
     this.#all.set(node.id, node)
     if (before === undefined) this.#core.retirements.met(node)
+    if (before?.behaviors.length !== node.behaviors.length || before.state !== node.state) this.#core.sources.share()
     for (const [thread] of node.threads) this.#spawned.delete(this.#core.places.number(`${node.id}/${thread}`))
     this.#begin(this.#threadsOf(node))
     this.#core.sites.changed()
+    if (node.computes === true) this.#core.retirements.blocked(node.id)
     if (before?.state === node.state) return
     this.#core.replacements.changed()
     const { departures } = this.#core.handoffs
@@ -145,7 +154,9 @@ export class Nodes {
   }
   /** The node that has been there longest. */
   ledBy(id: string): void {
-    const { places, names } = this.#core
+    const { places, names, sources } = this.#core
+    this.areKnown = true
+    sources.share()
     names.keptBy(id === places.self ? 0 : places.number(`${id}/0`))
   }
   /** A thread of another node has ended, and its actors with it or not. */

@@ -5,7 +5,7 @@
 // overtaken, whatever moves meanwhile. Who parts sends it no more messages, but a fence ahead of the first for each
 // actor: the answer says where that is, and the message goes there. When all has been taken in that was sent before,
 // the thread is gone for it, in order. Its heir parts last, so that until then whoever asks the heir is helped by the
-// thread itself.
+// thread itself. A main thread that is blocked, and whoever has not answered by the deadline, parts later or is told by the others.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { GRACE } from '../supervision/shutdown.ts'
@@ -24,6 +24,8 @@ import type { ClusterThread } from './thread.ts'
 
 /** ms between two looks whether something is left. */
 const PAUSE = 1
+/** What each step of a leave has for the answers of other nodes, even if the deadline has passed. */
+export const MIN_STEP_MS = 1_000
 
 /** The threads of other nodes that are about to end, as one thread knows them; and this one, when it is. */
 export class Retirements {
@@ -40,6 +42,8 @@ export class Retirements {
   /** Who is to stand in for this thread. */
   #heir = NOBODY
   readonly #asked = new Map<number, Promise<unknown>>()
+  /** Those that have been asked to part and have not answered: how to stop waiting for each. */
+  readonly #unanswered = new Map<number, () => void>()
   /** Of the threads that it has asked to part, and its heir. */
   #sum = ''
 
@@ -98,6 +102,7 @@ export class Retirements {
   /** Throws NodeRefused where this node leaves itself. */
   agree(threads: readonly number[]): void {
     if (this.#core.leaving) throw new NodeRefused('this node leaves the cluster itself')
+    this.#core.stalls.noteGuest(...threads)
     for (const thread of threads) if (!this.#core.peers.hasLost(thread)) this.#promised.add(thread)
   }
   get isHeir(): boolean {
@@ -119,11 +124,13 @@ export class Retirements {
 
   /**
    * Ends what still lives here: guests, what belongs to this node, and last gateways, as what the others have sent goes
-   * by them.
+   * by them. After `until`, other threads are not waited for.
    */
-  async empty(): Promise<void> {
+  async empty(until: number): Promise<void> {
     const { directory, groups, handoffs, platform } = this.#core
+    while (this.isHeir && platform.now() < until) await this.#core.sleep(PAUSE)
     const patience = platform.now() + GRACE
+    const settledBy = Math.max(until, platform.now() + MIN_STEP_MS)
     for (;;) {
       const late = platform.now() > patience
       const others = [...directory].filter(cell => !isGateway(cell))
@@ -133,7 +140,8 @@ export class Retirements {
       }
       if (others.length === 0 || late) groups.endSettled(late)
       const { departures, arrivals, senders } = handoffs
-      if (directory.size === 0 && departures.leaving.length === 0 && arrivals.size === 0 && senders.isSettled) return
+      const isSettled = departures.leaving.length === 0 && arrivals.size === 0 && senders.isSettled
+      if (directory.size === 0 && (isSettled || platform.now() > settledBy)) return
       await this.#core.sleep(PAUSE)
     }
   }
@@ -153,10 +161,13 @@ export class Retirements {
     // those that watch each other end together; those on other threads of this node are about to
     return first.length > 0 || watched.flat().some(place => place !== platform.thread) ? first : cells
   }
-  /** Resolves when no other node needs this thread. */
-  async retire(heir: number): Promise<void> {
-    const { nodes } = this.#core
+  /** Resolves when no other node needs this thread. At `until`, the heir takes over without those who have not parted. */
+  async retire(heir: number, until: number): Promise<void> {
+    const { nodes, platform } = this.#core
     this.#heir = heir
+    this.#core.later(until - platform.now(), () => {
+      for (const [thread, giveUp] of this.#unanswered) if (thread !== heir) giveUp()
+    })
     for (;;) {
       const before = this.#asked.size
       const { hosts } = nodes
@@ -190,12 +201,22 @@ export class Retirements {
   /** There is a thread of another node, which may have come only now. */
   introduce(thread: number): void {
     if (this.#heir === NOBODY || this.#asked.has(thread)) return
-    const answer = this.#ask(thread)
+    const { promise: givenUp, resolve: giveUp } = Promise.withResolvers<void>()
+    this.#unanswered.set(thread, giveUp)
+    if (thread !== this.#heir && this.#core.stalls.isBlocked(thread)) giveUp()
+    const answer = Promise.race([this.#ask(thread), givenUp])
     answer.catch(() => {}) // `retire` hears of it, unless this node has closed meanwhile
     this.#asked.set(thread, answer)
   }
+  /** The main thread of that node is blocked. */
+  blocked(id: string): void {
+    if (this.#unanswered.size === 0) return
+    const main = this.#core.places.number(`${id}/0`)
+    if (main !== this.#heir) this.#unanswered.get(main)?.()
+  }
   async #ask(thread: number): Promise<void> {
-    const parted = threadNumbers(thread === this.#heir ? this.#asked.keys() : [])
+    const asked = thread === this.#heir ? [...this.#asked.keys()] : []
+    const parted = threadNumbers(asked.filter(one => !this.#unanswered.has(one)))
     const sum = this.#core.nodes.releaseOf(thread) >= RETIRES_WITH_SUM ? [this.#sum] : []
     try {
       const known = await this.#core.calls.ask(thread, 'retires', [new ThreadNumber(this.#heir), parted, ...sum])
@@ -204,6 +225,8 @@ export class Retirements {
         if (one >= FIRST_FAR && one !== this.#heir) this.introduce(one)
     } catch (error) {
       if (!isLoss(error)) throw error
+    } finally {
+      this.#unanswered.delete(thread)
     }
   }
 }

@@ -7,6 +7,8 @@ import type { Farewell } from './farewell.ts'
 import type { Names } from './names.ts'
 import type { Nodes } from './nodes.ts'
 import type { Retirements } from './retire.ts'
+import type { OrderBarriers } from './order-barriers.ts'
+import type { Stalls } from './stalls.ts'
 import type { Sites } from '../peers/sites.ts'
 
 export interface ClusterThread extends GroupThread {
@@ -15,6 +17,11 @@ export interface ClusterThread extends GroupThread {
   readonly names: Names
   readonly retirements: Retirements
   readonly sites: Sites
+  readonly stalls: Stalls
+  readonly barriers: OrderBarriers
+  readonly inbound: GroupThread['inbound'] & {
+    receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
+  }
   /** By what they are about: what is to be done when the others have declared this node down. */
   readonly farewells: Map<string, Farewell>
   leaving: boolean
@@ -28,8 +35,9 @@ export interface ClusterThread extends GroupThread {
     named(address: Address, name: string): void
     ask(thread: number, operation: Question, args: unknown): Promise<unknown>
     send(thread: number, operation: News, args: unknown): void
-    /** What the hub of this process is to keep, or to forget, under a number. */
-    tellHub(operation: 'claim' | 'claimed', number: number, args: unknown): void
+    sendInOrder(thread: number, operation: 'barrier', args: unknown): void
+    /** What the hub of this process needs to answer for a stalled main thread. */
+    tellHub(operation: 'claim' | 'hubNotice' | 'vouch', args: unknown): void
   }
 }
 
@@ -37,7 +45,7 @@ export interface ClusterThread extends GroupThread {
  * Of threads of this node that is to leave, and of others'; and of whoever keeps the names. core/thread/thread-calls.ts
  * has what they do.
  */
-type Question = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | AtKeeper
+type Question = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | AtKeeper
 /** What a process asks of whoever keeps the names. */
 export type AtKeeper = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
-type News = 'release' | 'nameMoved' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'
+type News = 'release' | 'reportNames' | 'vouch' | 'sendBarrier' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'

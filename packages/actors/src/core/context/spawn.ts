@@ -292,6 +292,7 @@ export class Spawning {
     if (cell?.status !== 'expected' || cell.onStart !== undefined || cell.extra?.run !== undefined)
       throw new InvalidCall(`${call}: this actor has been spawned before`)
     cell.parent = parent?.address
+    if (parent !== undefined) core.stalls.noteGuest(parent.address.home)
     cell.pinned = pinned
     if (name !== undefined) cell.more.name = name
     const outcome = outcomeOf(call, cell, undefined)

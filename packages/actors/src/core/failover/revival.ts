@@ -30,6 +30,10 @@ import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
 
+/** How long an heir waits for nodes that it did not know when it began. */
+const OTHER_NODES_TIMEOUT_MS = 2_000
+const POLL_INTERVAL_MS = 5
+
 interface Task {
   readonly lost: readonly number[]
   readonly quarantined: ReadonlySet<ActorId>
@@ -123,11 +127,19 @@ export class Revival {
 
   #listen(): void {
     const { lost } = this.#tasks[0]!
-    const { nodes, retirements } = this.#core
+    const { nodes, places, retirements, stalls } = this.#core
     const told = retirements.partedFrom(lost[0]!)
     const others = nodes.everywhere.filter(thread => !lost.includes(thread) && told?.has(thread) !== false)
     this.#others = new Set(others)
-    this.#silent = new Set(others.filter(thread => !this.#hasSpoken(thread)))
+    const silent = (this.#silent = new Set(others.filter(thread => !this.#hasSpoken(thread))))
+    const request = { nodes: [places.node(lost[0]!)] }
+    for (const thread of silent)
+      stalls.requestVouch(
+        thread,
+        request,
+        () => silent.has(thread),
+        () => this.#hear(thread),
+      )
     this.#checkSilent()
   }
   #checkSilent(): void {
@@ -142,6 +154,7 @@ export class Revival {
     const { lost, quarantined } = this.#tasks[0]!
     this.#look()
     const names = await this.#revive(lost, quarantined)
+    if (lost[0]! < FIRST_FAR && core.places.self !== '') await this.#hearOtherNodes()
     for (const thread of lost) {
       core.platform.emptyVault(thread)
       if (thread >= FIRST_FAR) this.#noticed.delete(thread) // one of this process may be left to it again
@@ -157,6 +170,18 @@ export class Revival {
     this.#later = []
     for (const speak of later) this.#lookAndSpeak(speak)
     if (this.#tasks.length > 0) this.#listen()
+  }
+  /**
+   * A new thread begins before it is told of the other nodes. They may have actors that were spawned on the lost thread,
+   * and those must not count as ended. A thread that has itself begun after the loss never speaks, hence the timeout.
+   */
+  async #hearOtherNodes(): Promise<void> {
+    const { nodes, platform, stalls } = this.#core
+    const until = platform.now() + OTHER_NODES_TIMEOUT_MS
+    const isHeard = (thread: number): boolean =>
+      this.#others.has(thread) || this.#hasSpoken(thread) || stalls.isBlocked(thread)
+    while (!(nodes.areKnown && nodes.hosts.every(isHeard)) && platform.now() < until && !this.#core.closing)
+      await this.#core.sleep(POLL_INTERVAL_MS)
   }
   #end(): void {
     this.#elsewhere.clear()

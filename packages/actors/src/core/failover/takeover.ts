@@ -153,7 +153,14 @@ export class Takeover {
       // in an upgrade the heir has been there before, and learns with the others that it is one
       if (platform.past?.has(thread) === true) peers.take(lost)
       else if (thread >= FIRST_FAR) this.#succeed(lost, heir === platform.thread && !peers.isRevived(thread))
-      else this.begin(lost)
+      else {
+        // Of nodes that have left nothing is to be revived, and nobody reports on them again.
+        this.#succeed(
+          lost.filter(one => one >= FIRST_FAR),
+          false,
+        )
+        this.begin(lost.filter(one => one < FIRST_FAR))
+      }
     }
     const waiting = this.#waitingFor(thread)
     waiting.dependents.push(dependentsOf(core, thread))
@@ -197,6 +204,7 @@ export class Takeover {
   /** Of the losses in the process of that one: an heir of an earlier release wants to hear of all that it has heard of. */
   #speak(heir: number, lost: number): void {
     const { outbound, calls, peers, places, nodes } = this.#core
+    nodes.losses.handOver(lost, heir)
     tellAll(this.#core, heir)
     for (const address of this.#ended) outbound.handoff(heir, address, ENDED, 0, 0, 0)
     const isEarlier = heir >= FIRST_FAR && nodes.releaseOf(heir) < NO_HISTORY

@@ -27,8 +27,22 @@ export interface FailoverThread extends MovingThread {
   readonly nodes: MovingThread['nodes'] & {
     /** What the release of a thread's node can do; 0 where that is not known. */
     releaseOf(thread: number): number
+    /** Whether the hub has told this thread of all members. */
+    readonly areKnown: boolean
+    /** All threads of other nodes that may host actors. */
+    readonly hosts: readonly number[]
     /** `heardOf`: threads that others have said to be gone. */
-    readonly losses: { readonly heardOf: readonly number[] }
+    readonly losses: {
+      readonly heardOf: readonly number[]
+      /** Tells the successor of a host thread which threads of departed nodes it stands in for. */
+      handOver(lost: number, heir: number): void
+    }
+  }
+  readonly stalls: MovingThread['stalls'] & {
+    /** Whether it is the main thread of another node whose hub reports it as blocked. */
+    isBlocked(thread: number): boolean
+    /** Calls `onVouched` if `thread` is a stalled main thread that has had no actor of these nodes. */
+    requestVouch(thread: number, request: { nodes: string[] }, isAwaited: () => boolean, onVouched: () => void): unknown
   }
   readonly retirements: MovingThread['retirements'] & {
     /**

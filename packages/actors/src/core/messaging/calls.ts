@@ -124,9 +124,13 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   send(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, false)
   }
-  /** What the hub of this process is to keep, or to forget, under a number. */
-  tellHub(operation: Name, number: number, args: unknown): void {
-    this.core.outbound.call(HUB, this.#number(operation), number, args, false)
+  /** The same behind the messages that were sent there before. It is never refused. */
+  sendInOrder(thread: number, operation: Name, args: unknown): void {
+    this.core.outbound.call(thread, this.#number(operation), -1, args, true, true)
+  }
+  /** For the hub of this process, which does not answer. */
+  tellHub(operation: Name, args: unknown): void {
+    this.core.outbound.call(HUB, this.#number(operation), -1, args, false)
   }
   protected sendActor(to: Address, operation: Name, args: unknown): void {
     this.core.outbound.callActor(this.core.routes.of(to), this.#number(operation), -1, args, false)

@@ -49,6 +49,8 @@ export class Outbound {
    * dialect is written twice.
    */
   protected far = false
+  /** By thread: 1 if a frame for an actor has gone there since `takeAddressed`. */
+  readonly #addressed = new Uint8Array(65_536)
   /** The channel that was written about last. */
   #key = -1
   #keyBirth = 0
@@ -156,13 +158,20 @@ export class Outbound {
   }
 
   /** A call of another thread's core. Ordered ones stay behind the user frames before them, and may be refused. */
-  call(thread: number, operation: number, number: number, args: unknown, ordered: boolean): boolean {
+  call(
+    thread: number,
+    operation: number,
+    number: number,
+    args: unknown,
+    ordered: boolean,
+    mustDeliver = false,
+  ): boolean {
     this.packed(frame.HEADER_WORDS * 4, args)
     const words = this.words
     words[2] = words[3] = 0
     words[4] = operation
     words[5] = number
-    return this.#post(thread, frame.CALL, 0, !ordered)
+    return this.#post(thread, frame.CALL, 0, !ordered, false, mustDeliver)
   }
 
   /** A call for an actor, wherever it is: it goes the way of messages. */
@@ -253,7 +262,11 @@ export class Outbound {
   }
   /** What stands in the scratch buffer goes to an actor; false where it is refused. `system`: ahead of messages. */
   #send(to: Address, kind: number, flags: number, holder?: Holder, system = false): boolean {
-    if ((flags & frame.ROUTED) === 0) return this.#post(this.core.peers.standIn(to.home), kind, flags, system)
+    if ((flags & frame.ROUTED) === 0) {
+      const home = this.core.peers.standIn(to.home)
+      this.#addressed[home] = 1
+      return this.#post(home, kind, flags, system)
+    }
     this.finish(kind, flags)
     const { route } = to
     if (holder !== undefined) {
@@ -267,6 +280,7 @@ export class Outbound {
     const way = route.send()
     if (way < 0 || way === route.self) return this.#kept(this.core.routes.waits(route, way, this.copy(), system))
     this.words[frame.STAMP] = route.stamp
+    this.#addressed[way] = 1
     const sent = this.core.platform.post(way, this.bytes, this.words[0]!, system)
     this.shrink()
     return this.#kept(sent)
@@ -452,6 +466,7 @@ export class Outbound {
   }
   /** Whether it can be said to another node shows only here, when its sender has long gone on. */
   #postOwn(to: number, own: HeldFrame, bytes: Uint8Array, system: boolean, kept: boolean): boolean {
+    this.#addressed[to] = 1
     try {
       return this.core.platform.post(to, bytes, own.length, system, false, kept)
     } catch (error) {
@@ -477,8 +492,19 @@ export class Outbound {
   pass(thread: number, bytes: Uint8Array, start: number, length: number): void {
     this.reserve(length)
     this.bytes.set(bytes.subarray(start, start + length))
+    this.#addressed[thread] = 1
     this.core.platform.post(thread, this.bytes, length, true)
     this.shrink()
+  }
+  /** Counts as a frame for an actor on that thread. */
+  markAddressed(thread: number): void {
+    this.#addressed[thread] = 1
+  }
+  /** Whether a frame for an actor has gone to that thread since this was last asked. */
+  takeAddressed(thread: number): boolean {
+    const was = this.#addressed[thread] === 1
+    this.#addressed[thread] = 0
+    return was
   }
 
   protected reserve(bytes: number): void {

@@ -76,6 +76,7 @@ export class Arrivals {
     if (this.#arrivals.get(route) !== arrival) return
     const { outbound, platform } = this.#core
     arrival.cell = route.cell = cell
+    this.#core.stalls.noteGuest(arrival.from, route.address.home, (cell.parent ?? route.address).home)
     outbound.handoff(arrival.from, route.address, say.READY, arrival.ticket, arrival.epoch, platform.thread)
     this.installed(route)
   }

@@ -30,7 +30,7 @@ interface Debt {
 }
 
 export interface FlushPort<Actor> {
-  /** The threads that there are, this one left out. */
+  /** The threads that a round has to ask. */
   others(): readonly number[]
   /** Asks a thread to say when all that it had from this one until now has been taken in. */
   askFlush(thread: number, ticket: number): void
@@ -236,8 +236,13 @@ export class SenderFences {
     this.#core = core
     const { routes, outbound } = core
     this.#rounds = new FlushRounds<Address>({
-      others: () => [...core.others(), ...core.nodes.met],
-      askFlush: (thread, ticket) => outbound.handoff(thread, undefined, FLUSH, ticket, 0, 0, { ordered: true }),
+      // A main thread may be blocked for ever, so it is asked only if it has had a message since the last round.
+      others: () =>
+        [...core.others(), ...core.nodes.met].filter(to => !core.places.isMain(to) || outbound.takeAddressed(to)),
+      askFlush: (thread, ticket) => {
+        outbound.handoff(thread, undefined, FLUSH, ticket, 0, 0, { ordered: true })
+        if (ticket === this.#rounds.round && core.places.isMain(thread)) this.#excuseIfStalled(thread, ticket)
+      },
       answerFlush: (thread, ticket) => outbound.handoff(thread, undefined, FLUSHED, ticket, 0, 0),
       mark: (ticket, own) => {
         let marks = 0
@@ -251,6 +256,16 @@ export class SenderFences {
         return marks
       },
       settled: (actor, thread) => outbound.handoff(thread, actor, SETTLED, 0, 0, 0),
+    })
+  }
+
+  #excuseIfStalled(main: number, ticket: number): void {
+    const rounds = this.#rounds
+    const targets = rounds.leaving.map(([, to]) => to)
+    const isAwaited = (): boolean => rounds.debts.get(ticket)?.threads.has(main) === true
+    this.#core.barriers.excuse(main, ticket, targets, isAwaited, () => {
+      this.#core.outbound.markAddressed(main) // the next round has to ask again
+      rounds.answered(main, ticket)
     })
   }
 
@@ -268,10 +283,13 @@ export class SenderFences {
   }
   /** An actor has left for a thread. */
   left(address: Address, to: number): void {
+    this.#core.stalls.noteGuest(this.#core.platform.thread)
+    this.#core.outbound.markAddressed(to) // its answer shows that the actor is there to be settled
     this.#rounds.left(address, to)
   }
   /** Another thread asks that of this one, or has answered. */
   asked(from: number, ticket: number): void {
+    this.#core.barriers.flushRead(from, ticket)
     this.#rounds.asked(from, ticket)
   }
   answered(from: number, ticket: number): void {

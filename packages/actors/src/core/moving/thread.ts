@@ -42,6 +42,15 @@ export interface MovingThread extends SupervisionThread {
     /** An actor has come from another node, or has gone to one. */
     moved(name: string, address: Address, to: number): void
   }
+  readonly stalls: SupervisionThread['stalls'] & {
+    /** This thread accepts, or gives away, an actor that has to do with these threads. */
+    noteGuest(...threads: number[]): void
+  }
+  /** Orders messages for a stalled main thread (core/cluster/order-barriers.ts). */
+  readonly barriers: {
+    excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void
+    flushRead(from: number, ticket: number): void
+  }
   readonly leaseGate: SupervisionThread['leaseGate'] & {
     /** It begins turns only where its node counts, from now on, and wherever it moves. */
     bind(cell: Cell): void

@@ -18,6 +18,8 @@ export interface NodeInfo {
   readonly zone?: string
   /** What its release can do (release.ts); 0 while this node has not been connected with it. */
   readonly release: number
+  /** Whether its main thread is blocked, as its hub last reported. */
+  readonly computes?: boolean
 }
 
 /** PEM texts: a node's key, its certificate, and the authority whose certificates it takes from others. */

@@ -76,6 +76,13 @@ export class Places {
   node(thread: number): string {
     return thread < FIRST_FAR ? this.self : this.text(thread).slice(0, this.text(thread).lastIndexOf('/'))
   }
+  /** The main thread of the node that a thread is of. */
+  mainOf(thread: number): number {
+    return thread < FIRST_FAR ? 0 : this.number(`${this.node(thread)}/0`)
+  }
+  isMain(thread: number): boolean {
+    return thread < FIRST_FAR ? thread === 0 : this.text(thread).endsWith('/0')
+  }
   /** The threads of another node that have numbers here. */
   of(id: string): readonly number[] {
     const { places } = this.#self!

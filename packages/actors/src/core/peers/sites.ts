@@ -24,6 +24,8 @@ export interface Site {
   readonly version: number
   /** Of its Troupe: what it can do grows with the number. 0 where that is not known yet. */
   readonly release: number
+  /** Whether its main thread is blocked, as its hub last reported. Always false for the node that asks. */
+  readonly blocked: boolean
 }
 
 /** An actor that wants to hear of changes. */
@@ -48,14 +50,24 @@ export class Sites {
   /** This one first; without those that are gone. */
   get all(): Site[] {
     const { nodes, places } = this.#core
-    const others = nodes.others.map(({ id, state, threads, behaviors, zone = '', release }) => {
+    const others = nodes.others.map(({ id, state, threads, behaviors, zone = '', release, computes }) => {
       const numbers = threads.map(([thread]) => thread).toSorted((a, b) => a - b)
       const name = nameOf(id)
-      return { id, name, state, zone, self: false, threads: numbers, version: behaviors.length, release }
+      return {
+        id,
+        name,
+        state,
+        zone,
+        self: false,
+        threads: numbers,
+        version: behaviors.length,
+        release,
+        blocked: computes === true,
+      }
     })
     const { self, zone } = places
     const own = { id: self, name: nameOf(self), zone, threads: this.#own, release: RELEASE.number }
-    return [{ ...own, state: 'up', self: true, version: 0 }, ...others]
+    return [{ ...own, state: 'up', self: true, version: 0, blocked: false }, ...others]
   }
   /** Thread 0 takes actors only where it is alone. */
   get #own(): number[] {

@@ -24,6 +24,7 @@ import { RELEASE_9 } from '../peers/release.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { pipeOf } from '../turns/pipes.ts'
 import { hasRoomAgain, isGoing, requestStop, stopped } from '../supervision/lifecycle.ts'
+import { stallCalls } from './stall-calls.ts'
 import { threadCalls } from './thread-calls.ts'
 import { Moment, numbersOf, ThreadNumber } from '../values/local-numbers.ts'
 import type { Ended } from '../turns/own-calls.ts'
@@ -76,7 +77,8 @@ const calls = {
   }),
   /** Whether an actor with a name lives; if not, others can have it. */
   named: byAll(['ref', 'text'], (core, [ref, name]: [ActorRef, string]) => {
-    if (!isGoing(cellOf(core, ref))) void core.names.release(name, ref.address)
+    if (isGoing(cellOf(core, ref))) core.names.confirm(name, ref.address)
+    else void core.names.release(name, ref.address)
   }),
   childGone: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     cellOf(core, parent)?.extra?.away?.delete(child.id)
@@ -133,6 +135,7 @@ const calls = {
   flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
   /** Between the threads of one process: what eager balancing has learned about a behavior. */
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
+  ...stallCalls,
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -44,6 +44,9 @@ import { Retirements } from '../cluster/retire.ts'
 import { Routes } from '../moving/routes.ts'
 import { Scheduler } from '../turns/scheduler.ts'
 import { Sites } from '../peers/sites.ts'
+import { Sources } from '../behaviors/by-name.ts'
+import { OrderBarriers } from '../cluster/order-barriers.ts'
+import { Stalls } from '../cluster/stalls.ts'
 import { Spawning } from '../context/spawn.ts'
 import { LeaseGate } from '../groups/lease-gate.ts'
 import { Alarm, Timers } from '../timers.ts'
@@ -81,6 +84,9 @@ export class Core extends Messaging implements BalanceThread {
   readonly names = new Names(this)
   readonly groups = new Groups(this)
   readonly sites = new Sites(this)
+  readonly stalls = new Stalls(this)
+  readonly barriers = new OrderBarriers(this)
+  readonly sources = new Sources(this)
   readonly leaseGate = new LeaseGate(this)
   readonly channels = new Channels(this)
   readonly claims: Claims
@@ -263,6 +269,7 @@ export class Core extends Messaging implements BalanceThread {
    * waits until it is known who inherits.
    */
   lostThread(thread: number, reason?: unknown, inOrder = false): void {
+    while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)
     if (!this.peers.lose(thread, inOrder && !this.closing)) return
     this.offloads.lostThread(thread)
     this.takeover.lost(thread)

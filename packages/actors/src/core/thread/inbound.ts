@@ -35,6 +35,8 @@ export class Inbound {
 
   /** Takes in the frame at byte `start` of a memory seen as bytes and as words, sent by thread `from`. */
   receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
+    const { barriers } = this.#core
+    if (barriers.raised !== undefined && barriers.holds(bytes, start, length, from)) return
     const base = start >> 2
     const head = words[base + 1]!
     const end = start + length - frame.unusedIn(head)

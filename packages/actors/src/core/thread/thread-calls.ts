@@ -39,7 +39,7 @@ export const threadCalls = {
   release: byAll(['text', 'ref'], (core, [name, ref]: [string, ActorRef], from) =>
     core.names.releaseBy(name, ref.address, from),
   ),
-  nameMoved: byNode((core, [name, ref, to]: [string, ActorRef, number]) => core.names.moved(name, ref.address, to)),
+  nameMoved: byNode((core, [name, ref, to]: [string, ActorRef, number]) => core.names.movedBy(name, ref.address, to)),
   /** By a process, to the keeper of names: an actor of its own goes to another node. */
   namePassed: byAll(['text', 'ref', 'thread'], (core, [name, ref, to]: [string, ActorRef, ThreadNumber], from) =>
     core.names.passedBy(name, ref.address, from, to.number),
@@ -67,9 +67,9 @@ export const threadCalls = {
   /** Moves all actors to other nodes that can be moved. */
   drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
   /** Ends what is left on it. */
-  empty: byNode(core => core.retirements.empty()),
+  empty: byNode((core, [until]: [number]) => core.retirements.empty(until)),
   /** Resolves when no other node needs this thread. */
-  retire: byNode((core, [heir]: [number]) => core.retirements.retire(heir)),
+  retire: byNode((core, [heir, until]: [number, number]) => core.retirements.retire(heir, until)),
   /**
    * By a thread of another node: it is about to end, and that one stands in for it. Resolves when nothing more is sent
    * there.

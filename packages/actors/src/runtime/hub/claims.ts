@@ -4,10 +4,9 @@
 // others have claimed what their processes have (core/cluster/names.ts). One that computes would keep everybody
 // waiting.
 //
-// Invariants: what is claimed here is what the first thread has told the hub (core/cluster/names-at-hub.ts), and only
-// while that has left something unread. It claims the same once it goes on, which changes nothing. No answer is waited
-// for.
-import { callNames } from '../../core/thread/actor-calls.ts'
+// Invariants: what is claimed here is what the threads have told the hub (core/cluster/names-at-hub.ts), and only while
+// the first thread has left something unread. That claims the same once it goes on, which changes nothing. No answer is
+// waited for: a registry that misses the claims asks again.
 import type { Standstill } from './standstill.ts'
 
 /** ms between two claims, and how many there are: a node may not know yet that it keeps the names. */
@@ -15,9 +14,8 @@ const AGAIN = 500
 const TRIES = 4
 /** Of an ask that nobody has: so that who answers answers nobody. */
 export const NO_ASK = 2 ** 31 - 1
-/** Words of a frame (core/frames/frame.ts). */
-const [OPERATION, NUMBER] = [4, 5]
-const CLAIM = callNames.indexOf('claim')
+/** The word of a frame that has the number of its ask (core/frames/frame.ts). */
+const ASK_WORD = 5
 
 export interface ClaimsParts {
   now(): number
@@ -30,8 +28,10 @@ export interface ClaimsParts {
 export class Claims {
   readonly #first: Standstill
   readonly #parts: ClaimsParts
-  /** By number of a name: the claim as the first thread would send it. */
-  readonly #claims = new Map<number, Uint8Array>()
+  /** By actor: the claim as the first thread would send it. */
+  readonly #claims = new Map<string, Uint8Array>()
+  /** The other node that keeps the names, if there is one. */
+  #registry: string | undefined
   #keeper: { readonly id: string; left: number; next: number } | undefined
 
   constructor(first: Standstill, parts: ClaimsParts) {
@@ -39,17 +39,21 @@ export class Claims {
     this.#parts = parts
   }
 
-  /** What the first thread has told the hub: a claim, or that it has that name no more. */
-  keep(frame: Uint8Array): void {
-    const words = new Int32Array(frame.buffer)
-    const number = words[NUMBER]!
-    words[NUMBER] = NO_ASK
-    if ((words[OPERATION]! & 0xffff) === CLAIM) this.#claims.set(number, frame)
-    else this.#claims.delete(number)
+  keep(actor: string, claim: Uint8Array): void {
+    new Int32Array(claim.buffer)[ASK_WORD] = NO_ASK
+    this.#claims.set(actor, claim)
   }
-  /** Another node keeps the names from now on. */
-  keptBy(id: string): void {
-    this.#keeper = { id, left: TRIES, next: 0 }
+  forget(actor: string): void {
+    this.#claims.delete(actor)
+  }
+  /** That node keeps the names from now on; undefined if this one does. */
+  keptBy(id: string | undefined): void {
+    this.#registry = id
+    this.#keeper = id === undefined ? undefined : { id, left: TRIES, next: 0 }
+  }
+  /** The registry still waits for the names of this process. */
+  requested(): void {
+    if (this.#registry !== undefined) this.#keeper ??= { id: this.#registry, left: 1, next: 0 }
   }
   get isWaiting(): boolean {
     return this.#keeper !== undefined

@@ -12,6 +12,7 @@ import { FENCE, OFFER } from '../../core/frames/move-frame.ts'
 import { HUB, type Places } from '../../core/peers/places.ts'
 import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { threadNumbers } from '../../core/values/local-numbers.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 import type { Codec } from '../codec/codec.ts'
 import { DOUBT_BIT, isMark, NUMBER_BITS, MARK, NUMBERED_BIT, RETURNED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
@@ -22,6 +23,7 @@ import { Claims, NO_ASK } from './claims.ts'
 import { Deputy } from './deputy.ts'
 import { HubPeer } from './peer.ts'
 import { FLOW, flow, FRAMES, goneThreads, type GoneThread, packRecord, TABLE, THREADS } from './records.ts'
+import { StallAnswers } from './stall-answers.ts'
 import { Standstill } from './standstill.ts'
 import { HubVoice } from './voice.ts'
 import type { Receive } from '../lanes/lane.ts'
@@ -77,6 +79,9 @@ export class Hub {
   readonly #deputy: Deputy
   readonly #first: Standstill
   readonly #claims: Claims
+  /** The same as `#first`, but noticed much sooner. */
+  readonly #stall: Standstill
+  readonly #stallAnswers: StallAnswers
   readonly #gate = new FrameGate(travelKinds, callForms)
   readonly #stops: Int32Array
   readonly #peers = new Map<string, HubPeer>()
@@ -113,6 +118,18 @@ export class Hub {
       },
       done: node => this.#voice.tellAs(0, places.number(`${node}/0`), 'claimed', [], this.receive, NO_ASK),
     })
+    this.#stall = new Standstill(Math.min(patience, SPEAKS), () => lanes.unread(0))
+    this.#stallAnswers = new StallAnswers({
+      stall: this.#stall,
+      claims: this.#claims,
+      codec: parts.codec,
+      isGone: id => this.#peers.get(id)?.link === undefined || this.peer(id).over,
+      poke: () => this.#voice.tell(0, 'room', []),
+      vouch: (asker, ticket) => {
+        const threads = Array.from({ length: lanes.lives }, (_, thread) => thread).filter(thread => !lanes.gone(thread))
+        this.#voice.tellAs(0, asker, 'vouched', [ticket, threadNumbers(threads)], this.receive)
+      },
+    })
     this.#stops = new Int32Array(parts.stops)
     parts.lanes.onGone = (thread, how) => this.#threadGone(thread, how === 'ended')
     parts.lanes.onHeir = (lost, heir) => this.#threadFollowed(lost, heir)
@@ -143,7 +160,7 @@ export class Hub {
     const at = (start + length - 4) >> 2
     const last = words[at]!
     const to = last & NUMBER_BITS
-    if (to === HUB) return this.#claims.keep(bytes.slice(start, start + length))
+    if (to === HUB) return this.#stallAnswers.fromThread(bytes, words, start, length, from)
     const { peer, life } = this.#ways[to - FIRST_FAR] ?? this.#wayTo(to)
     // a thread has heard that the node was gone before this one came: then nobody else will say so here
     if ((last & RETURNED_BIT) !== 0 && peer.link === undefined) this.end(peer.id, 'it was gone before this node came')
@@ -242,6 +259,7 @@ export class Hub {
       const kind = isEmpty ? -1 : this.#gate.enter(bytes, words, at >> 2, own, peer.tables, now)
       if (kind === frame.HANDOFF && (words[(at >> 2) + 4]! & 0xffff) === OFFER)
         this.#deputy.offered(thread, frame.homeOf(words[(at >> 2) + 2]!))
+      if (kind === frame.CALL && life === 0) this.#stallAnswers.toMainThread(bytes, words, at, own, thread)
       this.#deliver(life, thread | (last & (SYSTEM_BIT | NUMBERED_BIT)), kind, bytes, words, at, length)
       at += (length + 7) & ~7
     }
@@ -440,11 +458,12 @@ export class Hub {
     const isOther = id !== places.self
     Atomics.store(new Int32Array(replaced), 0, isOther ? 1 : 0)
     this.tellAll('senior', [id])
-    if (isOther) this.#claims.keptBy(id)
+    this.#claims.keptBy(isOther ? id : undefined)
   }
   /** To be called all the time: whether a thread here computes for which others wait. */
   look(): void {
     this.#first.look(this.#parts.now())
+    this.#stall.look(this.#parts.now())
     this.#deputy.look()
     this.#claims.look()
   }

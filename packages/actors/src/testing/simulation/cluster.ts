@@ -52,8 +52,14 @@ export class SimCluster {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
     const node = new SimNode(this.course, `${name}~${incarnation}`, this.nodes.length, count, this.#parts)
     for (const other of this.members) this.#link(node, other)
-    node.hub.onThread = () => this.#tellAgain(node)
-    node.hub.onChange = () => this.#lead()
+    node.hub.onThread = () => {
+      this.#tellAgain(node)
+      this.#announce(node)
+    }
+    node.hub.onChange = () => {
+      this.#lead()
+      this.#announce(node)
+    }
     this.nodes.push(node)
     return node
   }
@@ -117,6 +123,16 @@ export class SimCluster {
       if (state !== undefined && state !== 'down') node.hub.hub.tellOf(other.info(state))
     }
     if (this.members.includes(node)) node.hub.hub.tellKeeper(this.#senior)
+  }
+  /** The others hear by and by which threads a node has, and whether its main thread is blocked. */
+  #announce(node: SimNode): void {
+    for (const other of this.#others(node)) {
+      void this.#in(KNOWN, () => {
+        const state = other.sees.get(node.id)
+        if (this.members.includes(other) && state !== undefined && state !== 'down')
+          other.hub.hub.tellOf(node.info(state))
+      })
+    }
   }
   /** The node that has been there longest keeps the names, unless it computes; each hears who that is when it does. */
   #lead(): void {
@@ -203,13 +219,13 @@ export class SimCluster {
   // ── who leaves, and who comes ─────────────────────────────────────────────────────────────────────────────────
 
   /** Resolves when it has left, as `system.leave()` does. */
-  async leave(node: SimNode): Promise<Drained> {
+  async leave(node: SimNode, within = LEAVE_WITHIN): Promise<Drained> {
     node.life = 'leaving'
     for (const other of this.#others(node)) void this.#in(KNOWN, () => this.#see(other, node, 'up'))
     const { threads } = node.world
     const [{ core }] = threads as [SimThread]
     const others = threads.flatMap(({ thread, gone }) => (gone || thread === 0 ? [] : [thread]))
-    const drained = await leaveNode(core, others, core.platform.now() + LEAVE_WITHIN)
+    const drained = await leaveNode(core, others, core.platform.now() + within)
     while (node.life === 'leaving' && node.hub.hub.pending) await this.course.after(1, undefined)
     if (node.life !== 'leaving') return drained
     node.life = 'expelled'

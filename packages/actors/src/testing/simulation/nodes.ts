@@ -34,7 +34,7 @@ export interface SimulatedNodes {
   /** The other nodes declare this one down while it still runs. Resolves when it has heard of that and ended. */
   expel(name: string): Promise<void>
   /** The node leaves, as by `system.leave()`. */
-  leave(name: string): Promise<Drained>
+  leave(name: string, options?: { deadline?: number }): Promise<Drained>
   /**
    * Starts one more node, or one that has ended, with nothing of what it had. Resolves with its system when it is a
    * member. Throws InvalidCall while a node of that name runs.
@@ -84,7 +84,7 @@ function named(cluster: SimCluster, count: number): SimulatedNodes {
       return () => void (blocked.hangs = false)
     },
     expel: name => cluster.expel(of(name)),
-    leave: name => cluster.leave(of(name)),
+    leave: (name, options) => cluster.leave(of(name), options?.deadline),
     async join(name, options) {
       const { count: own } = options === undefined ? { count } : checkedOptions('join', options)
       if (!isNodeName(name)) throw new InvalidCall(`'${String(name)}' is not the name of a node`)

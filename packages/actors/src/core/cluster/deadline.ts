@@ -1,0 +1,15 @@
+// Bounds a wait for other nodes.
+//
+// Invariant: the work itself goes on after the deadline; only the caller stops waiting.
+import type { ClusterThread } from './thread.ts'
+
+/** What `work` gives, or undefined if it has not settled at `until`, by the common clock. */
+export async function before<T>(core: ClusterThread, until: number, work: Promise<T>): Promise<T | undefined> {
+  const { promise: timeout, resolve } = Promise.withResolvers<undefined>()
+  const cancel = core.later(until - core.platform.now(), () => resolve(undefined))
+  try {
+    return await Promise.race([work, timeout])
+  } finally {
+    cancel()
+  }
+}

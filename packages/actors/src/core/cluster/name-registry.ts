@@ -1,0 +1,141 @@
+// The table of all names. One main thread keeps it: that of the process, or in a cluster that of the oldest node whose
+// main thread is not blocked.
+//
+// Invariants: a name has one entry. A new registry starts empty, and says that a name is free only after every node has
+// reported its names. Where an entry may be out of date, the registry probes its actor: the thread that has the actor
+// claims the name again, and any thread that finds it ended releases the name.
+import type { Address } from '../actors/address.ts'
+import { nameKey } from '../behaviors/protocol.ts'
+import { NameTaken, NodeRefused } from '../errors.ts'
+import { nameOf } from '../peers/places.ts'
+import { RELEASE_9 } from '../peers/release.ts'
+import type { ClusterThread } from './thread.ts'
+
+/** How often the registry reminds the nodes that have not reported their names. */
+const REMINDER_INTERVAL_MS = 1_000
+
+interface Entry {
+  readonly name: string
+  readonly address: Address
+  /** The main thread of the process that has the actor; 0 for this process. */
+  readonly claimer: number
+  /** That process has not claimed the name itself, so the actor is being probed. */
+  readonly isDoubtful?: true
+}
+
+export class NameRegistry {
+  readonly #core: ClusterThread
+  readonly #entries = new Map<string, Entry>()
+  /** Main threads of other nodes that may have names which are not in the table yet. */
+  readonly #unreported = new Set<number>()
+  #cancelReminder: (() => void) | undefined
+
+  constructor(core: ClusterThread) {
+    this.#core = core
+  }
+
+  /** Another node keeps the table from now on, or this one begins to. */
+  reset(isHere: boolean): void {
+    const { nodes, places, peers } = this.#core
+    this.#entries.clear()
+    this.#unreported.clear()
+    this.#cancelReminder?.()
+    if (!isHere) return
+    for (const { id, state } of nodes.all) {
+      const thread = places.number(`${id}/0`)
+      // A node that is gone counts for as long as others may have actors from there.
+      if (peers.isOpen(thread) || (state !== 'joining' && !peers.hasLost(thread))) this.#unreported.add(thread)
+    }
+    this.#remindLater()
+  }
+  /** A node may have missed that the table was elsewhere for a moment, or its main thread may have stalled. */
+  #remindLater(): void {
+    const core = this.#core
+    if (this.#unreported.size === 0 || core.closing) return
+    this.#cancelReminder = core.later(REMINDER_INTERVAL_MS, () => {
+      for (const thread of this.#unreported) {
+        if (!core.peers.hasLost(thread) && core.nodes.releaseOf(thread) >= RELEASE_9)
+          core.calls.send(thread, 'reportNames', [])
+      }
+      this.#remindLater()
+    })
+  }
+  /** That process has claimed all its names. */
+  reported(thread: number): void {
+    this.#unreported.delete(thread)
+  }
+
+  /** Throws NodeRefused while it is not known whether the name is free. */
+  find(key: string): Address | undefined {
+    const entry = this.#entries.get(key)
+    if (entry === undefined) this.#checkComplete()
+    return entry?.address
+  }
+  /** `isNew`: the actor has not had the name before. Throws NameTaken, or NodeRefused while that is not known. */
+  claim(name: string, address: Address, isNew: boolean, claimer: number): void {
+    const key = keyOf(name, address)
+    const entry = this.#entries.get(key)
+    if (entry === undefined) {
+      if (isNew) this.#checkComplete()
+    } else if (!entry.address.equals(address)) {
+      // Whether the holder has ended with its node, or had moved on, is known when all have heard of the loss.
+      if (this.#isDown(entry.claimer, claimer))
+        throw new NodeRefused(
+          `the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`,
+        )
+      throw nameTaken(name, entry.address)
+    }
+    this.#entries.set(key, { name, address, claimer })
+  }
+  /** A node that claims under the name of an earlier one has replaced it, even if this thread has not heard so yet. */
+  #isDown(holder: number, claimer: number): boolean {
+    const { nodes, places } = this.#core
+    return nodes.isDown(holder) || (holder !== claimer && nameOf(places.node(holder)) === nameOf(places.node(claimer)))
+  }
+  release(name: string, address: Address): void {
+    const key = keyOf(name, address)
+    if (this.#entries.get(key)?.address.equals(address) === true) this.#entries.delete(key)
+  }
+  /** The process `from` has given the actor to the process `to`. The actor may have moved on or ended since. */
+  passed(name: string, address: Address, from: number, to: number): void {
+    const key = keyOf(name, address)
+    const entry = this.#entries.get(key)
+    if (entry !== undefined && (entry.claimer !== from || !entry.address.equals(address))) return
+    this.#entries.set(key, { name, address, claimer: to, isDoubtful: true })
+    this.#core.calls.named(address, name)
+  }
+  #checkComplete(): void {
+    const [thread] = this.#unreported
+    if (thread === undefined) return
+    const node = nameOf(this.#core.places.node(thread))
+    throw new NodeRefused(
+      `node ${node} has not reported the names of its actors yet, so the name may be taken; try again`,
+    )
+  }
+
+  /** A thread of another node is gone. Frees the names of its process unless `hasHeir`, and probes their actors. */
+  claimerGone(thread: number, hasHeir: boolean): void {
+    this.#unreported.delete(thread)
+    const probed: Entry[] = []
+    for (const [key, entry] of this.#entries) {
+      // An earlier probe may have been lost with that thread.
+      if (entry.claimer === thread || entry.isDoubtful) probed.push(entry)
+      if (entry.claimer !== thread) continue
+      if (hasHeir || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
+      else this.#entries.delete(key)
+    }
+    if (probed.length === 0) return
+    // The routes to the actors learn of the loss after the registry does.
+    this.#core.later(0, () => {
+      for (const { name, address } of probed) this.#core.calls.named(address, name)
+    })
+  }
+}
+
+export function keyOf(name: string, { protocol }: Address): string {
+  return nameKey(protocol.name, name)
+}
+
+export function nameTaken(name: string, { id }: Address): NameTaken {
+  return new NameTaken(`the name '${name}' belongs to ${id}; look that actor up, or choose another name`, { actor: id })
+}

@@ -1,0 +1,95 @@
+// Keeps the messages of an actor in order that has moved while their receiver, a main thread, was stalled.
+//
+//   old thread ── messages, flush ─────────────▶ main thread
+//   old thread ── "wait for my flush" ─▶ new thread ── barrier, messages ─▶ main thread
+//
+// A moved actor normally waits until every thread has answered the flush of its old thread (core/moving/sender-fence.ts).
+// A stalled thread does not answer, so the actor goes on, and the stalled thread restores the order itself later.
+// Invariant: what a thread sends behind a barrier is taken in only after that flush, or after its sender is lost.
+import { RELEASE_9 } from '../peers/release.ts'
+import { FIRST_FAR } from '../platform.ts'
+import { ThreadNumber } from '../values/local-numbers.ts'
+import type { ClusterThread } from './thread.ts'
+
+/** How often a barrier is checked. It exists only while a main thread catches up. */
+const CHECK_INTERVAL_MS = 1
+
+interface Barrier {
+  /** The flush that must be read first. */
+  readonly source: number
+  readonly ticket: number
+  readonly frames: Uint8Array[]
+}
+
+export class OrderBarriers {
+  readonly #core: ClusterThread
+  /** On a main thread, by sender; undefined while there is none, which is all that a frame has to check. */
+  raised: Map<number, Barrier> | undefined = undefined
+  /** On a main thread: by thread, the ticket of the last flush that has been read. */
+  readonly #flushes = new Map<number, number>()
+
+  constructor(core: ClusterThread) {
+    this.#core = core
+  }
+
+  // ── on the old thread ─────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * Calls `goOn` if `main` is stalled while its answer to a flush `isAwaited`. `targets`: where the actors have gone. A
+   * main thread that actors have left may pass messages on, which no barrier orders: the hub does not vouch for that one.
+   */
+  excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
+    const { calls, nodes, places, stalls } = this.#core
+    if (targets.some(to => to === main || (to >= FIRST_FAR && nodes.releaseOf(to) < RELEASE_9))) return
+    stalls.requestVouch(main, { nodes: [places.node(main)] }, isAwaited, () => {
+      for (const to of new Set(targets)) calls.send(to, 'sendBarrier', [new ThreadNumber(main), ticket])
+      goOn()
+    })
+  }
+
+  // ── on the new thread ─────────────────────────────────────────────────────────────────────────────────────────
+
+  send(main: number, source: number, ticket: number): void {
+    const { calls, outbound, peers } = this.#core
+    if (peers.hasLost(main)) return
+    // If the actor moves on, its next thread has to wait behind this one.
+    outbound.markAddressed(main)
+    calls.sendInOrder(main, 'barrier', [new ThreadNumber(source), ticket])
+  }
+
+  // ── on the main thread ────────────────────────────────────────────────────────────────────────────────────────
+
+  flushRead(from: number, ticket: number): void {
+    if (this.#core.platform.thread === 0) this.#flushes.set(from, ticket)
+  }
+  raise(from: number, source: number, ticket: number): void {
+    const barrier: Barrier = { source, ticket, frames: [] }
+    if (this.#isPassed(barrier)) return
+    ;(this.raised ??= new Map()).set(from, barrier)
+    const check = (): void => {
+      if (this.raised?.get(from) !== barrier) return
+      if (this.#isPassed(barrier)) this.lift(from)
+      else this.#core.later(CHECK_INTERVAL_MS, check)
+    }
+    check()
+  }
+  #isPassed({ source, ticket }: Barrier): boolean {
+    const { nodes, peers } = this.#core
+    // That a thread ends in order may be known before its last messages are read.
+    const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
+    return isLost || (this.#flushes.get(source) ?? 0) >= ticket
+  }
+  /** Keeps a copy of a frame if its sender is behind a barrier. */
+  holds(bytes: Uint8Array, start: number, length: number, from: number): boolean {
+    return this.raised?.get(from)?.frames.push(new Uint8Array(bytes.subarray(start, start + length))) !== undefined
+  }
+  /** Takes in what has been held. Also called before the sender counts as lost, which comes behind all its frames. */
+  lift(from: number): void {
+    const barrier = this.raised?.get(from)
+    if (barrier === undefined) return
+    this.raised!.delete(from)
+    if (this.raised!.size === 0) this.raised = undefined
+    for (const frame of barrier.frames)
+      this.#core.inbound.receive(frame, new Int32Array(frame.buffer), 0, frame.length, from)
+  }
+}

@@ -1,0 +1,73 @@
+// Answers for the main thread of this process while that is stalled (core/cluster/stalls.ts).
+//
+// Invariants: the hub vouches only for a thread that leaves frames unread, and only about nodes of which that thread has
+// had no actor. It keeps no question, because the asker repeats it. The thread still answers for itself when it goes on.
+import * as frame from '../../core/frames/frame.ts'
+import { callNames } from '../../core/thread/actor-calls.ts'
+import type { Codec } from '../codec/codec.ts'
+import type { Claims } from './claims.ts'
+import type { Standstill } from './standstill.ts'
+
+const VOUCH = callNames.indexOf('vouch')
+const HUB_NOTICE = callNames.indexOf('hubNotice')
+const REPORT_NAMES = callNames.indexOf('reportNames')
+const OPERATION_WORD = 4
+
+type Question = [ticket: number, nodes: string[], areGone: boolean]
+/** `name` comes right before the claim for that actor. */
+type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor: string]
+
+export interface StallAnswersDeps {
+  /** Of the main thread. */
+  readonly stall: Standstill
+  readonly claims: Claims
+  readonly codec: Codec
+  /** Whether nothing comes from that node any more. */
+  isGone(node: string): boolean
+  /** Sends the main thread something to read, so that a stall shows. */
+  poke(): void
+  /** Answers in the name of the main thread. */
+  vouch(asker: number, ticket: number): void
+}
+
+export class StallAnswers {
+  readonly #deps: StallAnswersDeps
+  readonly #guestNodes = new Set<string>()
+  /** By thread: the actor that its next claim is for. */
+  readonly #claimants = new Map<number, string>()
+
+  constructor(deps: StallAnswersDeps) {
+    this.#deps = deps
+  }
+
+  /** Takes a call that a thread of this process has sent to the hub. `length` includes the frame's last word. */
+  fromThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
+    const { claims, stall, poke } = this.#deps
+    const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
+    if (operation === VOUCH) {
+      if (!stall.hasUnread) poke()
+      this.#answer(this.#args(bytes, words, start, length - 4) as Question, from)
+    } else if (operation === HUB_NOTICE) {
+      const [kind, id] = this.#args(bytes, words, start, length - 4) as Notice
+      if (kind === 'guest') this.#guestNodes.add(id)
+      else if (kind === 'name') this.#claimants.set(from, id)
+      else claims.forget(id)
+    } else claims.keep(this.#claimants.get(from)!, bytes.slice(start, start + length))
+  }
+  /** Sees a checked call of another node on its way to the main thread. `length` is without the frame's last word. */
+  toMainThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
+    const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
+    if (operation === VOUCH) this.#answer(this.#args(bytes, words, start, length) as Question, from)
+    else if (operation === REPORT_NAMES) this.#deps.claims.requested()
+  }
+
+  #answer([ticket, nodes, areGone]: Question, asker: number): void {
+    const { stall, isGone, vouch } = this.#deps
+    if (!stall.stands || !stall.hasUnread) return
+    if (nodes.every(id => !this.#guestNodes.has(id) && (!areGone || isGone(id)))) vouch(asker, ticket)
+  }
+  #args(bytes: Uint8Array, words: Int32Array, start: number, length: number): unknown {
+    const end = start + length - frame.unusedIn(words[(start >> 2) + 1]!)
+    return this.#deps.codec.decode(bytes, start + frame.HEADER_WORDS * 4, end, undefined)
+  }
+}
