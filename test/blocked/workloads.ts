@@ -17,7 +17,7 @@ const votes = behavior(import.meta, {
   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
 })
 
-export const KINDS = ['sharded', 'replicated', 'available', 'lock'] as const
+export const KINDS = ['sharded', 'replicated', 'available', 'lock', 'sharded replicated'] as const
 export type Kind = (typeof KINDS)[number]
 const KEYS = ['ann', 'bob', 'cy', 'dee', 'eve', 'flo', 'gus', 'hal']
 
@@ -37,6 +37,10 @@ export async function open(system: Simulation, kind: Kind): Promise<Use> {
     case 'replicated': {
       const group = await system.spawn(replicated(tally, { replicas: 3, durable: false }))
       return () => group.ask.add(1)
+    }
+    case 'sharded replicated': {
+      const group = await system.spawn(sharded(replicated(tally, { replicas: 3, durable: false }), { shards: 4 }))
+      return () => Promise.all(KEYS.slice(0, 2).map(key => group.at(key).ask.add(1)))
     }
     case 'lock': {
       const locks = await system.spawn(replicated(lockServer, { replicas: 3, durable: false }))

@@ -91,6 +91,17 @@ test('so is an actor that has moved to another node, after the thread that has s
   })
 })
 
+test('an actor that has been revived moves to another node', async () => {
+  await forSeeds(async cluster => {
+    const b = cluster.system('b')
+    const ref = await b.spawn(recorder, undefined, { on: node('a') })
+    cluster.system('a').loseThread(1)
+    await b.sleep(200)
+    await ref.move(node('b'))
+    expect(await ref.ask.notes()).toEqual([])
+  })
+})
+
 test('an actor moves on and on, and what it tells a blocked main thread keeps its order', async () => {
   await forSeeds(async cluster => {
     const c = cluster.system('c')

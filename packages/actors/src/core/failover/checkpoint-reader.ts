@@ -70,7 +70,7 @@ export class SavedActor {
     address.learn(loaded.protocol)
     if (this.#initAt >= 0) cell.init = codec.decode(this.#birth, this.#initAt, this.#birth.length, cell)
     cell.pinned = this.pinned
-    cell.turns = (core.platform.random() * 2 ** 32) | 0
+    cell.turns = (core.platform.random() * 2 ** 30) | 0 // not negative, or other nodes would refuse its move
     cell.more.epoch = this.epoch
     cell.more.name = this.name
     if (this.#state !== undefined) restore(cell, this.#state, this.#protocol)
