@@ -1,7 +1,7 @@
 // Subject "savina": work that others have chosen. Programs of the Savina suite (Imam and Sarkar, 2014) and Skynet, beside
 // Erlang and Go; orders of 500 bytes, beside the same by hand; and the demo.
 //
-// Each trial takes a second or more, so there are two rounds. With TROUPE_BASELINE set to the folder of another
+// Each trial takes a second or more, so there are at most two rounds. With TROUPE_BASELINE set to the folder of another
 // checkout, the demo of that one runs beside ours.
 import { type Figure, type Goal, OURS, type Subject, type Work } from '../harness/runner.ts'
 import { findProgram } from '../peers/servers.ts'
@@ -28,6 +28,7 @@ function figure(key: string, work: string, unit: string, goals: readonly Goal[] 
 function work(id: string, others: readonly string[], ...figures: Figure[]): Work {
   return { id: `savina-${id}`, contenders: [OURS, ...others], figures, rounds: ROUNDS, isBuilt: true }
 }
+const once = (long: Work): Work => ({ ...long, rounds: 1 })
 function program(name: string, ours: readonly string[], goals: readonly Goal[] = [], ...more: Figure[]): Work {
   return work(name, [...ours, ...erlang, ...go], figure('ms', name, 'ms', goals), ...more)
 }
@@ -46,7 +47,7 @@ const programs: readonly Work[] = [
   program('fork-join', ['troupe, awaited'], within(2, erlang)),
   program('fib', [TWO_THREADS], within(0.8, erlang)),
   program('skynet', [], within(0.8, erlang), ...(process.platform === 'linux' ? [skynetMemory] : [])),
-  work('skynet-ask', [], figure('ms', 'skynet with asks', 'ms')),
+  once(work('skynet-ask', [], figure('ms', 'skynet with asks', 'ms'))),
 ]
 
 const orders: readonly Work[] = [
@@ -67,6 +68,7 @@ const orders: readonly Work[] = [
       figure('call', 'an order to one of 100,000 keys, 64 at a time', 'µs', within(1.3, ['troupe, plain actors'])),
       figure('bytes', '… the memory of an idle key', 'B', [{ kind: 'atMost', value: 800 }]),
     ),
+    rounds: 1,
     nodeFlags: ['--expose-gc'],
   },
 ]
@@ -78,12 +80,14 @@ const demo: readonly Work[] = [
     figure('command', 'pnpm demo, the whole command', 's', within(0.35, baseline)),
     figure('replay', '… the replay in it', 's', within(0.35, baseline)),
   ),
-  work(
-    'demo-repeat',
-    [TWO_THREADS, ...baseline],
-    figure('replay', 'the demo, --repeat 20 --threads 1', 's', [twoThreadsWithin(0.75), ...within(0.5, baseline)]),
+  once(
+    work(
+      'demo-repeat',
+      [TWO_THREADS, ...baseline],
+      figure('replay', 'the demo, --repeat 20 --threads 1', 's', [twoThreadsWithin(0.75), ...within(0.5, baseline)]),
+    ),
   ),
-  { ...work('demo-nodes', [], figure('replay', 'the demo, --repeat 20 --nodes 3', 's')), rounds: 1 },
+  once(work('demo-nodes', [], figure('replay', 'the demo, --repeat 20 --nodes 3', 's'))),
 ]
 
 export const savina: Subject = {

@@ -20,7 +20,7 @@ export const PROGRAMS = [
   'skynet',
 ] as const
 
-export const LONG_RUN_MS = 1_500
+export const LONG_RUN_MS = 2_500
 export const budgetMs = (plan: Plan): number => 3 * plan.budget
 
 export interface Runs {
