@@ -108,11 +108,15 @@ export class Traffic {
    * lost.
    */
   async build(codes: readonly string[]): Promise<void> {
+    const isFirst = this.airports.length === 0
     try {
       this.#spawn(codes)
     } catch (error) {
       await this.#unlessLost(Promise.reject(error))
     }
+    // Until this thread knows the group's shards, and as long as a backlog lasts, messages take a detour by its gateway.
+    if (isFirst && this.#sharded !== undefined && codes.length > 0)
+      await this.#unlessLost(this.airports[0]!.ask.landed())
   }
   #spawn(codes: readonly string[]): void {
     for (const code of codes) {

@@ -177,14 +177,16 @@ export function keyed<B extends AnyBehavior>(
  */
 export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): boolean {
   const { cell } = receiver(ctx)
+  const group = cell?.extra?.group
+  if (group === undefined) throw new InvalidCall('direct: only a gateway, which keyed() has made, names routers')
+  // A gateway asks after each message, so with a backlog this must not cost a pass over all routers.
+  if (cell!.mailbox?.count) return false
   const ways = routers.map(router => {
     if (router === undefined) return undefined
     return (router as unknown) instanceof RoutedRef
       ? groupOf((router as unknown as RoutedRef).group)
       : (router as unknown as ActorRef).address
   })
-  const group = cell?.extra?.group
-  if (group === undefined) throw new InvalidCall('direct: only a gateway, which keyed() has made, names routers')
   return groupOf(group).route(cell!, ways)
 }
 
