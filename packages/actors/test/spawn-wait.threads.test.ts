@@ -5,7 +5,7 @@ import { gated, tally, unstartable } from './fixtures/starts.ts'
 import { onBoth, thrown } from './fixtures/stage.ts'
 
 /** As docs/behaviors.md says. */
-const MAX_PENDING_STARTS = 4096
+const MAX_PENDING_STARTS = 1024
 
 onBoth(the => {
   test('the spawn resolves before the start, and messages wait in order', async () => {

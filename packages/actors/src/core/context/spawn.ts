@@ -282,7 +282,7 @@ export class Spawning {
   }
 
   /** A spawn that came from another thread; resolves when the actor has started, or the goroutine ended. */
-  async receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
+  receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
     const [from, number, serial, init, parent, name, pinned] = spawned
     const core = this.#core
     const protocol = Array.isArray(from) ? protocolOf(core, from[1]) : core.behaviors.protocol(number)
@@ -296,23 +296,37 @@ export class Spawning {
     cell.pinned = pinned
     if (name !== undefined) cell.more.name = name
     const outcome = outcomeOf(call, cell, undefined)
-    outcome.catch(() => {}) // it may fail while the module loads, before anybody waits for it
     if (parent !== undefined && parent.address.home !== birth) core.calls.childAdopted(parent.address, cell)
     try {
       checkOpen(core, call, birth)
+      const loaded = this.#loadedFrom(from, protocol)
+      if (loaded === undefined) void this.#loadAndPlace(call, cell, spawned, protocol)
+      else this.#placeReceived(call, cell, loaded, init)
+    } catch (error) {
+      this.#failReceived(call, cell, error)
+    }
+    return outcome
+  }
+  async #loadAndPlace(call: Call, cell: Cell, [from, , , init]: SpawnCall, protocol: Protocol): Promise<void> {
+    const core = this.#core
+    try {
       const loaded = Array.isArray(from)
         ? await core.upgrades.take(await nearSource(core, from[0]), protocol)
-        : (this.#loadedFrom(from, protocol) ??
-          (await core.upgrades.load(unsealedFrom(from, cell, birth) as Source, protocol)))
-      cell.address.learn(loaded.protocol)
-      cell.init = unsealedFrom(init, cell, birth)
-      checkStart(call, loaded.behavior, cell.init)
-      if (cell.status === 'expected') this.place(cell, loaded)
+        : await core.upgrades.load(unsealedFrom(from, cell, cell.address.birth) as Source, protocol)
+      this.#placeReceived(call, cell, loaded, init)
     } catch (error) {
-      const failure = error instanceof TroupeError ? error : core.failures.fault(error, cell.address, call)
-      beginStopping(cell, 'faulted', failure)
+      this.#failReceived(call, cell, error)
     }
-    return await outcome
+  }
+  #placeReceived(call: Call, cell: Cell, loaded: Loaded, init: unknown): void {
+    cell.address.learn(loaded.protocol)
+    cell.init = unsealedFrom(init, cell, cell.address.birth)
+    checkStart(call, loaded.behavior, cell.init)
+    if (cell.status === 'expected') this.place(cell, loaded)
+  }
+  #failReceived(call: Call, cell: Cell, error: unknown): void {
+    const failure = error instanceof TroupeError ? error : this.#core.failures.fault(error, cell.address, call)
+    beginStopping(cell, 'faulted', failure)
   }
 
   /** The behavior, if this thread has loaded it from that module. Its actor can then start in the same slice. */

@@ -55,11 +55,11 @@ export function proceed(cell: Cell): void {
   const { core, extra, mailbox } = cell
   if (cell.status !== 'running') return
   extra?.endNotices?.release()
-  if (extra !== undefined && extra.attention && cell.attend()) return
   if (mailbox !== undefined && mailbox.count === 0) {
     cell.mailbox = undefined
     core.giveMailbox(mailbox)
   }
+  if (extra !== undefined && extra.attention && cell.attend()) return
   if (next(cell) !== undefined) core.scheduler.enqueue(cell)
 }
 
