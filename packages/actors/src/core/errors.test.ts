@@ -66,7 +66,7 @@ test('a MoveFailed keeps why', () => {
 
 test('a CloseIncomplete that is sent on keeps its code and the names in its message', () => {
   const cutOff = { actor: 'cart#1.2' as ActorId, behavior: 'cart', key: 'ann', thread: 1, why: 'running' } as const
-  const back = unpackError(packError(new errors.CloseIncomplete([cutOff], 0)))
+  const back = unpackError(packError(new errors.CloseIncomplete('cut off: cart "ann" (running)', [cutOff])))
   expect(back).toMatchObject({ code: 'close-incomplete', message: expect.stringContaining('cart "ann" (running)') })
 })
 
