@@ -76,7 +76,7 @@ async function flown(options: Options & { path: string }, progress: Progress): P
     spelling: { dates: options.dates, decimal: options.decimal },
     nodes,
     locks,
-    airports: await nodes.unlessLost(byKey(system, options, locks)),
+    airports: nodes.unlessLost(byKey(system, options, locks)),
     halfWay: turnOf(system, nodes, options, changes),
   }
   const { done, stop } = replay(system, plan, standing => progress.update(standing))

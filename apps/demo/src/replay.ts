@@ -38,8 +38,11 @@ export interface Plan {
   readonly moves: number
   /** Whether a thread is lost half-way; the airports are kept ones then. */
   readonly killThread: boolean
-  /** The airports, where they are those of keys, and neither move by order nor lose a thread. */
-  readonly airports?: Keyed<typeof airport> | undefined
+  /**
+   * The airports, where they are those of keys, and neither move by order nor lose a thread. The file is read while
+   * their group opens.
+   */
+  readonly airports?: Keyed<typeof airport> | Promise<Keyed<typeof airport> | undefined> | undefined
   /** Where the runways' semaphores are; left out, a server of this replay's own. */
   readonly locks?: Ref<LockServer>
   /** Where somebody watches; left out, flights depart as fast as they can. */
@@ -82,11 +85,11 @@ export function replay(
     nodes?.listen(what => what.kind === 'lost' && lose(what.loss))
   })
   const crash = killThread ? halfWay(system, threads) : undefined
-  const sharded: Sharded | undefined = airports && { airports, turn: happens && turning(system, happens) }
   const placement = placementOf(threads, nodes?.names)
-  const feeding = Promise.resolve(locks ?? openRunways(system)).then(
-    locks => system.go(feeder(fed, standings, losses, placement, locks, moves, crash, sharded), { on }).done,
-  )
+  const feeding = Promise.all([locks ?? openRunways(system), airports]).then(([locks, airports]) => {
+    const sharded: Sharded | undefined = airports && { airports, turn: happens && turning(system, happens) }
+    return system.go(feeder(fed, standings, losses, placement, locks, moves, crash, sharded), { on }).done
+  })
   const done = Promise.all([feeding, reading.done.catch(nothingIfStopped), shown(standings, show)])
   return {
     done: done.then(([flown, reference]) => ({ ...flown, reference })),
