@@ -6,18 +6,21 @@
 // begun to keep replicas again, has it all the time.
 import {
   ActorStopped,
+  after,
   type AnyRef,
   type Context,
   NameTaken,
   node,
   type Place,
   type Ref,
+  select,
+  settled,
   SpawnFailed,
   thread,
 } from '@troupe/actors'
 import { behaviorNamed, spawnRoot } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
-import { findNodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
+import { findNodeReplicas, type NodeReplicas, nodeReplicasOf, nodesOf, type RunningReplica } from './node-replicas.ts'
 import type { ReplicaBehavior, ReplicaReport } from './replica-actor.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { namesFrom } from './stored-values.ts'
@@ -61,6 +64,8 @@ export interface GroupStatus {
 const PATIENCE = 750
 /** The same for the only node. Nobody else could answer, and asking again would add to the work that makes it late. */
 const ONLY_NODE_DEADLINE_MS = 10_000
+/** How long a node may take to open its store, before it counts as silent. */
+const NODE_START_DEADLINE_MS = 5_000
 const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : PATIENCE)
 
 /** `waits`: for nodes that have yet to begin to keep replicas; without it they are silent for now. */
@@ -153,7 +158,8 @@ async function specsOf(
   try {
     const begun = await findNodeReplicas(by, name)
     if (begun === undefined && !waits) return undefined
-    const onNode = (begun ?? (await nodeReplicasOf(by, name))).with({ deadline })
+    const onNode = (begun ?? (await startedInTime(by, name)))?.with({ deadline })
+    if (onNode === undefined) return undefined
     const [running, specs] = await Promise.all([onNode.ask.running(group), onNode.ask.seats(group)])
     return [...running.map(({ seat: spec }) => spec), ...specs]
   } catch (error) {
@@ -161,6 +167,13 @@ async function specsOf(
     if (error instanceof SpawnFailed) throw new GroupRefused(`${group}: ${error.message}`)
     return undefined
   }
+}
+/** A node whose only thread is blocked would never answer the spawn. */
+async function startedInTime(by: By, name: string | undefined): Promise<Ref<NodeReplicas> | undefined> {
+  const first = await select({ started: settled(nodeReplicasOf(by, name)), late: after(NODE_START_DEADLINE_MS) })
+  if (first.case === 'late') return undefined
+  if (first.status === 'rejected') throw first.reason
+  return first.value
 }
 /** Undefined where it does not answer in time. */
 async function statusOf(ref: Ref<ReplicaBehavior>): Promise<GroupReport['replicas'][number] | 'ended' | undefined> {
