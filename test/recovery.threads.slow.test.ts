@@ -3,11 +3,13 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { behavior, createSystem, type Events, type NodeOptions, type Ref, type System } from '@troupe/actors'
+import { nats } from '@troupe/actors/nats'
 import { lockServer, mutex } from '@troupe/lock'
 import { backup, replicas, replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, onTestFinished, test } from 'vitest'
+import { hasNats, NatsServer } from '../packages/actors/test/fixtures/nats-server.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',
@@ -29,7 +31,7 @@ const RECOVER = { recover: { from: 'a', id: 'first' } }
 const LEASE_MS = 1_500
 const quick = { electionTimeout: 400 }
 
-function deployment() {
+function deployment(meet: Partial<NodeOptions> = { join: NAMES }) {
   const root = mkdtempSync(join(tmpdir(), 'recovery-'))
   const systems: System[] = []
   const logs: Events['log'][] = []
@@ -38,7 +40,7 @@ function deployment() {
     rmSync(root, { recursive: true, force: true })
   })
   const start = async (name: string, folder = name, more: Partial<NodeOptions> = {}): Promise<System> => {
-    const node = { name, cluster: basename(root), join: NAMES, within: 30_000, ...more }
+    const node = { name, cluster: basename(root), ...meet, within: 30_000, ...more }
     const system = await createSystem({ threads: 0, dataDir: join(root, folder), node })
     systems.push(system)
     for (const event of ['nodeChanged', 'minority', 'expelled', 'deadLetter'] as const) system.on(event, () => {})
@@ -84,7 +86,7 @@ test('all that one disk has is served again, grows back, and keeps the old disks
   await stranded.close()
 
   const recoveredAt = Date.now()
-  const alone = await start('a', 'a', RECOVER)
+  const alone = await start('a', 'a', { ...RECOVER, expect: 3 })
   const granted = await mutex(await openLocks(alone), 'invoices').acquire({ lease: LEASE_MS })
   expect(granted.token).toBeGreaterThan(lastToken)
   expect(Date.now() - recoveredAt).toBeGreaterThanOrEqual(LEASE_MS)
@@ -99,7 +101,7 @@ test('all that one disk has is served again, grows back, and keeps the old disks
     expect.objectContaining({ group: 'tally', lastEntryAt: expect.any(Date), lostNodes: ['b', 'c'] }),
   )
 
-  await expect(start('b', 'b', { ...RECOVER, within: 3_000 })).rejects.toThrow(/recovered from one disk.*empty dataDir/)
+  await expect(start('b', 'b', RECOVER)).rejects.toThrow(/recovered from one disk.*empty dataDir/)
 
   const fresh = await Promise.all([start('b', 'new-b', RECOVER), start('c', 'new-c', RECOVER)])
   for (const ref of [again, keysAgain.at('ann')]) await expect.poll(() => votingNodes(ref)).toEqual(NAMES)
@@ -152,6 +154,20 @@ test('old nodes that have formed a cluster again are expelled when they reach th
   const recovered = await start('a', 'a', RECOVER)
   await expect.poll(() => [b.health().member, c.health().member]).toEqual([false, false])
   expect(await (await openTally(recovered)).ask.get()).toBe(5)
+})
+
+test.skipIf(!hasNats)('over NATS', async () => {
+  const server = await NatsServer.start()
+  onTestFinished(() => server.close())
+  const { start, startAll } = deployment({ over: nats({ servers: server.url }) })
+  const first = await startAll()
+  await (await openTally(first[0])).ask.add(5)
+  await closeAll(...first)
+  const total = await openTally(await start('a', 'a', RECOVER))
+  expect(await total.ask.get()).toBe(5)
+  await expect(start('b')).rejects.toThrow('recovered from one disk')
+  await start('b', 'new-b')
+  await expect.poll(() => votingNodes(total)).toEqual(['a', 'b'])
 })
 
 test('a recovery needs a folder with data, and a well-formed option', async () => {

@@ -102,6 +102,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
   const skipped = (why: string): DataCopy => ({ nodes: [], stores: [], omitted: [{ path: name, why }] })
   if (state !== 'up' && state !== 'suspect') return skipped(`this node is ${state}`)
   if (release < RELEASE_9) return skipped('this node has an earlier release of Troupe')
+  if (site.blocked && site.threads.includes(0)) return skipped('the only thread of this node is blocked')
   let reader: Ref<typeof dataReader>
   try {
     reader = await spawnRoot(by, dataReader, undefined, { on: { node: name }, pinned: true })

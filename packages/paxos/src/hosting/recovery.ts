@@ -127,7 +127,10 @@ function describe({ spec, log, members }: Candidate, { node, at }: RecoveryDeps)
     group: spec.group,
     lastEntryAt: time === undefined ? undefined : new Date(time),
     unconfirmed: lastSlot(log) - log.decided,
-    lostNodes: members.quorums.members.map(nodeOf).filter(name => name !== node),
+    lostNodes: members.quorums.members
+      .map(nodeOf)
+      .filter(name => name !== node)
+      .toSorted(),
     isDamaged: log.damage !== undefined,
   }
 }

@@ -12,6 +12,11 @@ export const NEVER_RECOVERED = 0
 /** The node has no data yet, and takes the lineage of the cluster that it joins. */
 export const BLANK = 1
 
+const REFUSAL = 'the cluster was recovered from one disk'
+
+/** Whether a node was expelled for its lineage. It would be again, however often it came back. */
+export const isOutdated = (why: string): boolean => why.startsWith(REFUSAL)
+
 export interface LineageHost {
   /** Stores the lineage, and that this node is not alone in it. */
   store(lineage: number): void
@@ -40,7 +45,7 @@ export class Lineage {
   admit({ name, lineage = NEVER_RECOVERED }: { name: string; lineage?: number }): LinkRefusal | undefined {
     if (this.#value === BLANK) return lineage > BLANK ? this.#adopt(lineage) : undefined
     if (lineage !== BLANK && lineage < this.#value) {
-      const message = `the cluster was recovered from one disk, and node ${name} is from before that: start it with an empty dataDir and a current Troupe`
+      const message = `${REFUSAL}, and node ${name} is from before that: start it with an empty dataDir and a current Troupe`
       return { reason: 'declared-down', message }
     }
     if (!this.#isAlone || lineage > this.#value) return undefined

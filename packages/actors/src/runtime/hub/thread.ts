@@ -6,6 +6,7 @@
 import { Worker } from 'node:worker_threads'
 import { allDefined } from '../../core/behaviors/definition.ts'
 import { NodeRefused } from '../../core/errors.ts'
+import { isOutdated } from '../../core/links/lineage.ts'
 import type { CertificateSource, HubNews, HubOrder } from '../../core/peers/node-settings.ts'
 import { Renewal } from './certificates.ts'
 import type { HubTask } from './hub-worker.ts'
@@ -94,6 +95,7 @@ export class HubThread {
     else if (news.kind === 'changed' && news.self && news.to === 'up') this.#up?.(true)
     else if (news.kind === 'expelled') {
       this.#refused = news.why
+      if (this.#up !== undefined && isOutdated(news.why)) return this.#up(new NodeRefused(news.why))
       if (this.#comesBack()) return
     }
     this.#events.news(news)
