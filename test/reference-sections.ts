@@ -98,9 +98,10 @@ const actors: Package = {
     },
     {
       title: 'spawn',
-      whole: ['SpawnOptions', 'Keyed'],
+      whole: ['SpawnOptions', 'RootSpawnOptions', 'Keyed'],
       rows: ['thread', 'node', 'Place', 'Thread', 'Node', 'Spot', 'SpawnArgs', 'Scope', 'Hosted', 'HandleOf'],
     },
+    { title: 'pool', whole: ['pool', 'PoolOptions'] },
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
       title: 'Goroutines, and functions that block',
