@@ -6,7 +6,7 @@
 import { type Events, type Ref, thread } from '@troupe/actors'
 import { simulate, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
-import { branch, link, manager, type Worker, type workers } from './fixtures/eager.ts'
+import { branch, foreman, link, manager, type Worker, type workers } from './fixtures/eager.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 2)
 const seeds = Array.from({ length: SEEDS }, (_, seed) => seed)
@@ -183,6 +183,26 @@ test(
           expect(moved.length).toBeGreaterThan(0)
         },
         system(0.1),
+      )
+    }
+  },
+  TIMEOUT_MS,
+)
+
+test(
+  'of two new children with a handler that has never run, one goes to an idle thread first, and later ones do not',
+  async () => {
+    for (const seed of seeds) {
+      await simulate(
+        seed,
+        async sim => {
+          const moved = record(sim, 'moved')
+          const boss = await sim.spawn(foreman, undefined, { on: thread(1) })
+          for (const _ of range(3)) await boss.ask.run(2, 0)
+          await settle(sim)
+          expect(moved).toMatchObject([{ from: thread(1), to: thread(2) }])
+        },
+        system(1, { threads: 2 }),
       )
     }
   },

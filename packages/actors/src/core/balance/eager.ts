@@ -75,6 +75,7 @@ class EagerBalancer implements Balancer {
     const queue = pendingQueue(cell)
     if (queue === undefined || closing) return this.#runUnmeasured(cell)
     const cost = this.#costs.ofNext(cell, queue)
+    if (!cost.isKnown && cell.status === 'placed' && !this.#runsAfterTrial(cell, cost)) return
     const isSlow = cost.ms >= MIN_SLOW_TURN_MS || !cost.isKnown
     const needsPlan = cost.ms >= LONG_TURN_MS || (isWaitedFor && scheduler.now >= sharing.dueAt)
     if (needsPlan && !this.#runsAfterPlan(cell, cost)) return
@@ -92,6 +93,13 @@ class EagerBalancer implements Balancer {
     this.#isClockFresh = false
     this.#sharing.plan(cell, cost, cell.address === this.#lastActor ? NO_TIME : this.#measuredAt)
     return pendingQueue(cell) !== undefined && !(cost.ms >= LONG_TURN_MS && this.#sharing.pauses(cell, cost))
+  }
+  /** The same for an actor that has not started, and whose first message is for a handler that has never run here. */
+  #runsAfterTrial(cell: Cell, cost: TurnCost): boolean {
+    if (cell.parent === undefined) return true
+    this.#isClockFresh = false
+    this.#sharing.tryElsewhere(cell, cost)
+    return pendingQueue(cell) !== undefined && !this.#sharing.pauses(cell, cost)
   }
   #prepareSlowTurn(): void {
     this.#isClockFresh = false

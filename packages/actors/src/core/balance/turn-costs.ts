@@ -15,6 +15,8 @@ export class TurnCost {
   /** The expected time of one turn; 0 while nothing is known. */
   ms = 0
   isKnown = false
+  /** Whether the handler's first turn has had its chance to run on another thread. */
+  hasHadTrial = false
   /** Whether a batch has ever left its actor with children. */
   spawns = false
   /** The value of `ms` that the other threads were told last. */

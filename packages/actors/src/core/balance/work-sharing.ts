@@ -3,7 +3,8 @@
 // ones between its batches, and above all before each turn that it expects to be long.
 //
 // Invariants: a thread plans again only when the moves of its last plan have ended. A move needs several answers from
-// its source, so long turns wait while one is under way, but for at most half of their own time. Short turns never wait.
+// its source, so long turns wait while one is under way, but for at most half of their own time. Turns that are known
+// to be short never wait.
 import type { Cell } from '../turns/cell.ts'
 import type { EagerMoves } from './eager-moves.ts'
 import { BASE_MOVE_MS } from './move-cost.ts'
@@ -31,6 +32,8 @@ const MIN_PLAN_INTERVAL_MS = 0.5
 const MAX_PLAN_INTERVAL_MS = 4
 const MAX_COOLDOWN_MS = 1_000
 const MAX_PAUSE_MS = 250
+/** How long children wait for a trial, which may need a module loaded. */
+const MAX_TRIAL_PAUSE_MS = 150
 /** How long a source waits for the other threads to confirm what a moved actor had sent. */
 const SETTLE_MS = 1
 /** An actor that ran this recently is likely to need its thread again during a long turn. */
@@ -58,6 +61,7 @@ export class WorkSharing {
   /** Moves and loads that are under way, and since when there have been any. */
   #pending = 0
   #pendingSince = 0
+  #isTrialPending = false
   /** The actors whose long turns wait for those. */
   readonly #paused = new Set<Cell>()
   #cancelPause: (() => void) | undefined = undefined
@@ -83,6 +87,21 @@ export class WorkSharing {
       this.#intervalMs = hasShared ? MIN_PLAN_INTERVAL_MS : Math.min(2 * this.#intervalMs, MAX_PLAN_INTERVAL_MS)
     }
     this.dueAt = scheduler.now + this.#intervalMs
+  }
+
+  /**
+   * Before the first turn of a handler, in a child that has not started. The turn may be long, and its siblings could not
+   * leave during it. So this child goes to an idle thread, and one sibling to each further one. One of them stays.
+   */
+  tryElsewhere(cell: Cell, cost: TurnCost): void {
+    if (cost.hasHadTrial || this.#pending > 0) return
+    const idle = idleThreads(this.#core)
+    const siblings = idle.length === 0 ? [] : this.#waiting().filter(other => isUnstartedSibling(other.cell, cell))
+    const children = [cell, ...siblings.map(sibling => sibling.cell)].slice(0, Math.min(idle.length, siblings.length))
+    for (const [index, child] of children.entries()) this.#give(child, undefined, LONG_TURN_MS, idle[index]!)
+    this.#isTrialPending = this.#pending > 0
+    // After a load the trial is still to come.
+    cost.hasHadTrial = this.#moving > 0 || !this.#isTrialPending
   }
 
   #waiting(): Waiting[] {
@@ -164,13 +183,16 @@ export class WorkSharing {
   async #track(work: Promise<void>): Promise<void> {
     if (this.#pending++ === 0) this.#pendingSince = this.#core.platform.now()
     await work
-    if (--this.#pending === 0) this.#resume()
+    if (--this.#pending > 0) return
+    this.#isTrialPending = false
+    this.#resume()
   }
 
-  /** Whether the long turn of an actor has to wait for moves. If so, the actor is queued again later. */
+  /** Whether a turn that is long, or may be, has to wait for moves. If so, the actor is queued again later. */
   pauses(cell: Cell, cost: TurnCost): boolean {
     if (this.#pending === 0 || cell.extra?.attention === true) return false
-    const leftMs = this.#pendingSince + Math.min(cost.ms / 2, MAX_PAUSE_MS) - this.#core.platform.now()
+    const pauseMs = !cost.isKnown && this.#isTrialPending ? MAX_TRIAL_PAUSE_MS : Math.min(cost.ms / 2, MAX_PAUSE_MS)
+    const leftMs = this.#pendingSince + pauseMs - this.#core.platform.now()
     if (leftMs <= 0) return false
     this.#paused.add(cell)
     this.#cancelPause ??= this.#core.later(leftMs, () => this.#resume())
@@ -184,6 +206,9 @@ export class WorkSharing {
   }
 }
 
+function isUnstartedSibling({ status, parent }: Cell, child: Cell): boolean {
+  return status === 'placed' && parent === child.parent
+}
 function isInLargeTree({ level }: Cell): boolean {
   return level !== undefined && level.tree.count > 0
 }
