@@ -81,7 +81,11 @@ export class ActorRef {
   /** Resolves when the way to the actor, and its mailbox, have room again; rejects when the actor has stopped. */
   ready(): Promise<void> {
     flush(this.owner)
-    return this.address.core.ready(this.address)
+    const { address } = this
+    const ready = (): Promise<void> => address.core.ready(address)
+    // What an owner that has just moved has told may still be held back, and in no mailbox yet.
+    const fence = fenceTo(this.owner, address)
+    return fence === undefined ? ready() : new Promise(done => fence.after(address, () => done(ready())))
   }
   /**
    * Moves the actor to a thread, within the deadline that an ask has; asked for by the actor itself, it begins after

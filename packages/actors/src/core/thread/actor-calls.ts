@@ -263,7 +263,7 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   async ready(address: Address): Promise<void> {
     for (;;) {
       const { cell, gone } = this.#look(address)
-      if (cell !== undefined || gone) return hasRoomAgain(address, cell)
+      if (gone || (cell !== undefined && this.#isDirect(address))) return hasRoomAgain(address, cell)
       if (this.core.closing) throw new SystemClosed('ready: the system is closed')
       try {
         // behind all that was sent before, so the reply says that it has been taken in
