@@ -15,8 +15,8 @@ import type { BalanceThread } from './thread.ts'
 import type { TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS } from './work-sharing.ts'
 
-/** A turn is short if it costs less than a message between threads; or, if it had to wake its thread, less than that. */
-const MAX_SHORT_TURN_MS = 0.002
+/** A turn this short is mostly the cost of messages between threads. So is a longer one that had to wake its thread. */
+const MAX_SHORT_TURN_MS = 0.005
 const MAX_WAKING_TURN_MS = 0.025
 /** Below this rate of messages from other threads, a thread leaves its actors to the rounds. */
 const MIN_MESSAGES_PER_MS = 2

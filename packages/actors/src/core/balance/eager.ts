@@ -28,7 +28,7 @@ const NO_TIME = -Infinity
 export type BalanceNotice =
   | readonly [kind: 'start']
   | readonly [kind: 'talks', protocol: number]
-  | readonly [kind: 'computes', protocol: number, method: number, ms: number]
+  | readonly [kind: 'cost', protocol: number, method: number, ms: number]
 
 /** Any notice starts eager balancing on a thread that has none yet. */
 export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void {
@@ -50,7 +50,7 @@ class EagerBalancer implements Balancer {
   readonly #moves: EagerMoves
   readonly #sharing: WorkSharing
   readonly #colocation: Colocation
-  /** The protocols whose actors last moved in order to talk. */
+  /** The protocols whose actors have moved in order to talk. */
   readonly #talking = new Set<number>()
   /** The thread that talking actors start on, when the last one did, and how many have. */
   readonly #group = { thread: 0, placedAt: NO_TIME, size: 0 }
@@ -63,21 +63,25 @@ class EagerBalancer implements Balancer {
   constructor(core: BalanceThread) {
     this.#core = core
     this.#moves = new EagerMoves(core)
-    this.#sharing = new WorkSharing(core, this.#costs, this.#moves, cost => this.#announceCost(cost))
+    this.#sharing = new WorkSharing(core, this.#costs, this.#moves, cost => this.#announceIfSlower(cost))
     this.#colocation = new Colocation(core, this.#costs, this.#moves, (...both) => this.#announceTalk(both))
   }
 
   run(cell: Cell): void {
+    const { scheduler } = this.#core
+    this.#serve(cell)
+    if (scheduler.ready === 0) this.#sharing.busySince = Infinity
+    else if (this.#sharing.busySince === Infinity) this.#sharing.busySince = scheduler.now
+  }
+  #serve(cell: Cell): void {
     const { scheduler, closing } = this.#core
-    const sharing = this.#sharing
     const isWaitedFor = scheduler.ready > 0
-    sharing.congestedSince = isWaitedFor ? Math.min(sharing.congestedSince, scheduler.now) : Infinity
     const queue = pendingQueue(cell)
     if (queue === undefined || closing) return this.#runUnmeasured(cell)
     const cost = this.#costs.ofNext(cell, queue)
     if (!cost.isKnown && cell.status === 'placed' && !this.#runsAfterTrial(cell, cost)) return
     const isSlow = cost.ms >= MIN_SLOW_TURN_MS || !cost.isKnown
-    const needsPlan = cost.ms >= LONG_TURN_MS || (isWaitedFor && scheduler.now >= sharing.dueAt)
+    const needsPlan = cost.ms >= LONG_TURN_MS || (isWaitedFor && scheduler.now >= this.#sharing.dueAt)
     if (needsPlan && !this.#runsAfterPlan(cell, cost)) return
     if (isSlow) this.#prepareSlowTurn()
     const sender = this.#colocation.observe(cell, queue, cost)
@@ -122,6 +126,7 @@ class EagerBalancer implements Balancer {
     const turns = (cell.turns - turnsBefore) | 0
     if (turns === 0) return
     cost.record((endedAt - startedAt) / turns + (platform.turnTime ?? 0))
+    this.#announceIfFaster(cost)
     cost.spawns ||= cell.extra?.firstChild !== undefined
   }
 
@@ -131,7 +136,7 @@ class EagerBalancer implements Balancer {
 
   place({ number }: Protocol): number {
     const { platform } = this.#core
-    if (!this.#talking.has(number)) return platform.place()
+    if (!this.#talking.has(number) || this.#costs.longest(number) >= LONG_TURN_MS) return platform.place()
     const group = this.#group
     const now = platform.now()
     const isOpen = now - group.placedAt <= MAX_SPAWN_GAP_MS && group.size < MAX_ACTORS_PLACED_TOGETHER
@@ -150,8 +155,7 @@ class EagerBalancer implements Balancer {
         return
       case 'talks':
         return void this.#talking.add(notice[1])
-      case 'computes':
-        this.#talking.delete(notice[1])
+      case 'cost':
         return this.#costs.of(notice[1], notice[2]).adopt(notice[3])
       default:
         return assertNever(notice)
@@ -162,8 +166,15 @@ class EagerBalancer implements Balancer {
       if (!this.#talking.has(protocol.number)) announce(this.#core, ['talks', protocol.number])
     }
   }
-  #announceCost({ protocol, method, ms, announcedMs }: TurnCost): void {
-    const isNews = ms > announcedMs * COST_CHANGE_FACTOR || this.#talking.has(protocol)
-    if (isNews) announce(this.#core, ['computes', protocol, method, ms])
+  #announceIfSlower(cost: TurnCost): void {
+    if (cost.ms >= MIN_SLOW_TURN_MS && cost.ms > cost.announcedMs * COST_CHANGE_FACTOR) this.#announceCost(cost)
+  }
+  /** A thread that gives all turns of a handler away would never find out by itself that they have become short. */
+  #announceIfFaster(cost: TurnCost): void {
+    if (cost.announcedMs >= MIN_SLOW_TURN_MS && cost.ms * COST_CHANGE_FACTOR < cost.announcedMs)
+      this.#announceCost(cost)
+  }
+  #announceCost({ protocol, method, ms }: TurnCost): void {
+    announce(this.#core, ['cost', protocol, method, ms])
   }
 }

@@ -19,6 +19,12 @@ test('a very long turn counts at once, and so does a short one after it', () => 
   expect(estimateAfter(50, 0.001)).toBe(0.001)
 })
 
+test('after many short turns it takes two very long ones', () => {
+  const short = new Array<number>(100).fill(0.001)
+  expect(estimateAfter(...short, 50)).toBe(0.001)
+  expect(estimateAfter(...short, 50, 60)).toBe(60)
+})
+
 test('the longest turn of a protocol is that of any of its handlers', () => {
   const costs = new TurnCosts()
   costs.of(1, 2).adopt(5)

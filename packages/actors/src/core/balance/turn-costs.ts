@@ -1,13 +1,16 @@
 // How long a turn of each handler takes, as one thread has measured it or has been told.
 //
 // Invariant: one slow batch does not make a handler count as slow, because garbage collection or the operating system
-// can interrupt any turn. The estimate is the smaller of the last two samples, unless the last one is very long.
+// can interrupt any turn. The estimate is the smaller of the last two samples, unless the last one is very long and
+// little else is known.
 import type { Cell } from '../turns/cell.ts'
 import type { Mailbox } from '../turns/mailbox.ts'
 import { METHOD_SHIFT } from '../frames/message.ts'
 
 /** A turn of this length counts at once: to wait for a second one would waste more than a needless move does. */
 const MIN_CERTAIN_TURN_MS = 10
+/** After this many samples in a row that were not so long, a long one is more likely to be an interruption. */
+const MAX_SAMPLES_TO_OVERRULE = 64
 
 export class TurnCost {
   readonly protocol: number
@@ -22,6 +25,7 @@ export class TurnCost {
   /** The value of `ms` that the other threads were told last. */
   announcedMs = 0
   #lastSampleMs = 0
+  #shorterSamples = 0
 
   constructor(protocol: number, method: number) {
     this.protocol = protocol
@@ -29,7 +33,10 @@ export class TurnCost {
   }
 
   record(sampleMs: number): void {
-    this.ms = sampleMs >= MIN_CERTAIN_TURN_MS ? sampleMs : Math.min(sampleMs, this.#lastSampleMs)
+    const isVeryLong = sampleMs >= MIN_CERTAIN_TURN_MS
+    const isCertain = isVeryLong && this.#shorterSamples < MAX_SAMPLES_TO_OVERRULE
+    this.ms = isCertain ? sampleMs : Math.min(sampleMs, this.#lastSampleMs)
+    this.#shorterSamples = isVeryLong ? 0 : Math.min(this.#shorterSamples + 1, MAX_SAMPLES_TO_OVERRULE)
     this.#lastSampleMs = sampleMs
     this.isKnown = true
   }

@@ -12,12 +12,12 @@ import type { BalanceThread } from './thread.ts'
 import { pendingQueue, type TurnCost, type TurnCosts } from './turn-costs.ts'
 
 /** A shorter turn gains nothing on another thread, because its messages would then cross threads. */
-const MIN_SHARED_TURN_MS = 0.004
+const MIN_SHARED_TURN_MS = 0.01
 /** A turn of this length delays the other actors of its thread noticeably. */
 export const LONG_TURN_MS = 4
-/** A thread keeps a short burst: it shares only if this much work waits, or if actors have waited for this long. */
+/** A thread keeps a short burst: it shares only if this much work waits, or if it has been busy for this long. */
 const MIN_BACKLOG_MS = 2
-const MIN_CONGESTED_MS = 4
+const MIN_BUSY_MS = 4
 /** An actor with a larger part of all waiting work would only leave this thread idle instead. */
 const MAX_PART_OF_BACKLOG = 0.9
 /** An actor is expected to get as many turns again as it has had, up to this many. */
@@ -54,8 +54,8 @@ export class WorkSharing {
   readonly #onShared: (cost: TurnCost) => void
   /** When the next plan is due. A long turn gets one in any case. */
   dueAt = 0
-  /** Since when each batch has begun with other actors waiting; Infinity if the last one did not. */
-  congestedSince = Infinity
+  /** Since when the run queue has not been empty; Infinity if the last batch has left it so. */
+  busySince = Infinity
   #intervalMs = MIN_PLAN_INTERVAL_MS
   #moving = 0
   /** Moves and loads that are under way, and since when there have been any. */
@@ -120,7 +120,7 @@ export class WorkSharing {
   /** Gives each idle thread an equal share of the waiting work. The actors that would wait longest go first. */
   #shareBacklog(current: Waiting, waiting: readonly Waiting[], idle: readonly number[]): boolean {
     const totalMs = waiting.reduce((sum, { workMs }) => sum + workMs, current.workMs)
-    if (totalMs < MIN_BACKLOG_MS && this.#core.scheduler.now - this.congestedSince < MIN_CONGESTED_MS) return false
+    if (totalMs < MIN_BACKLOG_MS && this.#core.scheduler.now - this.busySince < MIN_BUSY_MS) return false
     const shareMs = totalMs / (idle.length + 1)
     const candidates = waiting.filter(({ cost }) => cost.ms >= MIN_SHARED_TURN_MS)
     let hasShared = false
