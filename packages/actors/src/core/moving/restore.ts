@@ -42,7 +42,7 @@ function unpacked(cell: Cell, loaded: Loaded, known: Protocol, rest: readonly un
   cell.parent = parent?.address // before the state, as only a child notes the late replies in it
   takeState(cell, known, cell.core.platform.codec.decode(state.bytes, state.start, state.end, cell))
   cell.pinned = pinned
-  cell.turns = turns!
+  cell.turns = turns! | 0
   cell.init = init
   const { more } = cell
   more.lives = lives!

@@ -106,7 +106,7 @@ function restOf(cell: Cell, to: number): unknown[] {
   const rest: Rest = [
     near ? composed : farBehavior(from, loaded!.protocol),
     near ? loaded!.protocol.number : undefined,
-    turns,
+    turns >>> 0, // other nodes take no negative number here
     extra?.lives ?? 0,
     extra?.timersMade ?? 0,
     pinned,
