@@ -238,7 +238,8 @@ describe('a ring that was spawned over two threads', () => {
             await links[0]!.ask.start(100 * SIZE)
             expect(moved.length).toBe(moves)
             for (const one of links) expect(await one.ask.passed()).toBe(300)
-            expect(new Set((await ring(sim)).map(homeOf)).size).toBe(1)
+            await sim.sleep(50)
+            expect((await ring(sim)).map(homeOf)).toEqual(places)
           },
           system(0.1, { threads: 2 }),
         )

@@ -53,18 +53,18 @@ export class Colocation {
   readonly #core: BalanceThread
   readonly #costs: TurnCosts
   readonly #moves: EagerMoves
-  readonly #onJoined: (actor: Address, sender: Address) => void
+  readonly #onJoined: (actors: readonly Address[], thread: number) => void
   readonly #tallies = new WeakMap<Cell, Tally>()
   #remoteMessages = 0
   /** The time at which the moves so far would have been made, one for each interval. */
   #budgetUsedUntil = -Infinity
 
-  /** `onJoined` gets each actor that is about to move, and the sender that it follows. */
+  /** `onJoined` gets each actor that is about to move with the sender that it follows, and the sender's thread. */
   constructor(
     core: BalanceThread,
     costs: TurnCosts,
     moves: EagerMoves,
-    onJoined: (actor: Address, sender: Address) => void,
+    onJoined: (actors: readonly Address[], thread: number) => void,
   ) {
     this.#core = core
     this.#costs = costs
@@ -118,7 +118,7 @@ export class Colocation {
     // Beside a sender that has long turns, the actor would wait for those.
     if (this.#costs.longest(sender.protocol.number) >= LONG_TURN_MS) return
     if (moves.isCoolingDown(cell, MAX_COOLDOWN_MS) || !moves.allows(cell, GAIN_MS)) return
-    this.#onJoined(cell.address, sender)
+    this.#onJoined([cell.address, sender], to)
     if (moves.load(cell, to) !== undefined) return
     this.#budgetUsedUntil = budgetUsedUntil
     void moves.move(cell, to)

@@ -27,7 +27,7 @@ const NO_TIME = -Infinity
 /** What the threads of a process tell each other. Protocols and methods go by their numbers. */
 export type BalanceNotice =
   | readonly [kind: 'start']
-  | readonly [kind: 'talks', protocol: number]
+  | readonly [kind: 'talks', protocol: number, thread: number]
   | readonly [kind: 'cost', protocol: number, method: number, ms: number]
 
 /** Any notice starts eager balancing on a thread that has none yet. */
@@ -64,7 +64,7 @@ class EagerBalancer implements Balancer {
     this.#core = core
     this.#moves = new EagerMoves(core)
     this.#sharing = new WorkSharing(core, this.#costs, this.#moves, cost => this.#announceIfSlower(cost))
-    this.#colocation = new Colocation(core, this.#costs, this.#moves, (...both) => this.#announceTalk(both))
+    this.#colocation = new Colocation(core, this.#costs, this.#moves, (actors, to) => this.#announceTalk(actors, to))
   }
 
   run(cell: Cell): void {
@@ -139,8 +139,11 @@ class EagerBalancer implements Balancer {
     if (!this.#talking.has(number) || this.#costs.longest(number) >= LONG_TURN_MS) return platform.place()
     const group = this.#group
     const now = platform.now()
-    const isOpen = now - group.placedAt <= MAX_SPAWN_GAP_MS && group.size < MAX_ACTORS_PLACED_TOGETHER
-    if (!isOpen || (platform.threadStatus?.(group.thread) ?? 'unavailable') === 'unavailable') {
+    const status = platform.threadStatus?.(group.thread) ?? 'unavailable'
+    const isNewGroup = now - group.placedAt > MAX_SPAWN_GAP_MS
+    if (isNewGroup) group.size = 0
+    // An idle thread takes the next group as well, because it has loaded and optimized their code.
+    if (status === 'unavailable' || (isNewGroup && status === 'busy') || group.size >= MAX_ACTORS_PLACED_TOGETHER) {
       group.thread = platform.place()
       group.size = 0
     }
@@ -154,6 +157,7 @@ class EagerBalancer implements Balancer {
       case 'start':
         return
       case 'talks':
+        this.#group.thread = notice[2]
         return void this.#talking.add(notice[1])
       case 'cost':
         return this.#costs.of(notice[1], notice[2]).adopt(notice[3])
@@ -161,9 +165,9 @@ class EagerBalancer implements Balancer {
         return assertNever(notice)
     }
   }
-  #announceTalk(actors: readonly Address[]): void {
+  #announceTalk(actors: readonly Address[], thread: number): void {
     for (const { protocol } of actors) {
-      if (!this.#talking.has(protocol.number)) announce(this.#core, ['talks', protocol.number])
+      if (!this.#talking.has(protocol.number)) announce(this.#core, ['talks', protocol.number, thread])
     }
   }
   #announceIfSlower(cost: TurnCost): void {
