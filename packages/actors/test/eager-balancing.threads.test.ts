@@ -30,19 +30,24 @@ test('an actor with a long turn leaves the thread of a pinned one', { timeout: T
   ).toBe(true)
 })
 
-test('a ring comes together, and loses no token', { timeout: TIMEOUT_MS }, async () => {
-  const spawns = [1, 2, 1, 2].map(on => system.spawn(link, undefined, { on: thread(on), pinned: false }))
-  const ring: Ref<typeof link>[] = await Promise.all(spawns)
-  await Promise.all(ring.map((one, index) => one.ask.precede(ring[(index + 1) % ring.length]!)))
-  let laps = 0
-  const isTogether = await happens(async () => {
-    await ring[0]!.ask.start(100 * ring.length)
-    laps += 100
-    return distinct(await Promise.all(ring.map(one => one.ask.thread()))) === 1
-  })
-  expect(isTogether).toBe(true)
-  expect(await Promise.all(ring.map(one => one.ask.passed()))).toEqual(ring.map(() => laps))
-})
+test(
+  'a ring comes together, also after a long turn at its start, and loses no token',
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const spawns = [1, 2, 1, 2].map(on => system.spawn(link, undefined, { on: thread(on), pinned: false }))
+    const ring: Ref<typeof link>[] = await Promise.all(spawns)
+    await Promise.all(ring.map((one, index) => one.ask.precede(ring[(index + 1) % ring.length]!)))
+    await Promise.all(ring.map(one => one.ask.prepare(12)))
+    let laps = 0
+    const isTogether = await happens(async () => {
+      await ring[0]!.ask.start(100 * ring.length)
+      laps += 100
+      return distinct(await Promise.all(ring.map(one => one.ask.thread()))) === 1
+    })
+    expect(isTogether).toBe(true)
+    expect(await Promise.all(ring.map(one => one.ask.passed()))).toEqual(ring.map(() => laps))
+  },
+)
 
 test('a pool has members on both threads, and its ref works on each', { timeout: TIMEOUT_MS }, async () => {
   const office = await system.spawn(pool(clerk, { strategy: 'roundRobin' }), 'post')

@@ -17,7 +17,7 @@ import { LONG_TURN_MS } from './work-sharing.ts'
 
 /** A turn this short is mostly the cost of messages between threads. So is a longer one that had to wake its thread. */
 const MAX_SHORT_TURN_MS = 0.005
-const MAX_WAKING_TURN_MS = 0.025
+const MAX_WAKING_TURN_MS = 0.05
 /** Below this rate of messages from other threads, a thread leaves its actors to the rounds. */
 const MIN_MESSAGES_PER_MS = 2
 /** An actor's tally starts again after this time. */
@@ -116,7 +116,7 @@ export class Colocation {
     if (budgetUsedUntil > scheduler.now + MAX_MOVES_IN_BURST * MOVE_INTERVAL_MS) return
     if (to === platform.thread || (platform.threadStatus?.(to) ?? 'unavailable') === 'unavailable') return
     // Beside a sender that has long turns, the actor would wait for those.
-    if (this.#costs.longest(sender.protocol.number) >= LONG_TURN_MS) return
+    if (this.#costs.latestMs(sender.protocol.number) >= LONG_TURN_MS) return
     if (moves.isCoolingDown(cell, MAX_COOLDOWN_MS) || !moves.allows(cell, GAIN_MS)) return
     this.#onJoined([cell.address, sender], to)
     if (moves.load(cell, to) !== undefined) return

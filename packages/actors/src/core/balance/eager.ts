@@ -126,6 +126,7 @@ class EagerBalancer implements Balancer {
     const turns = (cell.turns - turnsBefore) | 0
     if (turns === 0) return
     cost.record((endedAt - startedAt) / turns + (platform.turnTime ?? 0))
+    this.#costs.setLatest(cost)
     this.#announceIfFaster(cost)
     cost.spawns ||= cell.extra?.firstChild !== undefined
   }
@@ -136,7 +137,7 @@ class EagerBalancer implements Balancer {
 
   place({ number }: Protocol): number {
     const { platform } = this.#core
-    if (!this.#talking.has(number) || this.#costs.longest(number) >= LONG_TURN_MS) return platform.place()
+    if (!this.#talking.has(number) || this.#costs.latestMs(number) >= LONG_TURN_MS) return platform.place()
     const group = this.#group
     const now = platform.now()
     const status = platform.threadStatus?.(group.thread) ?? 'unavailable'
@@ -159,8 +160,11 @@ class EagerBalancer implements Balancer {
       case 'talks':
         this.#group.thread = notice[2]
         return void this.#talking.add(notice[1])
-      case 'cost':
-        return this.#costs.of(notice[1], notice[2]).adopt(notice[3])
+      case 'cost': {
+        const cost = this.#costs.of(notice[1], notice[2])
+        cost.adopt(notice[3])
+        return this.#costs.setLatest(cost)
+      }
       default:
         return assertNever(notice)
     }

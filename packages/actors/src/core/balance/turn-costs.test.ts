@@ -25,9 +25,13 @@ test('after many short turns it takes two very long ones', () => {
   expect(estimateAfter(...short, 50, 60)).toBe(60)
 })
 
-test('the longest turn of a protocol is that of any of its handlers', () => {
+test('a protocol counts by the handler that was measured last', () => {
   const costs = new TurnCosts()
-  costs.of(1, 2).adopt(5)
-  costs.of(1, 40).adopt(7)
-  expect([costs.longest(1), costs.longest(2)]).toEqual([7, 0])
+  const [setUp, reply] = [costs.of(1, 2), costs.of(1, 40)]
+  setUp.adopt(50)
+  costs.setLatest(setUp)
+  expect([costs.latestMs(1), costs.latestMs(2)]).toEqual([50, 0])
+  reply.adopt(0.002)
+  costs.setLatest(reply)
+  expect(costs.latestMs(1)).toBe(0.002)
 })

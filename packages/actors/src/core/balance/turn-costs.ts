@@ -50,6 +50,7 @@ export class TurnCost {
 export class TurnCosts {
   /** By the numbers of protocol and method, which all threads share. */
   readonly #costs: (TurnCost | undefined)[][] = []
+  readonly #latest: (TurnCost | undefined)[] = []
 
   of(protocol: number, method: number): TurnCost {
     return ((this.#costs[protocol] ??= [])[method] ??= new TurnCost(protocol, method))
@@ -58,9 +59,13 @@ export class TurnCosts {
   ofNext(cell: Cell, queue: Mailbox): TurnCost {
     return this.of(cell.loaded!.protocol.number, queue.peek() >> METHOD_SHIFT)
   }
-  /** The longest expected turn of any handler of a protocol, in ms. */
-  longest(protocol: number): number {
-    return this.#costs[protocol]?.reduce((longest, cost) => Math.max(longest, cost?.ms ?? 0), 0) ?? 0
+  /** Notes that a handler has just been measured, here or on another thread. */
+  setLatest(cost: TurnCost): void {
+    this.#latest[cost.protocol] = cost
+  }
+  /** What the turns of a protocol take at present, in ms. A slow handler that ran only at the start does not count. */
+  latestMs(protocol: number): number {
+    return this.#latest[protocol]?.ms ?? 0
   }
 }
 
