@@ -234,3 +234,12 @@ test.each([0, 1, 2])('a node that restarts is admitted, though it cannot reach m
   fleet.world.run(5_000)
   expect(admitted.membership.quorumUntil(fleet.world.now + admitted.skew)).toBeGreaterThan(0)
 })
+
+test('what a member tells of itself reaches a member that it cannot reach', () => {
+  const fleet = running(1, 3)
+  const [one, other] = fleet.machines.map(({ node }) => node!) as [SimNode, SimNode]
+  fleet.world.cutBoth(one, other)
+  fleet.world.step(one, { kind: 'about', about: Uint8Array.of(7) })
+  fleet.world.run(1_000)
+  expect(other.membership.members().find(({ id }) => id === one.id)!.about).toEqual(Uint8Array.of(7))
+})

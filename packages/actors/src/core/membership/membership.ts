@@ -506,10 +506,20 @@ export class Membership {
   #newsFor(peer: Peer): { facts: Fact[]; version: number } {
     if (this.#tells(peer)) {
       const { facts, version } = this.#members.since(peer.told)
-      return { facts: this.#council.isMember(this.id) ? facts : facts.flatMap(fact => this.#vouchedFor(fact)), version }
+      if (!this.#council.isMember(this.id)) return { facts: facts.flatMap(fact => this.#vouchedFor(fact)), version }
+      return { facts: [...facts, ...this.#relayedTo(peer, facts)], version }
     }
     const areMembers = this.#council.isMember(this.id) && this.#council.isMember(peer.id)
     return this.#members.own(this.id, peer.told, areMembers && peer.at >= 0)
+  }
+  /**
+   * Where all vote, each member tells the others of itself. So a peer that does not hear one of them gets that one's news
+   * from here. `sent`: the facts that it gets anyway.
+   */
+  #relayedTo(peer: Peer, sent: readonly Fact[]): Fact[] {
+    if (this.#council.isLed || peer.ages.size === 0) return []
+    const heard = [...peer.ages.keys()].filter(id => this.#peers.get(id)?.connected === true)
+    return heard.flatMap(id => (sent.some(fact => fact.id === id) ? [] : (this.#members.get(id) ?? [])))
   }
   /**
    * What a node that is no member passes on: ends, and where the nodes are that it is connected with. Anything more could

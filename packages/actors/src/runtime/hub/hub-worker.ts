@@ -301,6 +301,7 @@ class HubThread {
       behaviors: this.#behaviors,
       zone: this.#settings.zone,
       ...(computes && { computes }),
+      isCutOff: this.#members?.checkCutOff() ?? false,
       ...(this.#carrier && { machine: hostname() }),
     }
   }

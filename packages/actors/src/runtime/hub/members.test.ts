@@ -1,7 +1,9 @@
 // Where members are, so that those who vote are not all on one machine; and what becomes of a link that is not wanted.
 import { expect, test } from 'vitest'
+import type { Member } from '../../core/membership/events.ts'
 import { nodeIdOf } from '../../core/membership/roster.ts'
-import { HubMembers, type MembersParts, packAbout, placesOf } from './members.ts'
+import { CutDetector } from './cut-detector.ts'
+import { type About, HubMembers, type MembersParts, packAbout, placesOf, seniorOf } from './members.ts'
 
 test.each([
   { addresses: ['tcp://db1.example:4000'], machine: undefined, on: 'db1.example' },
@@ -33,4 +35,20 @@ test('a node whose name turns out to be taken loses its connection, and may come
   )
   members.step({ kind: 'connected', id: nodeIdOf('a', 2) })
   expect(done).toEqual(['cut'])
+})
+
+test.each<[string, Partial<About>[], number]>([
+  ['the oldest node that reaches all', [{ isCutOff: true }, { isCutOff: true }, { isCutOff: false }], 2],
+  ['the oldest node that answers, if none does', [{ isCutOff: false, computes: true }, { isCutOff: true }], 1],
+  ['the oldest node, beside an earlier release', [{ isCutOff: true }, { isCutOff: false }, {}], 0],
+])('names are kept by %s', (_, abouts, keeper) => {
+  const members = abouts.map((about, seniority) => {
+    return { seniority, about: packAbout({ threads: [], behaviors: [], zone: '', ...about }) } as Member
+  })
+  expect(seniorOf(members)).toBe(members[keeper])
+})
+test('a node is cut off once it has had no connection to one and the same member for 4 s', () => {
+  const cuts = new CutDetector()
+  const checks = [cuts.check(['b'], 0), cuts.check(['c'], 4_000), cuts.check(['c'], 8_000), cuts.check([], 8_500)]
+  expect(checks).toEqual([false, false, true, false])
 })

@@ -25,6 +25,7 @@ import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { assertNever } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
 import type { Codec } from '../codec/codec.ts'
+import { CutDetector } from './cut-detector.ts'
 import type { KnownNodes } from './known-nodes.ts'
 import type { VoteFile } from './vote-file.ts'
 import type { Hub } from './hub.ts'
@@ -41,6 +42,8 @@ export interface About {
   readonly zone: string
   /** Its first thread computes, and answers nobody. Nodes of the first release do not say so. */
   readonly computes?: boolean
+  /** It cannot reach some member (cut-detector.ts). Nodes of earlier releases leave this out. */
+  readonly isCutOff?: boolean
   /** Its machine, where its addresses do not tell that. Nodes of earlier releases do not say so. */
   readonly machine?: string
 }
@@ -72,6 +75,7 @@ export class HubMembers {
   readonly #parts: MembersParts
   readonly #membership: Membership
   readonly #scan = new WireScan(travelKinds)
+  readonly #cuts = new CutDetector()
   /** By node: what the threads here were told of it, and from what. */
   readonly #told = new Map<string, Told>()
   /** By what members tell of themselves. */
@@ -103,6 +107,14 @@ export class HubMembers {
     const effects = this.#membership.step(event, now)
     this.#parts.lease.renew(this.#membership.quorumUntil(now), now)
     for (const effect of effects) this.#do(effect)
+  }
+  /** Whether this node has had a quorum, but no connection to some member, for several seconds. */
+  checkCutOff(): boolean {
+    const now = this.#parts.now()
+    const members = this.#membership.quorumUntil(now) > now ? this.#membership.members() : []
+    const others = members.filter(({ id, seniority }) => seniority !== undefined && id !== this.#membership.id)
+    const unlinked = others.map(({ id }) => id).filter(id => this.#parts.links.get(id as never)?.attached !== true)
+    return this.#cuts.check(unlinked, now)
   }
   /** Whether this node may say that it has left. */
   get mayGo(): boolean {
@@ -309,11 +321,16 @@ export class HubMembers {
   }
 }
 
-/** The node that has been there longest, of those whose first thread can answer; where none can, of all. */
-function seniorOf(members: readonly Member[]): Member | undefined {
+/**
+ * The node that has been there longest, of those whose first thread can answer; where none can, of all. One that reaches
+ * all members comes first, unless a node of an earlier release is there, which would choose another one.
+ */
+export function seniorOf(members: readonly Member[]): Member | undefined {
   const admitted = members.filter(({ seniority }) => seniority !== undefined)
   const byAge = admitted.toSorted((one, two) => one.seniority! - two.seniority!)
-  return byAge.find(member => aboutOf(member).computes !== true) ?? byAge[0]
+  const answering = byAge.filter(member => aboutOf(member).computes !== true)
+  const allReport = byAge.every(member => aboutOf(member).isCutOff !== undefined)
+  return answering.find(member => allReport && aboutOf(member).isCutOff === false) ?? answering[0] ?? byAge[0]
 }
 const hasEnded = (state: string): boolean => state === 'down' || state === 'left'
 
@@ -367,7 +384,7 @@ const read = new WeakMap<Uint8Array, About>()
 function readAbout(about: Uint8Array): About {
   try {
     const told = JSON.parse(new TextDecoder().decode(about)) as Partial<About>
-    const { threads, behaviors, zone, computes, machine } = told
+    const { threads, behaviors, zone, computes, isCutOff, machine } = told
     const right =
       Array.isArray(threads) &&
       threads.length <= MOST_TOLD &&
@@ -383,6 +400,7 @@ function readAbout(about: Uint8Array): About {
         behaviors,
         zone,
         computes: computes === true,
+        ...(typeof isCutOff === 'boolean' && { isCutOff }),
         ...(typeof machine === 'string' && { machine }),
       }
   } catch {
