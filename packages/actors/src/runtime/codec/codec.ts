@@ -13,7 +13,6 @@ import type { Packed } from '../../core/platform.ts'
 import type { TravelKind } from '../../core/values/sendable.ts'
 import type { WireNames } from '../../core/values/wire-form.ts'
 import { Decoder } from './decoder.ts'
-import { fieldsOf } from './fields.ts'
 import { FlatRecords } from './flat-records.ts'
 import { Lowering } from './lower.ts'
 import { hasMarks, Raising } from './raise.ts'
@@ -74,9 +73,8 @@ export class Codec {
   /** Writes a flat record at `at`, and gives its end. Any other object is packed. Throws NotSendable. */
   packInto(value: object, target: Uint8Array, at: number): number | Packed {
     if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
-    const fields = fieldsOf(value)
-    const end = this.#flat.writeFields(fields, target, at)
-    return end >= 0 ? end : this.#encoder.tokens(this.#lowering.lower(value, fields))
+    const result = this.#flat.writeOrRead(value, target, at)
+    return typeof result === 'number' ? result : this.#encoder.tokens(this.#lowering.lower(value, result))
   }
 
   #primitive(value: unknown): boolean {

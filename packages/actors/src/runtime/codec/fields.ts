@@ -11,10 +11,26 @@ export function fieldsOf(object: object): Fields {
   const fields: unknown[] = []
   for (const key in object) {
     const value = (object as Record<string, unknown>)[key]
-    // Methods that somebody added to Object.prototype are not the value's.
-    if (typeof value !== 'function' || Object.hasOwn(object, key)) fields.push(key, value)
+    if (belongsTo(object, key, value)) fields.push(key, value)
   }
   return fields
+}
+
+/** The same into the start of a list that is used again. Gives how much of it the fields take. */
+export function readFields(object: object, list: unknown[]): number {
+  let length = 0
+  for (const key in object) {
+    const value = (object as Record<string, unknown>)[key]
+    if (!belongsTo(object, key, value)) continue
+    list[length++] = key
+    list[length++] = value
+  }
+  return length
+}
+
+/** Methods that somebody added to Object.prototype are not the value's. */
+function belongsTo(object: object, key: string, value: unknown): boolean {
+  return typeof value !== 'function' || Object.hasOwn(object, key)
 }
 
 /** Whether a map or a record can carry this key. */

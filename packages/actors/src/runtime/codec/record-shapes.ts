@@ -58,10 +58,10 @@ export class RecordShapes {
     return this.#keys[shape]!
   }
 
-  /** The number of the shape that these fields have, or -1. */
-  find(fields: Fields): number {
-    const shape = this.#lookUp(fields)
-    return shape < 0 && this.#readTable() ? this.#lookUp(fields) : shape
+  /** The number of the shape that these fields have, up to `length`; or -1. */
+  find(fields: Fields, length = fields.length): number {
+    const shape = this.#lookUp(fields, length)
+    return shape < 0 && this.#readTable() ? this.#lookUp(fields, length) : shape
   }
 
   /** The same, but a shape that has recurred often enough gets a number. */
@@ -78,9 +78,9 @@ export class RecordShapes {
     return this.find(fields)
   }
 
-  #lookUp(fields: Fields): number {
+  #lookUp(fields: Fields, length: number): number {
     let node = this.#root
-    for (let i = 0; i < fields.length; i += 2) {
+    for (let i = 0; i < length; i += 2) {
       const key = fields[i] as string
       if (node.lastKey !== key) {
         const child = node.children?.get(key)
