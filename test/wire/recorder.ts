@@ -77,7 +77,7 @@ registerHooks({
 })
 
 // Not awaited: the codec imports this file in place of msgpackr, so each would wait for the other.
-void import('../../packages/actors/src/runtime/codec/wire-codec.ts').then(({ WireCodec: { prototype } }) => {
+void import('../../packages/actors/test/fixtures/wire-codec.ts').then(({ WireCodec: { prototype } }) => {
   const pack = Reflect.get(prototype, 'pack')
   prototype.pack = function (value) {
     const packed = pack.call(this, value)
