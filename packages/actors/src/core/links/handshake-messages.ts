@@ -1,5 +1,4 @@
 // The messages of a handshake: 256 bytes each, fields at fixed places, nothing of variable length, no msgpack.
-//
 //     0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
 //     HELLO     16 incarnation (8) | 24 that of who is asked for (8) | 32 nonce (32) | 64 cluster (64) | 128 name (64) | 192 name asked for (64)
 //     PROOF     16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 release (8), of a dialer whose acceptor has said its own
