@@ -32,7 +32,7 @@ export async function open(system: Simulation, kind: Kind): Promise<Use> {
     }
     case 'available': {
       const group = await system.spawn(sharded(available(votes, { durable: false }), { shards: 8 }))
-      return () => Promise.all(KEYS.slice(0, 3).map(key => group.at(key).ask.add(1)))
+      return () => Promise.all(KEYS.map(key => group.at(key).ask.add(1)))
     }
     case 'replicated': {
       const group = await system.spawn(replicated(tally, { replicas: 3, durable: false }))

@@ -102,6 +102,31 @@ test('an actor that has been revived moves to another node', async () => {
   })
 })
 
+test('an actor that was watched on its way to a node that is then lost reports its end', async () => {
+  await forSeeds(
+    async cluster => {
+      const b = cluster.system('b')
+      const [traveller, watcher] = [await b.spawn(recorder), await b.spawn(recorder)]
+      await traveller.move(node('a'))
+      await traveller.move(node('b'))
+      await b.sleep(100)
+      const moved = traveller.move(node('a')).catch(() => {})
+      const address = (traveller as unknown as { address: { route?: { phase: string } } }).address
+      while (address.route?.phase !== 'given') await b.sleep(0.01)
+      cluster.block('a')
+      await watcher.ask.watch(traveller)
+      await b.sleep(100)
+      cluster.kill('a')
+      await moved
+      await b.sleep(500)
+      await traveller.stop()
+      await b.sleep(100)
+      expect(await watcher.ask.ends()).toEqual([traveller.id])
+    },
+    { nodes: 2, threads: 0 },
+  )
+})
+
 test('an actor moves on and on, and what it tells a blocked main thread keeps its order', async () => {
   await forSeeds(async cluster => {
     const c = cluster.system('c')

@@ -167,6 +167,7 @@ export class CopyGroup implements CopyHost {
       reach: shard => this.#reach(shard),
       copyOf: shard => this.#copies.get(shard),
       hostAt: node => this.#peerAt(node)?.ref,
+      isLeaving: node => this.#sites.some(({ name, state }) => state === 'leaving' && nameOf(name) === node),
     }
     this.router = new Router(this.#scope, host, inner, this.actors)
     this.#members.set(this.node, true, zone)

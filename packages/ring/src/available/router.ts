@@ -26,6 +26,8 @@ export interface RouterHost {
   copyOf(shard: number): Copy<object> | undefined
   /** Undefined for a node that cannot be reached. */
   hostAt(node: string): Ref<RoutedCalls> | undefined
+  /** Whether another node is leaving the cluster, so that its host is about to stop. */
+  isLeaving(node: string): boolean
 }
 /** A call that may be made again, and is on its way to another node. */
 interface Call {
@@ -78,10 +80,12 @@ export class Router {
   #choose(shard: number): string {
     const { nodes, owners } = this.#host.reach(shard)
     const able = nodes.slice(0, Math.max(1, owners))
-    const [first] = able as [string]
+    const first = able.find(node => !this.#host.isLeaving(node)) ?? able[0]!
     const now = this.#ways.get(shard)
     // who owns nothing of it does not know who is behind: whom it asks does
     if (now === first || this.#host.copyOf(shard) === undefined) return this.#go(shard, first)
+    // The next owner knows sooner than this node when it has caught up, and passes messages on until then.
+    if (now !== undefined && first !== this.#host.node && this.#host.isLeaving(now)) return this.#go(shard, first)
     if (now === undefined || !able.includes(now)) {
       const all = able.map(node => this.#seenAt(node, shard))
       const best = able.find((_, at) => all.every(seen => covers(all[at]!, seen)))
@@ -99,7 +103,8 @@ export class Router {
   #where(key: string, method: string): string {
     if (this.#host.settings.copies === Infinity && this.#rules(method)?.readonly === true) return this.#host.node
     const shard = slotOf(key, this.#host.settings.shards)
-    return this.#ways.get(shard) ?? this.#choose(shard)
+    const isSwitching = this.#next.size > 0 && this.#next.has(shard)
+    return (isSwitching ? undefined : this.#ways.get(shard)) ?? this.#choose(shard)
   }
   #rules(method: string): HandlerRules | undefined {
     return (this.#inner as { options?: Record<string, HandlerRules> }).options?.[method]

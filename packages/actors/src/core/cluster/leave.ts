@@ -17,6 +17,8 @@ import type { ClusterThread } from './thread.ts'
 
 /** How long a thread has to agree to be the heir before the next one is asked as well. */
 const HEIR_TIMEOUT_MS = 500
+/** How long the actors that cannot move go on after a leave has begun, so that other nodes stop sending to them. */
+const NOTICE_MS = 300
 
 /** The result of `drain` and `leave`. */
 export interface Drained {
@@ -51,16 +53,23 @@ export async function drainNode(
  * have not answered.
  */
 export async function leaveNode(core: ClusterThread, threads: readonly number[], until: number): Promise<Drained> {
+  const noticeEnd = core.platform.now() + NOTICE_MS
   const first = await drainNode(core, threads, until)
   const { moved, left } = await drainNode(core, threads, until, true)
   if (left.length > 0) await stopHookedActors(core, threads)
-  await retire(core, threads, until)
+  await retire(core, threads, until, noticeEnd)
   return { moved: first.moved + moved, left }
 }
-async function retire(core: ClusterThread, threads: readonly number[], until: number): Promise<void> {
+async function retire(
+  core: ClusterThread,
+  threads: readonly number[],
+  until: number,
+  noticeEnd: number,
+): Promise<void> {
   const { calls, retirements, platform } = core
   const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
-  await Promise.all([retirements.empty(until), ...threads.map(thread => calls.ask(thread, 'empty', [until]))])
+  const emptied = threads.map(thread => calls.ask(thread, 'empty', [until, noticeEnd]))
+  await Promise.all([retirements.empty(until, noticeEnd), ...emptied])
   const heir = await before(core, stepEnd(), findHeir(core, [platform.thread, ...threads]))
   if (heir === undefined || heir === NOBODY) return
   const partedBy = stepEnd()

@@ -124,11 +124,13 @@ export class Retirements {
 
   /**
    * Ends what still lives here: guests, what belongs to this node, and last gateways, as what the others have sent goes
-   * by them. After `until`, other threads are not waited for.
+   * by them. What belongs to this node serves until `noticeEnd`. After `until`, nothing is waited for.
    */
-  async empty(until: number): Promise<void> {
+  async empty(until: number, noticeEnd: number): Promise<void> {
     const { directory, groups, handoffs, platform } = this.#core
-    while (this.isHeir && platform.now() < until) await this.#core.sleep(PAUSE)
+    const hasResidents = [...directory].some(({ extra }) => extra?.resident === true)
+    const mustStay = (): boolean => this.isHeir || (hasResidents && platform.now() < noticeEnd)
+    while (mustStay() && platform.now() < until) await this.#core.sleep(PAUSE)
     const patience = platform.now() + GRACE
     const settledBy = Math.max(until, platform.now() + MIN_STEP_MS)
     for (;;) {

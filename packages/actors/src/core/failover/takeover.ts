@@ -132,12 +132,25 @@ export class Takeover {
 
   /** A thread was lost; all that it had sent has been taken in, and what it had not read has come back. */
   lost(thread: number): void {
-    this.#waitingFor(thread)
+    this.#waitingFor(thread).dependents.push(this.#watchersOfReturning())
     for (const route of [...this.#core.routes.all()]) {
       route.lost(thread)
       route.fenceAgain()
     }
     this.#revival.lost(thread)
+  }
+
+  /** A move to the lost thread is taken back. A watch that was sent after the actor is lost, so it is made again. */
+  #watchersOfReturning(): Dependents {
+    const { directory, routes } = this.#core
+    const dependents: Dependents = { watches: [], unsure: [], parentless: [], children: [] }
+    for (const cell of directory) {
+      for (const { address } of cell.extra?.watching?.values() ?? []) {
+        const route = routeOf(routes.of(address))
+        if (route?.phase === 'given' || route?.resident === true) dependents.unsure.push([cell, address])
+      }
+    }
+    return dependents
   }
 
   /** It is known who inherits from a lost thread. */

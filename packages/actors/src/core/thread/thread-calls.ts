@@ -67,7 +67,7 @@ export const threadCalls = {
   /** Moves all actors to other nodes that can be moved. */
   drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
   /** Ends what is left on it. */
-  empty: byNode((core, [until]: [number]) => core.retirements.empty(until)),
+  empty: byNode((core, [until, noticeEnd]: [number, number]) => core.retirements.empty(until, noticeEnd)),
   /** Resolves when no other node needs this thread. */
   retire: byNode((core, [heir, until]: [number, number]) => core.retirements.retire(heir, until)),
   /**

@@ -35,6 +35,8 @@ const EXPELLED = 60
 const UNKNOWN = 1_000
 /** ms that actors have to leave a node, as by default. */
 const LEAVE_WITHIN = 30_000
+/** How long a node that has left waits for others to confirm what it sent last, as a real hub does. */
+const LINGER_MS = 500
 
 export class SimCluster {
   readonly course: Course
@@ -226,7 +228,9 @@ export class SimCluster {
     const [{ core }] = threads as [SimThread]
     const others = threads.flatMap(({ thread, gone }) => (gone || thread === 0 ? [] : [thread]))
     const drained = await leaveNode(core, others, core.platform.now() + within)
-    while (node.life === 'leaving' && node.hub.hub.pending) await this.course.after(1, undefined)
+    const lingerEnd = this.course.now + LINGER_MS
+    while (node.life === 'leaving' && node.hub.hub.pending && this.course.now < lingerEnd)
+      await this.course.after(1, undefined)
     if (node.life !== 'leaving') return drained
     node.life = 'expelled'
     this.#lead()
