@@ -125,3 +125,7 @@ test('a name has one live owner, or none', { timeout: 600_000 }, async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
     expect.soft(await run(seed), `seed ${seed}`).toEqual([])
 })
+
+test('a claim that reaches the main thread twice gets one verdict: seed 26', async () => {
+  expect(await run(26)).toEqual([])
+})

@@ -26,6 +26,7 @@ interface LocalName {
   readonly address: Address
   /** False while its first claim is under way. */
   isGranted: boolean
+  firstClaim?: Promise<void>
   /** Set while its thread is lost: the thread that may revive it. */
   heir?: number | undefined
 }
@@ -157,11 +158,18 @@ export class Names {
 
   // ── on the main thread, for its process ───────────────────────────────────────────────────────────────────────
 
+  /** A host thread may ask twice: by way of its main thread, and as the registry once that is here. */
   async #claimNew(name: string, address: Address): Promise<void> {
+    const known = this.#local.get(address.id)
+    if (known !== undefined) return known.firstClaim
     const holder = this.#localByKey.get(keyOf(name, address))
     if (holder !== undefined && !holder.equals(address)) throw nameTaken(name, holder)
     const local: LocalName = { name, address, isGranted: false }
     this.#local.set(address.id, local)
+    await (local.firstClaim = this.#claimFirst(local))
+  }
+  async #claimFirst(local: LocalName): Promise<void> {
+    const { name, address } = local
     const isWanted = (): boolean => this.#local.get(address.id) === local
     try {
       await this.#client.call(this.#claimCall(name, address, true, isWanted))

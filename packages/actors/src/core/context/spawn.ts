@@ -102,7 +102,7 @@ export class Spawning {
     }
     // The usual case costs no promise and no closure: a start that fails finds its parent by itself
     // (core/supervision/lifecycle.ts).
-    const child = this.#here(this.#check('spawn', behavior, options), init, parent.address, options, parent)
+    const child = this.#here(this.#check('spawn', behavior, options, parent), init, parent.address, options, parent)
     link(parent, child)
     return child.address
   }
@@ -185,9 +185,10 @@ export class Spawning {
     return started
   }
 
-  #check(call: Call, behavior: BehaviorValue, options: SpawnOptions): Loaded {
+  #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): Loaded {
     const core = this.#core
-    checkOpen(core, call)
+    // What belongs to a node serves until that has left, and needs children for it.
+    if (core.closing || parent?.extra?.resident !== true) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {
       throw new InvalidCall(notABehavior('spawn', behavior))
