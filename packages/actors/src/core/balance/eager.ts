@@ -159,6 +159,8 @@ class EagerBalancer implements Balancer {
         return
       case 'talks':
         this.#group.thread = notice[2]
+        // Turns that were measured while the actors were apart include the cost of their frames.
+        this.#costs.reset(notice[1])
         return void this.#talking.add(notice[1])
       case 'cost': {
         const cost = this.#costs.of(notice[1], notice[2])

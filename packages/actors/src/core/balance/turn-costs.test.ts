@@ -35,3 +35,10 @@ test('a protocol counts by the handler that was measured last', () => {
   costs.setLatest(reply)
   expect(costs.latestMs(1)).toBe(0.002)
 })
+
+test('a reset concerns the handlers of one protocol', () => {
+  const costs = new TurnCosts()
+  for (const protocol of [1, 2]) costs.of(protocol, 7).record(50)
+  costs.reset(1)
+  expect([costs.of(1, 7).ms, costs.of(2, 7).ms]).toEqual([0, 50])
+})

@@ -59,6 +59,10 @@ export class TurnCosts {
   ofNext(cell: Cell, queue: Mailbox): TurnCost {
     return this.of(cell.loaded!.protocol.number, queue.peek() >> METHOD_SHIFT)
   }
+  /** Takes all handlers of a protocol to be short, until they are measured again. */
+  reset(protocol: number): void {
+    this.#costs[protocol]?.forEach(cost => cost?.adopt(0))
+  }
   /** Notes that a handler has just been measured, here or on another thread. */
   setLatest(cost: TurnCost): void {
     this.#latest[cost.protocol] = cost
