@@ -4,7 +4,7 @@
 // Invariant: a marker with another lineage than the folder's is left over from an interrupted attempt, and means nothing.
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readIfPresent, readRecovery, replaceFile } from '../runtime/hub/recovery-record.ts'
+import { readIfPresent, readRecovery, replaceFile } from './recovery-record.ts'
 import { syncDirectory } from './node-disk.ts'
 
 const MARKER_FILE = 'recover'

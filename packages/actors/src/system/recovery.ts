@@ -13,7 +13,7 @@ import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
 import type { NodeSettings } from '../core/peers/node-settings.ts'
 import { markStore } from '../disk/pending-recovery.ts'
 import { findStores } from '../disk/store-image.ts'
-import { readRecovery, writeRecovery } from '../runtime/hub/recovery-record.ts'
+import { readRecovery, writeRecovery } from '../disk/recovery-record.ts'
 import type { NodeOptions } from './node-options.ts'
 
 const MAX_ID_LENGTH = 200

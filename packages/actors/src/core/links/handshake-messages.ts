@@ -1,8 +1,7 @@
 // The messages of a handshake: 256 bytes each, fields at fixed places, nothing of variable length, no msgpack.
 //     0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
 //     HELLO     16 incarnation (8) | 24 that of who is asked for (8) | 32 nonce (32) | 64 cluster (64) | 128 name (64) | 192 name asked for (64)
-//     PROOF     16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 release (8), of a dialer whose acceptor has said its own
-//               72 lineage (8), to a peer of release 9 or later
+//     PROOF     16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 release (8), of a dialer whose acceptor has said its own | 72 lineage (8), from release 9 on
 //     GO        16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
 //     REFUSE    16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
 // Words are in the machine's byte order: a peer of the other one reads another version. What is left is zero, and checked.

@@ -4,9 +4,10 @@
 //
 // Invariants: replacing this file is the one step that makes a recovery count. A folder without it has never been part of
 // a recovery.
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { InvalidCall } from '../../core/errors.ts'
+import { InvalidCall } from '../core/errors.ts'
+import { makeDirectory, syncDirectory } from './node-disk.ts'
 
 export const RECOVERY_FILE = 'recovery.json'
 const FORMAT = 1
@@ -31,7 +32,7 @@ export function readRecovery(dataDir: string): RecoveryRecord | undefined {
   throw new InvalidCall(`${path} cannot be read by this release of Troupe: copy it from another node of the cluster`)
 }
 export function writeRecovery(dataDir: string, record: RecoveryRecord): void {
-  mkdirSync(dataDir, { recursive: true })
+  makeDirectory(dataDir)
   replaceFile(join(dataDir, RECOVERY_FILE), `${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`)
 }
 
@@ -67,11 +68,5 @@ export function replaceFile(path: string, text: string): void {
     closeSync(fd)
   }
   renameSync(next, path)
-  if (process.platform === 'win32') return
-  const folder = openSync(dirname(path), 'r')
-  try {
-    fsyncSync(folder)
-  } finally {
-    closeSync(folder)
-  }
+  syncDirectory(dirname(path))
 }
