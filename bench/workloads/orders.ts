@@ -22,8 +22,9 @@ interface Line {
 }
 
 const CALLS_IN_FLIGHT = 64
-/** These calls run through more code than those with a number, so they get this many times the plan's time. */
-const TIME_FACTOR = 4
+/** These calls run through much more code than those with a number, so they get this many times the plan's times. */
+const WARMUP_FACTOR = 16
+const BUDGET_FACTOR = 4
 
 const cities = ['Lisbon', 'Göteborg', 'Toronto', 'Auckland', 'Nairobi']
 function orderOf(n: number): Order {
@@ -57,7 +58,7 @@ export function accept(order: Order): Order {
 /** µs a call, with 64 calls in flight. `place` gets each order with the number of its call. */
 export async function timeOrders(plan: Plan, place: (order: Order, call: number) => Promise<Order>): Promise<Figures> {
   let calls = 0
-  const longer = { ...plan, warmup: plan.warmup * TIME_FACTOR, budget: plan.budget * TIME_FACTOR }
+  const longer = { ...plan, warmup: plan.warmup * WARMUP_FACTOR, budget: plan.budget * BUDGET_FACTOR }
   const { rate } = await inFlight(longer, CALLS_IN_FLIGHT, async n => {
     const order = orders[calls % orders.length]!
     const reply = await place(order, calls++)
