@@ -95,22 +95,17 @@ export class Scheduler {
   enqueue(cell: Cell): void {
     if (cell.queued) return
     cell.queued = true
-    this.#ready++
-    this.#push(cell)
+    this.#queue.push(cell)
+    if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
   /** Queues a child for its start. In a large tree, deeper actors start before it. */
   enqueueChild(cell: Cell, parent: Cell): void {
     const level = (cell.level = levelBelow(parent))
     if (level === undefined || cell.queued || !level.tree.add(cell, level)) return this.enqueue(cell)
     cell.queued = true
-    this.#ready++
-    if (level.tree.queued) return
+    if (!level.tree.queued) this.#queue.push(level.tree)
     level.tree.queued = true
-    this.#push(level.tree)
-  }
-  #push(entry: Cell | SpawnTree): void {
-    this.#queue.push(entry)
-    if (this.#queue.count === 1 && !this.#running) this.#platform.wake()
+    if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
 
   /** Runs turns until none is ready or the clock says `until`; true when more are ready. */
@@ -124,8 +119,9 @@ export class Scheduler {
     try {
       while (queue.count > 0) {
         const entry = queue.shift()
-        if (entry instanceof SpawnTree) this.#serveTree(entry)
-        else this.#serve(entry)
+        // A check of the object's shape, where `instanceof` would walk its prototypes.
+        if ('address' in entry) this.#serve(entry)
+        else this.#serveTree(entry)
         if (this.now >= until) break
       }
     } finally {
