@@ -126,6 +126,9 @@ test('a name has one live owner, or none', { timeout: 600_000 }, async () => {
     expect.soft(await run(seed), `seed ${seed}`).toEqual([])
 })
 
-test('a claim that reaches the main thread twice gets one verdict: seed 26', async () => {
-  expect(await run(26)).toEqual([])
+test.each([
+  [26, 'a claim that reaches the main thread twice gets one verdict'],
+  [41, 'a late hand-over names an actor whose first node is lost'],
+])('seed %i: %s', async seed => {
+  expect(await run(seed)).toEqual([])
 })

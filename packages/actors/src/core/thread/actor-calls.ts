@@ -340,7 +340,11 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     this.#tell(child, 'parented', ref(parent))
   }
   named(address: Address, name: string): void {
-    this.#tell(address, 'named', name)
+    const { names, peers, routes } = this.core
+    // A call to a thread that nobody stands in for is dropped.
+    const isLost = this.#look(address).cell === undefined && peers.isForsaken(routes.placeOf(address))
+    if (isLost) void names.release(name, address)
+    else this.#tell(address, 'named', name)
   }
   childLost(parent: Address, child: Address): void {
     this.#tell(parent, 'childGone', ref(child))
