@@ -1,7 +1,7 @@
 // Errors, faults, dead letters and log lines about the actor of a key name that key, whatever hosts it.
 import { after, behavior, type Context, type Events, type Ref, select, type TroupeError } from '@troupe/actors'
 import type { Hosted } from '@troupe/actors/hosting'
-import { simulate } from '@troupe/actors/testing'
+import { simulate, simulateNodes } from '@troupe/actors/testing'
 import { replicated } from '@troupe/paxos'
 import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
@@ -16,6 +16,7 @@ const handlers = {
 }
 const customer = behavior(import.meta, { name: 'customer', state: () => mergeable({ visits: counter() }), handlers })
 const plainCustomer = behavior(import.meta, { name: 'plain customer', state: () => ({}), handlers })
+const visited = behavior(import.meta, { name: 'visited', state: () => 0, handlers: { visit: ctx => ++ctx.state } })
 const sleeper = behavior(import.meta, {
   name: 'sleeper',
   state: () => undefined,
@@ -53,6 +54,20 @@ test.each(Object.entries(hosts))('%s: log lines, faults, errors and dead letters
     expect(seen['log']).toEqual([KEY])
     expect(seen['fault']).toContain(KEY)
     for (const keys of Object.values(seen)) expect(keys.filter(key => key !== KEY)).toEqual([])
+  })
+})
+
+test('a key that moves with its shard', async () => {
+  await simulateNodes(1, async cluster => {
+    const a = cluster.system('a')
+    const moved: (string | undefined)[] = []
+    a.on('moved', ({ actor, key }) => actor.startsWith('visited#') && moved.push(key))
+    const customers = await a.spawn(sharded(visited))
+    const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`)
+    for (const key of keys) await customers.at(key).ask.visit()
+    await cluster.leave('a')
+    expect(moved).not.toEqual([])
+    expect(keys).toEqual(expect.arrayContaining(moved))
   })
 })
 

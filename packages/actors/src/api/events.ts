@@ -25,7 +25,7 @@ export interface Events {
     decision: 'restart' | 'resume' | 'stop' | 'escalate'
   }
   /** An actor has moved. It began no turn for `ms` milliseconds. */
-  moved: { actor: ActorId; from: Spot; to: Spot; ms: number }
+  moved: { actor: ActorId; key?: string; from: Spot; to: Spot; ms: number }
   /** `ctx.moveTo` or balancing could not move an actor. It continues where it was. */
   moveFailed: { actor: ActorId; key?: string; to: Place; error: unknown }
   /** An actor whose thread was lost continues on another one: with its last checkpoint, or with fresh state. */

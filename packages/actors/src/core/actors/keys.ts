@@ -28,14 +28,14 @@ export function serveKey(actor: LiveActor, key: () => string): void {
 }
 
 /** The key that an actor of this thread has, or works for. */
-export function keyOf({ present }: Address): string | undefined {
+export function keyOf(address: Address, present = address.present): string | undefined {
   if (present === undefined) return undefined
   const { as, group } = present.extra ?? {}
   return as?.userKey ?? group?.userKey('') ?? (servedKeys.get(present)?.() || undefined)
 }
-/** The fields by which an event says whom it is about. */
-export function identify(address: Address): { actor: ActorId; key?: string } {
-  const key = keyOf(address)
+/** The fields by which an event says whom it is about. `actor`: for one that has just left this thread. */
+export function identify(address: Address, actor?: LiveActor): { actor: ActorId; key?: string } {
+  const key = keyOf(address, actor)
   return key === undefined ? { actor: address.id } : { actor: address.id, key }
 }
 

@@ -7,6 +7,7 @@
 // begins no turn, and calls for it wait. A commit cannot be taken back, but by the loss of its target before that has
 // read it. A move to where the actor is gives it newer code, where an upgrade has brought some
 // (core/behaviors/registry.ts).
+import { identify } from '../actors/keys.ts'
 import type { Cell } from '../turns/cell.ts'
 import {
   ActorStopped,
@@ -349,7 +350,7 @@ export class Departures {
       core.outbound.handoff(request.to, address, say.CONFIRMED, departure.ticket, 0, core.platform.thread)
     }
     core.emit('moved', {
-      actor: address.id,
+      ...identify(address, cell),
       from: core.places.place(core.platform.thread),
       to: core.places.place(request.to),
       ms,
