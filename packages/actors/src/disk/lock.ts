@@ -17,10 +17,20 @@ const BUSY = 5
 
 /** Gives what ends the lock. Throws `in-use` where somebody else has it. */
 export async function lockDirectory(directory: string): Promise<() => void> {
+  const unlock = await tryLock(join(directory, 'lock'))
+  if (unlock !== undefined) return unlock
+  throw new StoreError(
+    'in-use',
+    `the store in ${directory} is open already, in this process or another one: give each node a directory of its own, or end the other one first`,
+  )
+}
+
+/** Locks a file, which it creates if need be. Gives what ends the lock, or undefined if somebody else has it. */
+export async function tryLock(path: string): Promise<(() => void) | undefined> {
   // only here, as Node.js 24 warns of it, and most of this package needs no disk
   const { DatabaseSync } = await import('node:sqlite')
   // on Windows, SQLite opens a path of more than 260 characters only in this form
-  const database = new DatabaseSync(toNamespacedPath(join(directory, 'lock')), { timeout: 0 })
+  const database = new DatabaseSync(toNamespacedPath(path), { timeout: 0 })
   try {
     database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
   } catch (error) {
@@ -28,10 +38,7 @@ export async function lockDirectory(directory: string): Promise<() => void> {
     const { errcode, message } = error as Error & { errcode?: number }
     // Deno gives only the message
     if (errcode !== BUSY && message !== 'database is locked') throw error
-    throw new StoreError(
-      'in-use',
-      `the store in ${directory} is open already, in this process or another one: give each node a directory of its own, or end the other one first`,
-    )
+    return undefined
   }
   return () => database.close()
 }

@@ -9,7 +9,7 @@ import { readFileSync } from 'node:fs'
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
-import { replaceFile } from './replace-file.ts'
+import { renameWithRetry } from '../../disk/rename.ts'
 
 /** The last ones that were up. */
 const MOST = 32
@@ -78,7 +78,7 @@ export class KnownNodes {
     } finally {
       await file.close()
     }
-    await replaceFile(next, this.#file)
+    await renameWithRetry(next, this.#file)
   }
 }
 

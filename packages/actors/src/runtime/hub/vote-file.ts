@@ -13,11 +13,11 @@ import { words } from '../../core/errors.ts'
 import { voteRecords, wireRecord } from '../../core/membership/messages.ts'
 import { nameOf, type NodeId } from '../../core/membership/roster.ts'
 import { type VoteRecord, withRecord } from '../../core/membership/vote-records.ts'
-import { replaceFile } from './replace-file.ts'
+import { tryLock } from '../../disk/lock.ts'
+import { renameWithRetry } from '../../disk/rename.ts'
 
 const FORMAT = 1
 const RETRY_DELAY_MS = 1_000
-const SQLITE_BUSY = 5
 
 export class VoteFile {
   /** The records of earlier incarnations. */
@@ -88,7 +88,7 @@ export class VoteFile {
       await handle.close()
     }
     this.#isWritten = true
-    await replaceFile(next, this.#path)
+    await renameWithRetry(next, this.#path)
     await syncFolder(dirname(this.#path))
   }
   /** Whether the folder certainly has no record of this incarnation afterwards. */
@@ -111,20 +111,17 @@ function warn(error: unknown, effect: string): void {
   process.emitWarning(`this node cannot store its votes in its dataDir (${words(error)}). ${effect}`, 'TroupeWarning')
 }
 
-/** Node.js reaches a lock of the operating system only through SQLite. Returns what releases it. */
+/** Returns what releases the lock. */
 async function lock(path: string): Promise<(() => void) | undefined> {
-  const sqlite = await import('node:sqlite').catch(() => undefined) // some other runtimes lack it
-  if (sqlite === undefined) return undefined
-  let database: InstanceType<typeof sqlite.DatabaseSync> | undefined
+  const hasLocks = await import('node:sqlite').then(Boolean, () => false) // some other runtimes lack it
+  if (!hasLocks) return undefined
   try {
     await makeFolder(dirname(path))
-    database = new sqlite.DatabaseSync(path, { timeout: 0 })
-    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
-    return database.close.bind(database)
+    const unlock = await tryLock(path)
+    if (unlock === undefined) warn('another running node of this name has it', NO_PROOF)
+    return unlock
   } catch (error) {
-    database?.close()
-    const isInUse = (error as { errcode?: number }).errcode === SQLITE_BUSY
-    warn(isInUse ? 'another running node of this name has it' : error, NO_PROOF)
+    warn(error, NO_PROOF)
     return undefined
   }
 }
