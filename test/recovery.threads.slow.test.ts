@@ -10,6 +10,7 @@ import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasNats, NatsServer } from '../packages/actors/test/fixtures/nats-server.ts'
+import { dataOf } from '../packages/paxos/src/hosting/founding.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',
@@ -144,6 +145,32 @@ test('an interrupted recovery goes on at the next start, and one that never bega
   expect(await total.ask.add(1)).toBe(7)
   await start('b', 'new-b')
   await expect.poll(() => votingNodes(total)).toEqual(['a', 'b'])
+})
+
+test('while the recovered node is down, the others create no group until all groups have regrown', async () => {
+  const { start, startAll } = deployment()
+  const first = await startAll()
+  await (await openTally(first[0])).ask.add(5)
+  await (await openKeys(first[0])).at('ann').ask.add(7)
+  await closeAll(...first)
+  // with this option its group cannot regrow on b and c
+  const held = await start('a', 'a', RECOVER)
+  await held.spawn(replicated(tally, { ...quick, nodes: ['a', 'x', 'y'] }))
+  const [b, c] = await Promise.all([start('b', 'new-b'), start('c', 'new-c')])
+  await held.close()
+  await expect.poll(() => [b.nodes().length, c.nodes().length]).toEqual([2, 2])
+  await expect(openTally(b)).rejects.toThrow('from whose disk the cluster was recovered')
+
+  const back = await start('a')
+  const [total, keys] = [await openTally(back), await openKeys(back)]
+  expect(await total.ask.get()).toBe(5)
+  for (const ref of [total, keys.at('ann')]) await expect.poll(() => votingNodes(ref)).toEqual(NAMES)
+  await expect.poll(async () => (await dataOf(b, 'b'))?.list.isRegrown).toBe(true)
+  await back.close()
+  await expect.poll(() => b.nodes().length).toBe(2)
+  const keysOfB = await openKeys(b)
+  expect(await keysOfB.at('ann').ask.get()).toBe(7)
+  expect(await keysOfB.at('new').ask.add(1)).toBe(1)
 })
 
 test('old nodes that have formed a cluster again are expelled when they reach the recovered one', async () => {

@@ -11,7 +11,7 @@
 import { after, BehaviorUnavailable, InvalidCall, type Ref, select, type System } from '@troupe/actors'
 import { announce, clock, copyDataDirs, type DataCopy, replicasKnowKeys, surroundings } from '@troupe/actors/hosting'
 import { BackupFolder } from './disk/backup-folder.ts'
-import { NO_DATA_NODES, writeDataNodes } from './hosting/data-nodes.ts'
+import { REGROWN, writeDataNodes } from './hosting/data-nodes.ts'
 import { GroupRefused, isPassing } from './hosting/group-errors.ts'
 import { replicasOf, revivedReplicas } from './hosting/group-status.ts'
 import { nodeReplicasOf, nodesOf } from './hosting/node-replicas.ts'
@@ -70,8 +70,8 @@ export async function backup(system: Pick<System, 'lookup'>, folder: string): Pr
     const { groups, unpaused } = await savePaused(system, target)
     const copy = await copyDataDirs(system, target.part, ['replicas'])
     const omitted = await omittedFrom(system, copy, target)
-    for (const node of target.nodes)
-      writeDataNodes(await target.storeOf(node), { ...NO_DATA_NODES, nodes: target.nodes })
+    // a restored cluster must not wait for a recovered node that is not in the backup
+    for (const node of target.nodes) writeDataNodes(await target.storeOf(node), { ...REGROWN, nodes: target.nodes })
     await target.finish()
     if (omitted.length > 0)
       warn(system, `${target.path} lacks the files of ${omitted.map(({ path, why }) => `${path} (${why})`).join(', ')}`)

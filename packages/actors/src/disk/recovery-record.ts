@@ -4,10 +4,11 @@
 //
 // Invariants: replacing this file is the one step that makes a recovery count. A folder without it has never been part of
 // a recovery.
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { closeSync, fsyncSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
 import { makeDirectory, syncDirectory } from './node-disk.ts'
+import { renameWithRetrySync } from './rename.ts'
 
 export const RECOVERY_FILE = 'recovery.json'
 const FORMAT = 1
@@ -41,6 +42,14 @@ export function storeLineage(dataDir: string | undefined, lineage: number): void
   if (dataDir !== undefined) writeRecovery(dataDir, { lineage, ids: readRecovery(dataDir)?.ids ?? [], alone: false })
 }
 
+/** `'source'`: the cluster was recovered from this folder. `'joined'`: the folder was empty, and joined that cluster. */
+export type RecoveryRole = 'source' | 'joined'
+/** The part of a `dataDir` in a recovery from one disk. Undefined if its cluster was never recovered. */
+export function recoveryRole(dataDir: string): RecoveryRole | undefined {
+  const record = readRecovery(dataDir)
+  return record && (record.ids.length > 0 ? 'source' : 'joined')
+}
+
 function parse(text: string): Record<string, unknown> {
   try {
     return Object(JSON.parse(text)) as Record<string, unknown>
@@ -67,6 +76,6 @@ export function replaceFile(path: string, text: string): void {
   } finally {
     closeSync(fd)
   }
-  renameSync(next, path)
+  renameWithRetrySync(next, path)
   syncDirectory(dirname(path))
 }

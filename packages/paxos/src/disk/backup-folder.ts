@@ -2,9 +2,9 @@
 //
 // Invariants: it gets its name only when all is in it, and synced; what did not become one is removed. Its stores say
 // that they are copies (log/rollback.ts).
-import { existsSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { makeDirectory, syncDirectory } from '@troupe/actors/hosting'
+import { makeDirectory, renameWithRetry, syncDirectory } from '@troupe/actors/hosting'
 import { openStore } from './open-store.ts'
 import type { Store } from './store.ts'
 
@@ -41,7 +41,7 @@ export class BackupFolder {
     }
     await this.#close()
     makeDirectory(this.part)
-    renameSync(this.part, this.path)
+    await renameWithRetry(this.part, this.path)
     syncDirectory(dirname(this.path))
   }
   async discard(): Promise<void> {

@@ -13,8 +13,11 @@ export interface DataNodes {
   readonly founders: readonly string[]
   /** Each is the nodes of a group that was founded with vacancies: only they may know of it. */
   readonly majorities: readonly (readonly string[])[]
+  /** No group is left that a recovery from one disk has put on a single node (regrowth-watch.ts). */
+  readonly isRegrown?: true
 }
 export const NO_DATA_NODES: DataNodes = { nodes: [], founders: [], majorities: [] }
+export const REGROWN: DataNodes = { ...NO_DATA_NODES, isRegrown: true }
 const DATA_NODES_NAME = 'data nodes'
 
 const sortedSet = (names: readonly string[]): string[] => [...new Set(names)].toSorted()
@@ -25,10 +28,12 @@ export function unionOf(all: readonly DataNodes[]): DataNodes {
     nodes: sortedSet(all.flatMap(one => one.nodes)),
     founders: sortedSet(all.flatMap(one => one.founders)),
     majorities: sortedSet([...majorities.keys()]).map(name => majorities.get(name)!),
+    ...(all.some(one => one.isRegrown) && { isRegrown: true }),
   }
 }
-export function without({ nodes, founders, majorities }: DataNodes, node: string): DataNodes {
+export function without({ nodes, founders, majorities, ...rest }: DataNodes, node: string): DataNodes {
   return {
+    ...rest,
     nodes: nodes.filter(one => one !== node),
     founders: founders.filter(one => one !== node),
     majorities: majorities.filter(one => !one.includes(node)),

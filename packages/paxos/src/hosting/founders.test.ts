@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { NO_DATA_NODES } from './data-nodes.ts'
+import { NO_DATA_NODES, REGROWN } from './data-nodes.ts'
 import { chooseFounders, type ClusterView, type Founders } from './founders.ts'
 import type { GroupSpec } from './replica-spec.ts'
 
@@ -35,6 +35,16 @@ test('a key is not founded while absent nodes may have it', () => {
   expect(choose('ab', 'abc', { replicas: 1 })).toEqual(mayExist)
   const data = { ...NO_DATA_NODES, nodes: 'abcde'.split(''), majorities: [['a', 'b']] }
   expect(choose('cde', '', {}, { data })).toEqual(mayExist)
+})
+
+test('without the recovered node, a group is founded only after all have regrown, or on nodes that are named', () => {
+  const view = { lacksRecoveredNode: true, gone: ['a'] }
+  const notRegrown = { refusal: expect.stringContaining('the cluster was recovered') as string }
+  expect(choose('bc', '', {}, view)).toEqual(notRegrown)
+  expect(choose('bcd', '', { options: {} }, view)).toEqual(notRegrown)
+  expect(choose('bc', '', { nodes: ['a', 'b', 'c'] }, view)).toEqual(notRegrown)
+  expect(choose('bcd', '', { nodes: ['b', 'c', 'd'] }, view)).toEqual({ present: ['b', 'c', 'd'], absent: [] })
+  expect(choose('bc', '', {}, { ...view, data: REGROWN })).toEqual({ present: ['b', 'c'], absent: ['a'] })
 })
 
 test('absent nodes that are too few to have it, or are not among its nodes, do not matter', () => {

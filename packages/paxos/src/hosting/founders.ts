@@ -4,7 +4,8 @@
 // those that are up would have the group. Then it is new, and a quorum can found it: each absent node keeps a vacancy,
 // which the supervisor fills when that node is back.
 //
-// Invariants: pure. A key is not founded while all replicas that it might have are on absent nodes.
+// Invariants: pure. A key is not founded while all replicas that it might have are on absent nodes. After a recovery
+// from one disk that node alone is a quorum, so no group is founded without it until the groups have regrown.
 import { quorumsOf } from '../quorum.ts'
 import type { DataNodes } from './data-nodes.ts'
 import { inZones } from './reconfiguration.ts'
@@ -19,6 +20,8 @@ export interface ClusterView {
   /** Those that have left or are down, the latest first, as far as this process has seen them. */
   readonly gone: readonly string[]
   readonly data: DataNodes
+  /** The cluster was recovered from one disk, and the node that has it is not up. */
+  readonly lacksRecoveredNode?: boolean
   readonly zoneOf: (node: string) => string
 }
 export type Founders =
@@ -30,6 +33,8 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const { up, diskless, gone, data, zoneOf } = view
   const absentOf = (names: readonly string[]): string[] =>
     [...new Set(names)].filter(name => !up.includes(name) && wanted?.includes(name) !== false)
+  const hasNamedNodes = wanted?.every(name => up.includes(name)) === true
+  if (view.lacksRecoveredNode === true && data.isRegrown !== true && !hasNamedNodes) return { refusal: NOT_REGROWN }
   const absentData = absentOf(data.nodes)
   const holders =
     absentData.length >= replicas ? absentData : data.majorities.find(nodes => absentOf(nodes).length === nodes.length)
@@ -53,6 +58,8 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
     refusal: `it needs ${replicas} nodes for its ${replicas} replicas, and ${there} up: start the others first, or set replicas to less`,
   }
 }
+const NOT_REGROWN =
+  'its data may be on the node from whose disk the cluster was recovered, and that node is not up: start it. If it is gone for good, name the remaining nodes in replicated(…, { nodes })'
 function mayExist(absent: readonly string[]): string {
   return `its data may be on nodes that are not up (${absent.join(', ')}): start one of them. If they are gone for good, name the remaining nodes in replicated(…, { nodes })`
 }

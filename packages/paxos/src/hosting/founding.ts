@@ -4,7 +4,7 @@
 // know where a durable group may be before any of its replicas starts (data-nodes.ts).
 import type { Context } from '@troupe/actors'
 import { goneNodes, sites, surroundings } from '@troupe/actors/hosting'
-import { type DataNodes, isSameList, NO_DATA_NODES, unionOf } from './data-nodes.ts'
+import { type DataNodes, isSameList, NO_DATA_NODES, REGROWN, unionOf } from './data-nodes.ts'
 import { chooseFounders } from './founders.ts'
 import { GroupRefused, isPassing } from './group-errors.ts'
 import { type GroupStatus, placeOf, type ReplicaKind, startReplica } from './group-status.ts'
@@ -63,11 +63,13 @@ async function chooseNodes(
   const data = unionOf([...answers.values()].map(one => one?.list ?? NO_DATA_NODES))
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const diskless = queried.filter(name => answers.get(name) === undefined)
+  const roles = new Set([...answers.values()].map(one => one?.recovery))
   const chosen = chooseFounders(spec, {
     up,
     diskless,
     gone: goneNodes(ctx),
     data,
+    lacksRecoveredNode: roles.has('joined') && !roles.has('source'),
     zoneOf: name => zones.get(name) ?? '',
   })
   if ('refusal' in chosen) throw new GroupRefused(`${spec.group}: ${chosen.refusal}`)
@@ -78,14 +80,22 @@ async function chooseNodes(
   await Promise.all(outdated.map(([name]) => dataOf(ctx, name, add)))
   return chosen
 }
-async function dataOf(ctx: Founder, node: string, add?: DataNodes): Promise<NodeData | undefined> {
+/** What a node knows of where replicas are, after it has stored `add`. Undefined if it has no store. */
+export async function dataOf(
+  ctx: Pick<Context, 'lookup'>,
+  node: string,
+  add?: DataNodes,
+): Promise<NodeData | undefined> {
   const onNode = (await nodeReplicasOf(ctx, node)).with({ deadline: STORE_DEADLINE_MS })
   return await askStore(onNode, { for: 'data nodes', ...(add && { add }) })
 }
 /** Before a node gets a replica of a durable group that exists. */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
   const up = nodesWithQueries(ctx).filter(name => nodesOf(ctx).includes(name))
-  await Promise.allSettled(up.map(name => dataOf(ctx, name, { ...NO_DATA_NODES, nodes: [node] })))
+  const answers = await Promise.allSettled(up.map(name => dataOf(ctx, name, { ...NO_DATA_NODES, nodes: [node] })))
+  // this node may outlive all that know it
+  if (answers.some(one => one.status === 'fulfilled' && one.value?.recovery !== undefined && one.value.list.isRegrown))
+    await dataOf(ctx, node, REGROWN)
 }
 
 /** Begins those that whoever founded the group had no time to begin. */

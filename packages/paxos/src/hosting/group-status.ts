@@ -176,7 +176,9 @@ async function startedInTime(by: By, name: string | undefined): Promise<Ref<Node
   return first.value
 }
 /** Undefined where it does not answer in time. */
-async function statusOf(ref: Ref<ReplicaBehavior>): Promise<GroupReport['replicas'][number] | 'ended' | undefined> {
+export async function statusOf(
+  ref: Ref<ReplicaBehavior>,
+): Promise<GroupReport['replicas'][number] | 'ended' | undefined> {
   try {
     return { ...(await ref.with({ deadline: PATIENCE }).ask.status()), ref }
   } catch (error) {

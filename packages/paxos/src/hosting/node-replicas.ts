@@ -10,6 +10,8 @@ import {
   expendable,
   type Opener,
   pendingRecovery,
+  type RecoveryRole,
+  recoveryRole,
   resides,
   seal,
   type Sealed,
@@ -58,6 +60,7 @@ interface State {
   readonly folder: string
   /** Whoever runs the node knows that it is a copy. */
   isCopyTold: boolean
+  readonly recovery?: RecoveryRole
   dataNodes?: DataNodes
   pauses?: Pauses
 }
@@ -75,6 +78,7 @@ export const nodeReplicas = behavior(import.meta, {
     const { dataDir } = surroundings(ctx)
     if (dataDir === undefined) return
     const folder = `${dataDir}/replicas`
+    const recovery = recoveryRole(dataDir)
     const store = await openStore(folder)
     try {
       await finishRecovery(ctx, store, dataDir)
@@ -82,7 +86,7 @@ export const nodeReplicas = behavior(import.meta, {
       await store.close()
       throw error
     }
-    ctx.state = stateOf(store, folder)
+    ctx.state = { ...stateOf(store, folder), ...(recovery && { recovery }) }
     tellDamage(ctx, store)
   },
   async stopping(ctx) {

@@ -7,10 +7,11 @@
 // something to do (wake-notes.ts), or else when it is called (revivedReplicas). The starter ends when nothing is left
 // to start; until then it tries again, less and less often.
 import { behavior, BehaviorUnavailable, type Context, TroupeError } from '@troupe/actors'
-import { resides, startsWithNode, surroundings } from '@troupe/actors/hosting'
+import { recoveryRole, resides, spawnRoot, startsWithNode, surroundings } from '@troupe/actors/hosting'
 import { hasStore } from '../disk/open-store.ts'
 import { startStored } from './group-status.ts'
 import { nodeReplicasOf, STARTER } from './node-replicas.ts'
+import { regrowthWatch } from './regrowth-watch.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { askStore, type ScheduledStart } from './store-queries.ts'
 
@@ -38,6 +39,8 @@ const replicaStarter = behavior(import.meta, {
   started(ctx) {
     resides(ctx)
     const { dataDir } = surroundings(ctx)
+    if (dataDir !== undefined && recoveryRole(dataDir) === 'source')
+      spawnRoot(ctx, regrowthWatch, undefined, { pinned: true }).catch(() => {}) // the system closes
     if (dataDir !== undefined && hasStore(`${dataDir}/replicas`)) ctx.after(0, 'look')
     else ctx.stop()
   },

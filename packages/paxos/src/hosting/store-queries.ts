@@ -3,7 +3,7 @@
 // Invariant: a query is the second argument of `seats`, as another handler would make another protocol. Release 8
 // would ignore it and answer with specs, so only nodes of `nodesWithQueries` are asked.
 import type { Context, Ref } from '@troupe/actors'
-import { type Sealed, sites } from '@troupe/actors/hosting'
+import { type RecoveryRole, type Sealed, sites } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
 import type { Stored } from '../log/storage.ts'
 import { type DataNodes, isSameList, readDataNodes, unionOf, without, writeDataNodes } from './data-nodes.ts'
@@ -26,6 +26,7 @@ export interface StoredReplica {
 export interface NodeData {
   readonly list: DataNodes
   readonly hasReplicas: boolean
+  readonly recovery?: RecoveryRole
 }
 export type StoreQuery =
   | { readonly for: 'schedule'; readonly group?: string }
@@ -49,6 +50,7 @@ interface Holdings {
   readonly store: Store | undefined
   readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
   readonly running: ReadonlyMap<string, ReadonlyMap<string, { readonly seat: ReplicaSpec; readonly ref: object }>>
+  readonly recovery?: RecoveryRole
   /** Once it has been read. */
   dataNodes?: DataNodes
   /** Once a backup has come. */
@@ -93,7 +95,8 @@ export async function answerQuery(
         holdings.dataNodes = list
         await store.sync()
       }
-      return { list, hasReplicas: seats.size > 0 }
+      const { recovery } = holdings
+      return { list, hasReplicas: seats.size > 0, ...(recovery && { recovery }) }
     }
     case 'pause':
       return (
