@@ -4,7 +4,7 @@
 import { ActorStopped, type Events, InvalidCall, pool, type PoolOptions, type Ref, SpawnFailed } from '@troupe/actors'
 import { simulate, type Simulation, type SimulationOptions } from '@troupe/actors/testing'
 import { expect, expectTypeOf, test } from 'vitest'
-import { clerk, customer } from './fixtures/pools.ts'
+import { clerk, customer, passing, quitter } from './fixtures/pools.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 3)
 const LIMITS = { timeout: 20_000 + SEEDS * 500 }
@@ -212,6 +212,23 @@ test('ready() of a pool waits while a member has no room', async () => {
     { mailbox: { capacity: 600 } },
   )
 })
+
+test('the spawn of a pool says so if a member stops while it starts', LIMITS, () =>
+  search(async sim => {
+    for (const event of ['fault', 'spawnFailed', 'deadLetter'] as const) record(sim, event)
+    await expect(sim.spawn(pool(quitter))).rejects.toThrow(
+      /its member pooled\(quitter\)\S+ has stopped while it started/,
+    )
+  }),
+)
+
+test('a wrapper goes inside a pool, and no wrapper or pool goes around one', LIMITS, () =>
+  search(async sim => {
+    expect(() => passing(pool(clerk))).toThrow('wrap the behavior first: pool(passing(…))')
+    expect(() => pool(pool(clerk))).toThrow('is a pool already')
+    expect(await (await sim.spawn(pool(passing(clerk)), 'post')).ask.office()).toBe('post')
+  }),
+)
 
 test('options that make no sense are refused', () => {
   for (const options of [{ size: 0 }, { size: 1.5 }, { size: 1e9 }, { strategy: 'random' }, { sizes: 2 }, null]) {

@@ -12,6 +12,8 @@ import {
   define,
   type Handler,
   type HandlerOptions,
+  INNER,
+  OWN,
   remake,
   remaking,
   source,
@@ -20,6 +22,7 @@ import {
   type Wrap,
   wraps,
 } from '../core/behaviors/definition.ts'
+import { isDispatcher } from '../core/behaviors/dispatcher.ts'
 import type { Module } from '../core/behaviors/module-url.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
 import { InvalidCall, UnknownMethod } from '../core/errors.ts'
@@ -115,22 +118,12 @@ export interface AnyWrapper {
   handlers?: Record<string, Handler>
 }
 
-const INNER = 'inner'
-const OWN = 'own'
 /** The contexts of the inner behavior, and of the wrapper. */
 export const inside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(INNER)
 export const outside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(OWN)
 
 export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValue, options: unknown[]): BehaviorValue {
-  if (inner?.[source] === undefined) {
-    throw new InvalidCall(
-      `${definition.name}(…): the first argument must be a behavior, made by behavior() or another wrapper`,
-    )
-  }
-  if (isHosted(inner))
-    throw new InvalidCall(
-      `${definition.name}(…): '${inner.name}' has a host already, and cannot be wrapped; wrap the behavior first, and host the result: replicated(${definition.name}(…))`,
-    )
+  checkWrappable(definition.name, inner)
   const handlers: Record<string, Handler> = {}
   const { around } = definition
   for (const [method, handler] of Object.entries(inner.handlers)) {
@@ -181,6 +174,22 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
     [wraps]: { inner, isPerCopy: definition.perCopy === true },
   }
   return value
+}
+
+/** `name` is the wrapper's. Throws InvalidCall. */
+function checkWrappable(name: string, inner: BehaviorValue): void {
+  if (inner?.[source] === undefined) {
+    throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or another wrapper`)
+  }
+  if (isHosted(inner))
+    throw new InvalidCall(
+      `${name}(…): '${inner.name}' has a host already, and cannot be wrapped; wrap the behavior first, and host the result: replicated(${name}(…))`,
+    )
+  // A pool's router forwards each call, so a wrapper around it would never see a result.
+  if (isDispatcher(inner))
+    throw new InvalidCall(
+      `${name}(…): '${inner.name}' is a pool, and cannot be wrapped; wrap the behavior first: pool(${name}(…))`,
+    )
 }
 
 /** A wrapper around a behavior, or the behavior itself, with its part of a state. */

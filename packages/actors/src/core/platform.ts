@@ -212,6 +212,8 @@ export interface FrameCodec {
   /** The same for other nodes; in a node only. */
   packWire(value: unknown): Packed
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown
+  /** Names the first thing in a value that `pack` has taken, but that would arrive changed, such as a getter. */
+  findLoss(value: unknown): string | undefined
   /** Of the value decoded last: an estimate of its memory, and how many instances of classes it holds. */
   readonly decoded: { readonly bytes: number; readonly kinds: number }
   /** Writes an object of short primitives whose shape recurs; gives the end, or -1 for any other object. */

@@ -18,7 +18,7 @@ import {
 } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
 import { isHosted } from '../core/context/opening.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { ActorStopped, InvalidCall, inWords } from '../core/errors.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { receiver } from './host.ts'
 import { composed } from './hosted.ts'
@@ -85,6 +85,9 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
     throw new InvalidCall(
       'pool(…): the first argument must be a behavior, not a goroutine or a group such as sharded(…)',
     )
+  }
+  if (typeof behavior === 'object' && behavior !== null && dispatcher in behavior) {
+    throw new InvalidCall('pool(…): the first argument is a pool already; give one pool a larger size')
   }
   checkParts('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options
@@ -157,7 +160,15 @@ async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: num
     threads.findIndex(thread => core.platform.current(thread) === emptiest),
   )
   for (let slot = 0; slot < (size ?? threads.length); slot++) spawnMember(ctx, behavior, slot)
-  await Promise.all(state.members.map(({ ref }) => ref.with({ deadline: Infinity }).ask[REPORT]!(0)))
+  await Promise.all(state.members.map(hasStarted))
+}
+async function hasStarted({ ref }: Member): Promise<void> {
+  try {
+    await ref.with({ deadline: Infinity }).ask[REPORT]!(0)
+  } catch (error) {
+    // Its message would name a handler that the user has never written.
+    throw error instanceof ActorStopped ? new Error(`its member ${ref.id} has stopped while it started`) : error
+  }
 }
 
 function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): void {

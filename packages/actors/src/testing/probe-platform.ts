@@ -93,6 +93,7 @@ export class BenchPlatform implements ThreadPlatform {
     // What goes elsewhere has been checked and copied before, and nobody reads it.
     writeFlat: () => -1,
     packInto: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
+    findLoss: () => undefined,
     decoded: { bytes: 0, kinds: 0 },
     readFlat() {
       throw new Error('a probe gets no frames')

@@ -30,7 +30,7 @@ interface Arrival {
 export class EagerMoves {
   readonly #core: BalanceThread
   readonly #arrivals = new WeakMap<Cell, Arrival>()
-  /** When an actor may try again; Infinity if its state cannot be sent. */
+  /** When an actor may try again; Infinity if its state cannot be sent unchanged. */
   readonly #retryAt = new WeakMap<Cell, number>()
   /** The behaviors that another thread has failed to load. */
   readonly #unloadable = new Set<Protocol>()
@@ -89,7 +89,7 @@ export class EagerMoves {
     const { handoffs, lifecycle, platform } = this.#core
     if (cell.status === 'placed') lifecycle.proceed(cell)
     if (cell.status !== 'running') return
-    const moved = handoffs.departures.request(cell, to, platform.now() + MOVE_DEADLINE_MS)
+    const moved = handoffs.departures.request(cell, to, platform.now() + MOVE_DEADLINE_MS, true)
     if (cell.extra!.departing) cell.attend()
     try {
       await moved

@@ -70,6 +70,9 @@ export const compose: unique symbol = Symbol('compose')
 export const remake: unique symbol = Symbol('remake')
 /** What a wrapped behavior has besides: what is in it, and whether each copy of it has a wrapper's state of its own. */
 export const wraps: unique symbol = Symbol('wraps')
+/** The keys in the state of a wrapped behavior: for the state of what is inside, and for the wrapper's own. */
+export const INNER = 'inner'
+export const OWN = 'own'
 /** What a goroutine has instead of handlers: it runs for the whole life of its actor. */
 export const body: unique symbol = Symbol('body')
 export type Body = (ctx: unknown, ...args: unknown[]) => unknown

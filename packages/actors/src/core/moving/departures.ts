@@ -81,7 +81,7 @@ export class Departure {
     // the moves that it leaves behind, ahead of what has come since
     const rest = extra!.moves!.filter(one => one !== request)
     extra!.moves = [request]
-    for (const { to, until, done } of rest) void told(core.calls.move(address, to, until), done)
+    for (const one of rest) void told(follow(cell, one), one.done)
     for (const one of waiting) {
       if (typeof one === 'function') one()
       else core.routes.dispatch(address, one)
@@ -130,6 +130,12 @@ export class Departure {
   }
 }
 
+/** Sends a request after an actor that has left. */
+function follow(cell: Cell, { to, until, isAutomatic }: Omit<MoveRequest, 'done'>): Promise<void> {
+  const { calls } = threadOf(cell)
+  return isAutomatic ? calls.shift(cell.address, to, until) : calls.move(cell.address, to, until)
+}
+
 /** Whoever waits is told how it ends. */
 async function told(end: Promise<unknown>, done: (error: TroupeError | undefined) => void): Promise<void> {
   const [outcome] = await Promise.allSettled([end])
@@ -176,18 +182,18 @@ export class Departures {
   async shift({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isGoing(cell)) throw new ActorStopped(`${id} has stopped`, { actor: id, method: 'move' })
     if (!isMovable(cell)) throw stays(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
-    await this.request(cell, to, until)
+    await this.request(cell, to, until, true)
   }
   /** Moves an actor of this thread as soon as it can; rejects with MoveFailed, ActorStopped or SystemClosed. */
-  request(cell: Cell, to: number, until: number): Promise<void> {
-    if (cell.status === 'moved') return this.#core.calls.move(cell.address, to, until) // it has just gone: the request follows
+  request(cell: Cell, to: number, until: number, isAutomatic = false): Promise<void> {
+    if (cell.status === 'moved') return follow(cell, { to, until, isAutomatic })
     return new Promise((resolve, reject) => {
       const done = (error: TroupeError | undefined): void => {
         clear()
         if (error === undefined) resolve()
         else reject(error)
       }
-      const request: MoveRequest = { to, until, done }
+      const request: MoveRequest = { to, until, isAutomatic, done }
       const clear = this.#core.later(until - this.#core.platform.now(), () => this.#late(cell, request))
       ;(cell.more.moves ??= []).push(request)
       this.consider(cell)
@@ -300,7 +306,7 @@ export class Departures {
     }
     let snapshot: say.Snapshot
     try {
-      snapshot = pack(cell, request.to)
+      snapshot = pack(cell, request)
     } catch (error) {
       this.#over(cell, request, core.failures.own(error))
       return this.#goOn(cell)

@@ -6,8 +6,9 @@
 // that all threads share. The mailbox is no part of it: it follows in frames once the copy is ready.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { type Source, source } from '../behaviors/definition.ts'
+import { type BehaviorValue, INNER, OWN, type Source, source, wraps } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
+import type { MoveRequest } from '../turns/extra.ts'
 import { MoveFailed, NotSendable, type TroupeError, words } from '../errors.ts'
 import { type OwnCall, type TimerData, UserTimer, type Watch, type WatchData } from '../turns/own-calls.ts'
 import { type FarBehavior, farBehavior } from '../behaviors/by-name.ts'
@@ -71,15 +72,32 @@ const filled = <T extends readonly unknown[]>(list: T): T | undefined => (list.l
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Throws MoveFailed, which says what cannot travel. Changes nothing. */
-export function pack(cell: Cell, to: number): Snapshot {
+export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): Snapshot {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
-    return packed(cell, to)
+    const snapshot = packed(cell, to)
+    if (isAutomatic) refuseLoss(cell)
+    return snapshot
   } catch (error) {
     entries.undo() // channel ends in it do not go after all
     throw error
   }
+}
+/** Throws MoveFailed if the state would arrive changed. */
+function refuseLoss({ core, address, loaded, state }: Cell): void {
+  const loss = core.platform.codec.findLoss(copiedParts(loaded!.behavior, state))
+  if (loss === undefined) return
+  const hint = 'keep plain data there, give snapshot and restore, or pin the actor'
+  throw stays(address, 'state', `its state holds ${loss}, which a copy would not keep; ${hint}`)
+}
+/** A behavior with `snapshot` or `restore` has said how its own state travels, but not those of wrappers around it. */
+function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
+  if (behavior.snapshot === undefined && behavior.restore === undefined) return [state]
+  const inner = behavior[wraps]?.inner
+  if (inner === undefined) return []
+  const layers = state as Record<string, unknown>
+  return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
 function packed(cell: Cell, to: number): Snapshot {
   const rest = restOf(cell, to)

@@ -61,6 +61,7 @@ export interface MovingThread extends SupervisionThread {
   }
   readonly calls: SupervisionThread['calls'] & {
     move(address: Address, to: number, until: number): Promise<void>
+    shift(address: Address, to: number, until: number): Promise<void>
     ready(address: Address): Promise<void>
     /** Whether a behavior can be loaded on a thread. */
     ask(thread: number, operation: 'knows', behavior: [Source | FarBehavior, protocol: number]): Promise<unknown>

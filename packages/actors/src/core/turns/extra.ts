@@ -48,6 +48,8 @@ export interface MoveRequest {
   readonly to: number
   /** By the common clock: when it must have been done. */
   readonly until: number
+  /** Balancing wants it, and no program has asked. So the state must arrive unchanged. */
+  readonly isAutomatic: boolean
   readonly done: (error: TroupeError | undefined) => void
 }
 

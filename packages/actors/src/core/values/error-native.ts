@@ -53,6 +53,11 @@ function classOf(error: object): ErrorClass {
   return BASIC
 }
 
+/** Whether an error arrives as its own class, and not as one that this extends. */
+export function keepsClass(error: object): boolean {
+  return byPrototype.has(homeOf(Object.getPrototypeOf(error) as object))
+}
+
 /** What `parts` says it is. */
 function classIn([number, key, name]: unknown[]): ErrorClass {
   return key === 'name' ? (NAMED.find(one => one.name === name) ?? BASIC) : NUMBERED[number as number]!

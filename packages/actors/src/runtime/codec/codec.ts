@@ -14,6 +14,7 @@ import type { TravelKind } from '../../core/values/sendable.ts'
 import type { WireNames } from '../../core/values/wire-form.ts'
 import { Decoder } from './decoder.ts'
 import { FlatRecords } from './flat-records.ts'
+import { findLoss } from './losses.ts'
 import { Lowering } from './lower.ts'
 import { hasMarks, Raising } from './raise.ts'
 import { RecordShapes } from './record-shapes.ts'
@@ -75,6 +76,11 @@ export class Codec {
     if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
     const result = this.#flat.writeOrRead(value, target, at)
     return typeof result === 'number' ? result : this.#encoder.tokens(this.#lowering.lower(value, result))
+  }
+
+  /** Names the first thing in a value that `pack` has taken, but that would arrive changed, such as a getter. */
+  findLoss(value: unknown): string | undefined {
+    return findLoss(value)
   }
 
   #primitive(value: unknown): boolean {

@@ -1,0 +1,97 @@
+// Finds what a value would lose on its way through the codec. The codec refuses what it cannot carry at all, but it
+// carries some things in a simpler form: a getter as its value, an object without a prototype as an ordinary one. That
+// suits a message. It does not suit the state of an actor that the system moves by itself.
+//
+// Invariants: the value has been packed, so it is known to be sendable and of bounded size. Classes with a codec are
+// trusted. Long arrays are checked for holes and symbols only, and bytes not for properties: listing their keys would
+// cost many times as much as packing them.
+import { types } from 'node:util'
+import { TroupeError } from '../../core/errors.ts'
+import { error as errorNative, keepsClass } from '../../core/values/error-native.ts'
+import { homeOf, nativeOf } from '../../core/values/natives.ts'
+import { describe, kindOf } from '../../core/values/sendable.ts'
+
+/** Up to this length, each property of an array is checked as those of an object are. */
+const MAX_SHORT_ARRAY_ITEMS = 16
+
+type Range = readonly [start: number, end: number]
+
+/** Names the first thing in `value` that would arrive changed, such as "a getter or setter 'total'". */
+export function findLoss(value: unknown): string | undefined {
+  return new LossSearch().run(value)
+}
+
+class LossSearch {
+  readonly #seen = new Set<unknown>()
+  /** The parts of each buffer that the value has views of. */
+  readonly #ranges = new Map<ArrayBufferLike, Range[]>()
+
+  run(root: unknown): string | undefined {
+    this.#add(root)
+    // The loop also reaches what is added to the set meanwhile.
+    for (const value of this.#seen) {
+      const loss = typeof value === 'object' ? this.#object(value!) : describe(value)
+      if (loss !== undefined) return loss
+    }
+    return [...this.#ranges.values()].some(overlap) ? 'two views of the same bytes' : undefined
+  }
+
+  /** Functions and symbols get this far only as parts of an error, which arrives without them. */
+  #add(value: unknown): void {
+    const type = typeof value
+    if (value !== null && (type === 'object' || type === 'function' || type === 'symbol')) this.#seen.add(value)
+  }
+
+  #object(value: object): string | undefined {
+    if (types.isProxy(value)) return kindOf(value) === undefined ? 'a proxy' : undefined
+    if (kindOf(value) !== undefined || value instanceof TroupeError) return undefined
+    if (!Object.isExtensible(value)) return 'a frozen or sealed object'
+    const prototype = Object.getPrototypeOf(value) as object | null
+    if (prototype === null) return 'an object without a prototype'
+    if (prototype === Object.prototype) return this.#properties(value)
+    if (Array.isArray(value)) return this.#array(value)
+    const native = nativeOf(value, prototype)
+    if (native === undefined) return homeOf(prototype) === Object.prototype ? this.#properties(value) : describe(value)
+    if (native.deep) for (const part of native.parts(value)) this.#add(part)
+    if (native === errorNative) return keepsClass(value) ? undefined : describe(value)
+    if (types.isRegExp(value)) return value.lastIndex === 0 ? undefined : 'a RegExp with a lastIndex'
+    if (ArrayBuffer.isView(value)) return this.#bytes(value.buffer, value.byteOffset, value.byteLength)
+    if (types.isArrayBuffer(value)) return this.#bytes(value, 0, value.byteLength)
+    return this.#properties(value, 'constructor') // the dates of fake timers have that one
+  }
+
+  #properties(object: object, ignored?: string): string | undefined {
+    for (const key of Reflect.ownKeys(object)) {
+      if (typeof key === 'symbol') return `the symbol key ${String(key)}`
+      if (key === ignored) continue
+      const property = Object.getOwnPropertyDescriptor(object, key)!
+      if (property.writable === undefined) return `a getter or setter '${key}'`
+      if (!property.enumerable) return `a property '${key}' that is not enumerable`
+      if (!property.writable || !property.configurable) return `a fixed property '${key}'`
+      this.#add(property.value)
+    }
+    return undefined
+  }
+
+  #array(array: unknown[]): string | undefined {
+    for (let i = 0; i < array.length; i++) if (!(i in array)) return 'an array with holes'
+    if (array.length <= MAX_SHORT_ARRAY_ITEMS) return this.#properties(array, 'length')
+    for (const item of Object.values(array)) this.#add(item)
+    const [symbol] = Object.getOwnPropertySymbols(array)
+    return symbol && `the symbol key ${String(symbol)}`
+  }
+
+  #bytes(buffer: ArrayBufferLike, start: number, length: number): string | undefined {
+    if (types.isSharedArrayBuffer(buffer)) return 'a view of shared memory'
+    if (buffer.resizable) return 'a resizable buffer'
+    if (!this.#ranges.has(buffer)) this.#ranges.set(buffer, [])
+    if (length > 0) this.#ranges.get(buffer)!.push([start, start + length])
+    return undefined
+  }
+}
+
+/** Views that lie side by side lose nothing. Small Buffers of Node.js are such views of one pool. */
+function overlap(ranges: Range[]): boolean {
+  ranges.sort(([a], [b]) => a - b)
+  return ranges.some(([start], index) => index > 0 && start < ranges[index - 1]![1])
+}
