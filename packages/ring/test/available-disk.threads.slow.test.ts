@@ -1,5 +1,5 @@
 // What available() has on disk over restarts: what `stopping` has changed, and no more than its state needs.
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
@@ -38,6 +38,17 @@ function bytesOnDisk(): number {
 
 test('what `stopping` changes as the system closes is there after the restart', async () => {
   for (const times of [0, 1]) await oneRun(async ref => expect(await ref.ask.closed()).toBe(times))
+})
+
+test('damage is logged with its file and byte', async () => {
+  await oneRun(async ref => void (await ref.ask.save('a')))
+  const file = join(folder, 'available/draft/0000000001.log')
+  writeFileSync(file, readFileSync(file, 'latin1').replaceAll('a'.repeat(1_000), 'b'.repeat(1_000)), 'latin1')
+  await using system = await start()
+  const lines: string[] = []
+  system.on('log', ({ text }) => lines.push(text))
+  await (await system.spawn(available(draft))).ask.closed()
+  expect(lines).toContainEqual(expect.stringMatching(/0000000001\.log, byte \d+: .* check the disk/))
 })
 
 test('a log is compacted also if no single run writes much', async () => {

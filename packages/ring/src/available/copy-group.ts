@@ -151,6 +151,7 @@ export class CopyGroup implements CopyHost {
     this.states = states
     this.#store = store
     this.#members = new Members(settings.copies, store.loadMembers())
+    this.#reportDamage()
     this.#life = Math.floor(ctx.random() * 2 ** 40).toString(36)
     this.#summaries = new Summaries(this.#life)
     this.#began = clock(ctx)
@@ -285,7 +286,12 @@ export class CopyGroup implements CopyHost {
       isFull: () => this.#isFull,
     })
     this.#copies.set(shard, copy)
+    this.#reportDamage()
     return copy
+  }
+  #reportDamage(): void {
+    for (const place of this.#store.takeDamage())
+      this.#scope.log.warn(`${place}: the disk has not returned what was written there: check the disk`)
   }
   /** A turn commits its own changes. This is for those of callbacks, and of handlers that run on after their turn. */
   #flushSoon(copy: Copy<object>): void {

@@ -37,22 +37,28 @@ export class CopyStore {
   readonly #store: Store | undefined
   readonly #logs = new Map<string, Log>()
   readonly #failed: (error: Error) => void
+  readonly #folder: string
 
-  private constructor(by: By, store: Store | undefined, failed: (error: Error) => void) {
+  private constructor(by: By, store: Store | undefined, failed: (error: Error) => void, folder = '') {
     this.#by = by
     this.#store = store
     this.#failed = failed
+    this.#folder = folder
   }
   /** Of a node without a folder for its data there is no disk. `failed`: what is to happen when the disk has failed. */
   static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<CopyStore> {
     const { dataDir } = surroundings(by)
     if (!isDurable || dataDir === undefined) return new CopyStore(by, undefined, failed)
     const folder = namedFolder(`${dataDir}/available`, group)
-    return new CopyStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed)
+    return new CopyStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed, folder)
   }
   /** The shards that have something here. */
   get shards(): number[] {
     return (this.#store?.replicas ?? []).flatMap(name => (name === MEMBERS ? [] : [Number(name)]))
+  }
+  /** The files and bytes that could not be read since the last call. */
+  takeDamage(): string[] {
+    return (this.#store?.takeDamage() ?? []).map(place => `${this.#folder}/${place}`)
   }
   load(shard: number): Saved | undefined {
     return this.#load(String(shard)) as Saved | undefined
