@@ -68,6 +68,19 @@ test('each call is made once and in order, while the way to the leader is cut, m
   }
 })
 
+test('a client whose group has lost its majority is told where to read on', async () => {
+  await simulateNodes(
+    1,
+    async cluster => {
+      const { ref, leader } = await begin(cluster)
+      cluster.kill(leader)
+      cluster.kill(leader === 'a' ? 'b' : 'a')
+      await expect(ref.with({ deadline: 20_000 }).ask.deposit(1)).rejects.toThrow('docs/recovery.md')
+    },
+    { nodes: 4 },
+  )
+})
+
 test('a client that reaches one replica alone reads what that has, and is told why it cannot write', async () => {
   await simulateNodes(
     1,

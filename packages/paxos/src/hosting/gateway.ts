@@ -461,13 +461,14 @@ function doubt({ group }: Calls, { reply }: Waiting): void {
   const message = `${group}: this call is a repeat, and it is not known whether the first one ran`
   reply?.reject(new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
 }
+const NO_LEADER = 'none can win an election; if most of their disks are gone for good, see docs/recovery.md'
 function fail(ctx: GatewayContext, call: Waiting & Partial<Pending>): void {
   const { reply, since, until, open, arrived } = call
   const { group, contacts, isCutOff } = ctx.state
   const seen =
     contacts.length === 0
       ? 'none is known here'
-      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : 'none leads'}`
+      : `${contacts.length} of them run, and ${isCutOff ? 'none that leads can be reached' : NO_LEADER}`
   arrived?.resolve()
   if (reply === undefined && call.command === undefined) return
   const error = new NoQuorum({ group, waited: until - since, seen }, open === undefined ? 'no' : 'unknown')
