@@ -51,7 +51,9 @@ async function gap(seed: number, lose: (cluster: SimulatedNodes, leader: string)
   return await simulateNodes(seed, run, { nodes: 5, latency: LATENCY })
 }
 
-test.each<[string, (cluster: SimulatedNodes, leader: string) => void, { p50: number; longest: number }]>([
+test.each<
+  [string, (cluster: SimulatedNodes, leader: string) => void, { p50: number; longest: number; minLeaders?: number }]
+>([
   ['is killed', (cluster, leader) => cluster.kill(leader), { p50: 40, longest: 100 }],
   // Nobody heard of the end before all nodes had said that they knew of it
   [
@@ -62,10 +64,11 @@ test.each<[string, (cluster: SimulatedNodes, leader: string) => void, { p50: num
     },
     { p50: 40, longest: 100 },
   ],
-  ['stands still', stop, { p50: 700, longest: 900 }],
-])('a leader %s', async (_, lose, { p50, longest }) => {
+  // Election timeouts are random, so the median of a few gaps says nothing
+  ['stands still', stop, { p50: 700, longest: 900, minLeaders: 7 }],
+])('a leader %s', async (_, lose, { p50, longest, minLeaders = 1 }) => {
   const gaps: { ms: number; seed: number }[] = []
-  for (let seed = 1; seed <= LEADERS; seed++) gaps.push({ ms: await gap(seed, lose), seed })
+  for (let seed = 1; seed <= Math.max(LEADERS, minLeaders); seed++) gaps.push({ ms: await gap(seed, lose), seed })
   gaps.sort((a, b) => a.ms - b.ms)
   expect(gaps[gaps.length >> 1]!.ms).toBeLessThan(p50)
   const { ms, seed } = gaps.at(-1)!
