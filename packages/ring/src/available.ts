@@ -217,7 +217,7 @@ async function hostHere(system: Opener, settings: CopySettings): Promise<Ref<typ
     const known = await system.lookup(copyHost, name)
     if (known !== undefined) return known
     try {
-      return await spawnRoot(system, copyHost, settings, { name })
+      return await spawnRoot(system, copyHost, settings, { name, pinned: true })
     } catch (error) {
       if (!(error instanceof NameTaken)) throw error
     }
