@@ -11,6 +11,7 @@ import { checkParts } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
 import type { NodeSettings } from '../core/peers/node-settings.ts'
+import { tryLock } from '../disk/lock.ts'
 import { markStore } from '../disk/pending-recovery.ts'
 import { findStores } from '../disk/store-image.ts'
 import { readRecovery, writeRecovery } from '../disk/recovery-record.ts'
@@ -58,9 +59,17 @@ async function beginRecovery(dataDir: string, name: string, id: string): Promise
     throw new InvalidCall(
       `createSystem: node: recover: ${dataDir} has no data to recover from: check dataDir, or remove recover`,
     )
-  const lineage = Math.max(Date.now(), before + 1)
-  for (const store of (await findStores(dataDir)).stores) markStore(dataDir, store, lineage)
-  writeRecovery(dataDir, { lineage, ids: [...ids, id], alone: true })
+  // this start would fail, and the next ordinary one would carry the recovery out
+  const unlock = await tryLock(join(dataDir, `votes-${name}.lock`))
+  if (unlock === undefined)
+    throw new InvalidCall(`createSystem: node: recover: node ${name} still runs with ${dataDir}: stop all nodes first`)
+  try {
+    const lineage = Math.max(Date.now(), before + 1)
+    for (const store of (await findStores(dataDir)).stores) markStore(dataDir, store, lineage)
+    writeRecovery(dataDir, { lineage, ids: [...ids, id], alone: true })
+  } finally {
+    unlock()
+  }
 }
 
 const knownNodesFile = (name: string): string => `known-nodes-${name}.json`
