@@ -10,7 +10,6 @@ import { available, sharded } from '@troupe/ring'
 import { counter, mergeable } from '@troupe/ring/mergeable'
 import { expect, onTestFinished, test } from 'vitest'
 import { hasNats, NatsServer } from '../packages/actors/test/fixtures/nats-server.ts'
-import { dataOf } from '../packages/paxos/src/hosting/founding.ts'
 
 const tally = behavior(import.meta, {
   name: 'tally',
@@ -148,15 +147,20 @@ test('an interrupted recovery goes on at the next start, and one that never bega
 })
 
 test('while the recovered node is down, the others create no group until all groups have regrown', async () => {
-  const { start, startAll } = deployment()
+  const { root, start, startAll } = deployment()
   const first = await startAll()
   await (await openTally(first[0])).ask.add(5)
-  await (await openKeys(first[0])).at('ann').ask.add(7)
+  const before = await openKeys(first[0])
+  for (const key of ['ann', ...'stuvwxyz']) await before.at(key).ask.add(7)
   await closeAll(...first)
   // with this option its group cannot regrow on b and c
   const held = await start('a', 'a', RECOVER)
   await held.spawn(replicated(tally, { ...quick, nodes: ['a', 'x', 'y'] }))
   const [b, c] = await Promise.all([start('b', 'new-b'), start('c', 'new-c')])
+  const logOfB = join(root, 'new-b/replicas/0000000001.log')
+  const isOnB = (text: string): boolean => existsSync(logOfB) && readFileSync(logOfB).includes(text)
+  // new replicas have started, and do not vote yet: they must find their leaders again
+  await expect.poll(() => isOnB('keys/'), { interval: 1 }).toBe(true)
   await held.close()
   await expect.poll(() => [b.nodes().length, c.nodes().length]).toEqual([2, 2])
   await expect(openTally(b)).rejects.toThrow('from whose disk the cluster was recovered')
@@ -165,7 +169,8 @@ test('while the recovered node is down, the others create no group until all gro
   const [total, keys] = [await openTally(back), await openKeys(back)]
   expect(await total.ask.get()).toBe(5)
   for (const ref of [total, keys.at('ann')]) await expect.poll(() => votingNodes(ref)).toEqual(NAMES)
-  await expect.poll(async () => (await dataOf(b, 'b'))?.list.isRegrown).toBe(true)
+  // only the disk shows when b has been told
+  await expect.poll(() => isOnB('isRegrown')).toBe(true)
   await back.close()
   await expect.poll(() => b.nodes().length).toBe(2)
   const keysOfB = await openKeys(b)
@@ -195,6 +200,13 @@ test.skipIf(!hasNats)('over NATS', async () => {
   await expect(start('b')).rejects.toThrow('recovered from one disk')
   await start('b', 'new-b')
   await expect.poll(() => votingNodes(total)).toEqual(['a', 'b'])
+})
+
+test('the folder of a node that still runs is not recovered', async () => {
+  const { root, start } = deployment({})
+  await (await start('a')).spawn(replicated(tally, { ...quick, replicas: 1 }))
+  await expect(start('a', 'a', RECOVER)).rejects.toThrow('stop all nodes first')
+  expect(existsSync(join(root, 'a/recovery.json'))).toBe(false)
 })
 
 test('a recovery needs a folder with data, and a well-formed option', async () => {

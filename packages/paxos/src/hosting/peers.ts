@@ -1,8 +1,8 @@
 // Where a group's other replicas are, and whether the one that leads has ended. A message to one that is not known is
 // lost, as messages may be, and it is looked for.
 //
-// Invariants: whoever writes is known by that, wherever it has moved or begun again; one that has ended is forgotten
-// when a look finds nobody. Each is looked for at most every so often.
+// Invariants: whoever writes is known by that, wherever it has moved or begun again; one that does not write is found
+// again only by `refresh`. Each is looked for at most every so often.
 import type { AnyBehavior, AnyRef, Context, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
 import type { Entry, Peer } from './replica-driver.ts'
@@ -75,6 +75,10 @@ export class Peers {
   }
   found(member: string, ref: Ref<Entry> | undefined): void {
     if (ref !== undefined) this.know(member, ref)
+  }
+  /** Looks for all known ones again, as they may have restarted. */
+  refresh(): void {
+    for (const member of this.#known.keys()) this.#seek(member)
   }
   #seek(member: string): void {
     const now = clock(this.#ctx)

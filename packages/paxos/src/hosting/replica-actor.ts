@@ -253,6 +253,8 @@ const handlers: Handlers = {
     if (state.pausedUntil !== undefined && state.pausedUntil <= clock(ctx)) pause(ctx, 0)
     const lost = state.peers!.takeLost()
     if (lost !== undefined) state.driver!.step({ on: 'gone', member: lost })
+    // a voter that restarts writes to the other voters, but knows nothing of a learner
+    if (state.spec.contacts !== undefined && state.driver!.replica.status.role === 'learner') state.peers!.refresh()
     // a log at rest has long rounds, and would notice late that it has lost its majority
     if (hasLostVoters(ctx)) state.driver!.step({ on: 'wanted' })
     ctx.cancel(state.next)
