@@ -151,7 +151,7 @@ test('while the recovered node is down, the others create no group until all gro
   const first = await startAll()
   await (await openTally(first[0])).ask.add(5)
   const before = await openKeys(first[0])
-  for (const key of ['ann', ...'stuvwxyz']) await before.at(key).ask.add(7)
+  for (const key of 'ann s t u v w x y z'.split(' ')) await before.at(key).ask.add(7)
   await closeAll(...first)
   // with this option its group cannot regrow on b and c
   const held = await start('a', 'a', RECOVER)

@@ -41,7 +41,7 @@ test('what `stopping` changes as the system closes is there after the restart', 
 })
 
 test('damage is logged with its file and byte', async () => {
-  await oneRun(async ref => void (await ref.ask.save('a')))
+  await oneRun(ref => ref.ask.save('a'))
   const file = join(folder, 'available/draft/0000000001.log')
   writeFileSync(file, readFileSync(file, 'latin1').replaceAll('a'.repeat(1_000), 'b'.repeat(1_000)), 'latin1')
   await using system = await start()
