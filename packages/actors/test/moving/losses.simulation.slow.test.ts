@@ -45,6 +45,10 @@ describe('random programs whose threads are lost', () => {
     expect(await runLosses(seed, new Map())).toEqual([])
   })
 
+  test('frees the name of an actor that stopped on a lost thread, of whose move its main thread had not heard', async () => {
+    expect(await runLosses(65, new Map())).toEqual([])
+  })
+
   test.runIf(SEEDS >= 200)('they met everything that can happen', () => {
     expect(WANTED.filter(what => !counts.has(what))).toEqual([])
   })

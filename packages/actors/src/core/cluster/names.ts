@@ -302,6 +302,7 @@ export class Names {
     if (heir >= FIRST_FAR) return
     const revived = new Set(keys)
     for (const local of [...this.#local.values()]) {
+      if (local.heir === undefined) void this.#releaseIfEnded(local)
       if (local.heir !== heir) continue
       local.heir = undefined
       if (!revived.has(keyOf(local.name, local.address))) this.#core.calls.named(local.address, local.name)
@@ -310,9 +311,15 @@ export class Names {
   /** Frees the names of a thread that was lost, and has no heir. */
   lostThread(thread: number): void {
     if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, false)
-    for (const { name, address, heir } of [...this.#local.values()]) {
+    for (const local of [...this.#local.values()]) {
+      const { name, address, heir } = local
       if (heir === thread || this.#core.routes.placeOf(address) === thread) void this.release(name, address)
+      else if (heir === undefined) void this.#releaseIfEnded(local)
     }
+  }
+  /** Any actor may have moved to a lost thread unnoticed and stopped there, so that its release was lost, too. */
+  async #releaseIfEnded({ name, address }: LocalName): Promise<void> {
+    if (!this.#core.closing && (await this.#core.calls.hasEnded(address))) await this.release(name, address)
   }
 }
 

@@ -33,6 +33,7 @@ export interface ClusterThread extends GroupThread {
   readonly calls: GroupThread['calls'] & {
     /** Whether an actor with a name lives; if not, others can have it. */
     named(address: Address, name: string): void
+    hasEnded(address: Address): Promise<boolean>
     ask(thread: number, operation: Question, args: unknown): Promise<unknown>
     send(thread: number, operation: News, args: unknown): void
     sendInOrder(thread: number, operation: 'barrier', args: unknown): void

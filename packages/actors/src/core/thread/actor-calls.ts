@@ -136,6 +136,7 @@ const calls = {
   /** Between the threads of one process: what eager balancing has learned about a behavior. */
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
   ...stallCalls,
+  hasEnded: byAll(['ref'], (core, [ref]: [ActorRef]) => hasStopped(cellOf(core, ref))),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
@@ -221,6 +222,14 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     if (!this.#reachesRelease9(address)) return true
     const until = this.core.platform.now() + this.core.limits.askDeadline
     return (await this.askActor(address, 'hasWork', [ref(address)], true, until).catch(() => true)) !== false
+  }
+  /** False also where that cannot be found out. */
+  async hasEnded(address: Address): Promise<boolean> {
+    const { cell, gone } = this.#look(address)
+    if (cell !== undefined || gone) return hasStopped(cell)
+    if (!this.#reachesRelease9(address)) return false
+    const retry = (): Promise<boolean> => this.hasEnded(address)
+    return (await this.askActor(address, 'hasEnded', [ref(address)], false, retry).catch(() => false)) === true
   }
   /** `by` has sent the actor's messages. While any of them are held back after a move, the actor is not idle. */
   async stopIfIdle(address: Address, by: Cell | undefined): Promise<boolean> {
@@ -361,6 +370,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   pipeFailed(to: Address, lives: number, number: number, error: unknown): void {
     this.#tell(to, 'pipeFailed', lives, number, this.core.failures.own(error))
   }
+}
+
+function hasStopped(cell: Cell | undefined): boolean {
+  return cell === undefined || cell.status === 'stopped'
 }
 
 /** Its parent has ended. In a system that is closing its own thread stops it. */
