@@ -45,7 +45,7 @@ function orderOf(n: number): Order {
   }
 }
 /** Parsed, as they come from a request. */
-export const orders: readonly Order[] = Array.from(
+const orders: readonly Order[] = Array.from(
   { length: 1_024 },
   (_, n) => JSON.parse(JSON.stringify(orderOf(n))) as Order,
 )

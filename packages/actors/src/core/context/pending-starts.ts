@@ -7,7 +7,7 @@ import type { Address } from '../actors/address.ts'
 import { ActorStopped, SystemClosed } from '../errors.ts'
 import type { ContextThread } from './thread.ts'
 
-export const MAX_PENDING_STARTS = 1024
+const MAX_PENDING_STARTS = 1024
 
 export class PendingStarts {
   readonly #core: ContextThread
