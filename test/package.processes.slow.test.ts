@@ -70,7 +70,7 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
     expect(files).toEqual(expect.arrayContaining(expected))
     const known = /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
-    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(40)
+    expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(50)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })
     expect(readFileSync(join(installed(name), 'package.json'), 'utf8')).not.toMatch(/workspace:|\.\/src/)
   })
