@@ -49,6 +49,10 @@ describe('random programs whose threads are lost', () => {
     expect(await runLosses(65, new Map())).toEqual([])
   })
 
+  test('tells no watcher of the end of a revived actor, if a third thread reports the revival first', async () => {
+    expect(await runLosses(1055, new Map())).toEqual([])
+  })
+
   test.runIf(SEEDS >= 200)('they met everything that can happen', () => {
     expect(WANTED.filter(what => !counts.has(what))).toEqual([])
   })

@@ -319,8 +319,18 @@ export class Takeover {
    * A thread has told of all that it knows; it has read all that these lost ones had sent, and some of them are done.
    */
   spoken(from: number, lost: readonly number[], done: readonly number[]): void {
-    this.#core.peers.revived(done)
+    this.#core.peers.revived(done.filter(thread => !this.#hearsFromHeir(thread, from)))
     this.#revival.spoken(from, lost)
+  }
+  /**
+   * Whether the heir of a lost thread will report the end of its revival itself. The report of a third thread could
+   * overtake the heir's news of the revived actors, which would then count as lost.
+   */
+  #hearsFromHeir(lost: number, reporter: number): boolean {
+    const { peers, platform } = this.#core
+    const heir = peers.standIn(lost)
+    if (lost >= FIRST_FAR || heir >= FIRST_FAR || heir < 0) return false
+    return heir !== reporter && heir !== platform.thread && !peers.hasLost(heir) && heir !== lost
   }
   /** Whether nothing waits for an heir here, and nobody for this one. */
   get isIdle(): boolean {
