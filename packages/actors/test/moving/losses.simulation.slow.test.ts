@@ -53,6 +53,10 @@ describe('random programs whose threads are lost', () => {
     expect(await runLosses(1055, new Map())).toEqual([])
   })
 
+  test('tells no watcher of the end of an actor whose origin has an heir that learns of earlier losses late', async () => {
+    expect(await runLosses(356, new Map())).toEqual([])
+  })
+
   test.runIf(SEEDS >= 200)('they met everything that can happen', () => {
     expect(WANTED.filter(what => !counts.has(what))).toEqual([])
   })

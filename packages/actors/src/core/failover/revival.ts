@@ -152,7 +152,7 @@ export class Revival {
   async #run(): Promise<void> {
     const core = this.#core
     const { lost, quarantined } = this.#tasks[0]!
-    this.#look()
+    this.readOtherVaults()
     const names = await this.#revive(lost, quarantined)
     if (lost[0]! < FIRST_FAR && core.places.self !== '') await this.#hearOtherNodes()
     for (const thread of lost) {
@@ -243,7 +243,7 @@ export class Revival {
   // ── other heirs ─────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Notes what the vaults of others have that were lost and are not revived yet. */
-  #look(): void {
+  readOtherVaults(): void {
     const { takeover, routes, peers } = this.#core
     for (const thread of peers.reviving) {
       for (const { address, epoch } of birthsOf(this.#core, thread)) {
@@ -257,7 +257,7 @@ export class Revival {
     }
   }
   #lookAndSpeak(speak: () => void): void {
-    if (this.#tasks.length > 0) this.#look()
+    if (this.#tasks.length > 0) this.readOtherVaults()
     speak()
   }
   /** To those who answer for an actor that lives: before they hear that all is done, and take it for lost. */

@@ -164,8 +164,11 @@ export class Takeover {
       // whoever inherits from an heir answers for all that it did
       const lost = [thread, ...peers.before(thread)]
       // in an upgrade the heir has been there before, and learns with the others that it is one
-      if (platform.past?.has(thread) === true) peers.take(lost)
-      else if (thread >= FIRST_FAR) this.#succeed(lost, heir === platform.thread && !peers.isRevived(thread))
+      if (platform.past?.has(thread) === true) {
+        peers.take(lost)
+        // Actors that were spawned there may be waiting in the vault of another lost thread.
+        this.#revival.readOtherVaults()
+      } else if (thread >= FIRST_FAR) this.#succeed(lost, heir === platform.thread && !peers.isRevived(thread))
       else {
         // Of nodes that have left nothing is to be revived, and nobody reports on them again.
         this.#succeed(
