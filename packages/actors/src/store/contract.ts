@@ -22,7 +22,7 @@ export const WRITER_RETENTION_MS: number = 7 * 86_400_000
 export const MAX_INBOX_MESSAGES = 100
 /** The most receipts that come with a claim. */
 export const MAX_CLAIM_RECEIPTS = 64
-/** A list of messages, receipts or rows ends with the item that takes its values to this many bytes. */
+/** A list of messages, receipts or rows ends with the item that takes its values to about this many bytes. */
 export const MAX_PAGE_BYTES: number = 4 * 2 ** 20
 /** A time that never comes, and that every store can hold. */
 export const NEVER: number = 2 ** 52
@@ -102,7 +102,7 @@ export interface SetReminder {
   readonly body: Json
   /** From when it is in the inbox. */
   readonly due: number
-  /** From when the sweep returns its key; `due` by default. With `due: NEVER` it only wakes the key. */
+  /** From when the sweep returns its key; `due` by default, and no later. With `due: NEVER` it only wakes the key. */
   readonly wake?: number | undefined
   /** How it repeats. The store only compares this text. */
   readonly rule?: string | undefined

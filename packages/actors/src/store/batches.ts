@@ -1,0 +1,101 @@
+// How a batch is applied to tables that can be reached without waiting. The stores in memory and in SQLite share this;
+// PostgreSQL runs the same steps in a procedure.
+//
+// Invariants: the caller makes it one transaction. A batch that writes is recorded with its verdicts, and a repeat only
+// reads. A verdict is the epoch of an operation's key, 0 where it has none, or FENCED.
+import {
+  type ActorKey,
+  type Answer,
+  type Batch,
+  type BatchResult,
+  type Commit,
+  type Inbox,
+  type Json,
+  MAX_CLAIM_RECEIPTS,
+  MAX_INBOX_MESSAGES,
+  type MessageKind,
+  type Operation,
+  type Receipt,
+  type StoredMessage,
+  type StoredState,
+} from './contract.ts'
+import { StoreUnavailable } from './errors.ts'
+import { pageOf } from './pages.ts'
+
+export const FENCED = -1
+const INBOX_ORDER: readonly MessageKind[] = ['event', 'reminder', 'tell']
+
+export interface WriterRecord {
+  readonly batch: number
+  readonly verdicts: readonly number[]
+  readonly seen: number
+}
+
+/** What a store can read of one key. */
+export interface KeyReader {
+  state(key: ActorKey): Omit<StoredState, 'epoch'> | null
+  /** By `ready`, then by name. */
+  readyMessages(key: ActorKey, kind: MessageKind, now: number): Iterable<StoredMessage>
+  /** Those that have not expired, by name. */
+  receipts(key: ActorKey, now: number): Iterable<Receipt>
+  receipt(key: ActorKey, name: string, now: number): Json | null
+  row(key: ActorKey, name: string): Json | null
+}
+
+export interface Tables extends KeyReader {
+  writer(id: string): WriterRecord | undefined
+  record(id: string, record: WriterRecord): void
+  /** Returns the verdict. */
+  claim(key: ActorKey, now: number): number
+  /** Returns the verdict. */
+  commit(commit: Commit, now: number): number
+}
+
+export function applyBatch(tables: Tables, { writer, number, after, now, operations }: Batch): BatchResult {
+  const last = tables.writer(writer)
+  if ((last?.batch ?? 0) < after) return { kind: 'rewound' }
+  if (last !== undefined && last.batch > number) throw new StoreUnavailable('this is a late copy of an old batch')
+
+  const isRepeat = last?.batch === number
+  const verdicts = isRepeat ? last.verdicts : operations.map(operation => write(tables, operation, now))
+  const recorded = verdicts.some(verdict => verdict !== 0)
+  if (recorded && !isRepeat) tables.record(writer, { batch: number, verdicts, seen: now })
+  const answers = operations.map((operation, at) => answerTo(tables, operation, verdicts[at]!, now))
+  return { kind: 'applied', answers, recorded }
+}
+
+function write(tables: Tables, operation: Operation, now: number): number {
+  if (operation.kind === 'commit') return tables.commit(operation, now)
+  return operation.kind === 'claim' ? tables.claim(operation, now) : 0
+}
+
+export function commitAnswer(verdict: number): Answer {
+  return verdict === FENCED ? { kind: 'fenced' } : { kind: 'committed', epoch: verdict }
+}
+
+function answerTo(tables: KeyReader, operation: Operation, verdict: number, now: number): Answer {
+  switch (operation.kind) {
+    case 'commit':
+      return commitAnswer(verdict)
+    case 'inbox':
+      return inboxOf(tables, operation, now)
+    case 'row':
+      return { kind: 'value', value: tables.row(operation, operation.name) }
+    case 'receipt':
+      return { kind: 'value', value: tables.receipt(operation, operation.name, now) }
+    case 'claim': {
+      const { state = null, version = 0, status = null } = (verdict > 0 ? tables.state(operation) : null) ?? {}
+      const inbox = inboxOf(tables, operation, now)
+      const { items, more } = pageOf(tables.receipts(operation, now), MAX_CLAIM_RECEIPTS, ({ value }) => value.length)
+      return { kind: 'claimed', epoch: verdict, state, version, status, inbox, receipts: items, moreReceipts: more }
+    }
+  }
+}
+
+/** Each kind has its own limit, so that a flood of tells does not hold up a reminder. */
+function inboxOf(tables: KeyReader, key: ActorKey, now: number): Inbox {
+  const pages = INBOX_ORDER.map(kind =>
+    pageOf(tables.readyMessages(key, kind, now), MAX_INBOX_MESSAGES, ({ body }) => body.length),
+  )
+  return { kind: 'inbox', messages: pages.flatMap(page => page.items), more: pages.some(page => page.more) }
+}

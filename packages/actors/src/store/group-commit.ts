@@ -1,0 +1,368 @@
+// Gathers the operations of many keys into batches, and repeats each batch until the store answers.
+//
+// Invariants: a key always takes the same lane, and a lane has one batch under way, so a key's operations take effect in
+// the order of `submit`. What gathers meanwhile is the next batch; no timer delays it. A batch is repeated unchanged,
+// under its number, so it counts once. Each operation that was made gets exactly one outcome.
+import { SystemClosed } from '../core/errors.ts'
+import { sizeOf } from './checks.ts'
+import {
+  type ActorKey,
+  type Answer,
+  type AnswerTo,
+  type Batch,
+  type BatchResult,
+  type Operation,
+  type StateStore,
+  WRITER_RETENTION_MS,
+} from './contract.ts'
+import { reasonOf } from './errors.ts'
+import { compareKeys, idOf } from './names.ts'
+
+export const MAX_BATCH_OPERATIONS = 512
+/** A batch ends with the operation that takes it to this many characters. */
+export const MAX_BATCH_CHARS: number = 2 ** 20
+const FIRST_RETRY_DELAY_MS = 10
+const MAX_RETRY_DELAY_MS = 500
+/** A writer is replaced after idling this long, and a batch is given up. Both together stay within the retention. */
+const MAX_WRITER_IDLE_MS = WRITER_RETENTION_MS / 3
+
+/** What a group commit needs of the world. The simulation supplies its own. */
+export interface CommitPlatform {
+  /** Milliseconds since 1970. */
+  wall(): number
+  /** In [0, 1). */
+  random(): number
+  /** A string that no other call returns, in any process: a UUID, say. */
+  uniqueId(): string
+  /** Calls `run` once the work at hand is done, as `setImmediate` does. What is submitted until then shares a batch. */
+  defer(run: () => void): void
+  /** Calls `run` after `ms`. Returns a function that cancels it. */
+  setTimer(ms: number, run: () => void): () => void
+}
+
+export type StoreEvent =
+  /** A call has failed, and is repeated. `error` is the first one; `lastError` has the latest. */
+  | { readonly kind: 'down'; readonly error: string }
+  /** All calls that had failed have succeeded. `error` is the last one that they met. */
+  | { readonly kind: 'up'; readonly error: string; readonly downMs: number }
+  /** The store has lost confirmed commits. Drop all epochs and loaded state at once: the store may reuse those epochs. */
+  | { readonly kind: 'rewound' }
+
+/** The outcome of an operation that has no answer. */
+export interface Failed {
+  readonly kind: 'failed'
+  /** With `'unknown'` it may be stored: it was under way at `close`, or for days. With the others it is not. */
+  readonly why: 'rejected' | 'rewound' | 'closed' | 'unknown'
+  readonly reason: string
+}
+
+export interface GroupCommitOptions {
+  /** The store's `info.lanes`. */
+  readonly lanes: number
+  readonly onEvent?: ((event: StoreEvent) => void) | undefined
+  /** For metrics: a batch was applied, `ms` after it was first sent. */
+  readonly onBatch?: ((operations: number, ms: number) => void) | undefined
+}
+
+interface Submitted {
+  readonly id: string
+  readonly make: () => Operation | undefined
+  readonly done: (outcome: Answer | Failed) => void
+}
+
+interface Entry {
+  readonly operation: Operation
+  /** Undefined once it has been called. */
+  done: Submitted['done'] | undefined
+  /** Whether the store may have applied it. */
+  isSent: boolean
+}
+
+class Lane {
+  writer = ''
+  number = 0
+  /** The last batch that the store has recorded. */
+  after = 0
+  /** When that batch was made, or else the writer. */
+  activeAt = Number.NEGATIVE_INFINITY
+  queue: Submitted[] = []
+  underWay: readonly Entry[] = []
+  isBusy = false
+}
+
+const CLOSED: Failed = { kind: 'failed', why: 'closed', reason: 'the store is closed' }
+const CUT_OFF: Failed = { kind: 'failed', why: 'unknown', reason: 'the store was closed before it answered' }
+const GIVEN_UP: Failed = { kind: 'failed', why: 'unknown', reason: 'the store has not answered for days' }
+const REWOUND: Failed = { kind: 'failed', why: 'rewound', reason: 'the store has lost commits that it had confirmed' }
+
+export class GroupCommit {
+  /** Totals, for metrics. `retries` counts failed calls to the store. */
+  readonly counts = { batches: 0, operations: 0, retries: 0, fenced: 0, rejected: 0, rewinds: 0 }
+  /** The latest error of the store, also after it has come back. */
+  lastError: string | undefined
+
+  readonly #store: Pick<StateStore, 'exchange'>
+  readonly #platform: CommitPlatform
+  readonly #options: GroupCommitOptions
+  readonly #lanes: Lane[]
+  /** Each ends the pause of a call that waits for its next attempt. */
+  readonly #pauses = new Set<() => void>()
+  readonly #drainWaiters: (() => void)[] = []
+  /** Calls that have failed and not yet succeeded. Reads that work do not hide writes that do not. */
+  #failingCalls = 0
+  /** Set from the event `down` to the event `up`. */
+  #downSince: number | undefined
+  #isClosed = false
+
+  /** `store` may be a proxy for a store on another thread. */
+  constructor(store: Pick<StateStore, 'exchange'>, platform: CommitPlatform, options: GroupCommitOptions) {
+    this.#store = store
+    this.#platform = platform
+    this.#options = options
+    this.#lanes = Array.from({ length: options.lanes }, () => new Lane())
+  }
+
+  get isDown(): boolean {
+    return this.#downSince !== undefined
+  }
+
+  /**
+   * Queues an operation on `key`. `make` is called when its batch leaves, so it can include all that has happened until
+   * then. If it returns undefined, nothing is sent and `done` is not called. Neither is called during `submit`.
+   */
+  submit<O extends Operation>(
+    key: ActorKey,
+    make: () => O | undefined,
+    done: (outcome: AnswerTo<O> | Failed) => void,
+  ): void {
+    const id = idOf(key)
+    const lane = this.#lanes[hash(id) % this.#lanes.length]!
+    lane.queue.push({ id, make, done: done as Submitted['done'] })
+    if (lane.isBusy) return
+    lane.isBusy = true
+    this.#platform.defer(() => void this.#run(lane))
+  }
+
+  /** `submit`, for an operation that is complete. */
+  send<O extends Operation>(operation: O): Promise<AnswerTo<O> | Failed> {
+    return new Promise(resolve => this.submit(operation, () => operation, resolve))
+  }
+
+  /**
+   * Repeats any other call to the store until it succeeds, with the pauses and events of a batch. Rejects with
+   * SystemClosed after `close`, with the store's error once `isWanted` returns false, and at once with an InvalidCall.
+   */
+  async retrying<T>(call: () => Promise<T>, isWanted: () => boolean = () => true): Promise<T> {
+    let failures = 0
+    let hasSucceeded = false
+    try {
+      while (!this.#isClosed) {
+        try {
+          const result = await call()
+          hasSucceeded = true
+          return result
+        } catch (error) {
+          if (this.#isClosed) break
+          if ((error as { code?: unknown } | null)?.code === 'invalid-call') throw error
+          this.#noteFailure(error, failures++ === 0)
+          await this.#pause(failures)
+          if (!isWanted()) throw error
+        }
+      }
+      throw new SystemClosed(CLOSED.reason)
+    } finally {
+      if (failures > 0) this.#failingCalls--
+      if (hasSucceeded) this.#noteSuccess(failures > 0)
+    }
+  }
+
+  /** Resolves when nothing is queued or under way. While the store is down, only `close` brings that about. */
+  drained(): Promise<void> {
+    if (this.#lanes.every(lane => !lane.isBusy)) return Promise.resolve()
+    return new Promise(resolve => this.#drainWaiters.push(resolve))
+  }
+
+  /** Fails all operations, now and later. It does not close the store. */
+  close(): void {
+    this.#isClosed = true
+    for (const end of this.#pauses) end()
+    for (const lane of this.#lanes) {
+      for (const entry of lane.underWay) this.#settle(entry, entry.isSent ? CUT_OFF : CLOSED)
+      this.#failQueue(lane)
+    }
+    this.#wakeDrainWaiters()
+  }
+
+  async #run(lane: Lane): Promise<void> {
+    if (this.#isClosed) this.#failQueue(lane)
+    const entries = (lane.underWay = this.#take(lane))
+    if (entries.length > 0) await this.#exchange(lane, entries)
+    lane.underWay = []
+    if (this.#isClosed) this.#failQueue(lane)
+    // deferred, so that the callers which have just been answered can join the next batch
+    if (lane.queue.length > 0) return this.#platform.defer(() => void this.#run(lane))
+    lane.isBusy = false
+    if (this.#lanes.every(other => !other.isBusy)) this.#wakeDrainWaiters()
+  }
+
+  #take(lane: Lane): Entry[] {
+    const { queue } = lane
+    lane.queue = [] // `make` may submit
+    const entries: Entry[] = []
+    const postponed: Submitted[] = []
+    const taken = new Set<string>()
+    let chars = 0
+    let at = 0
+    for (; at < queue.length && entries.length < MAX_BATCH_OPERATIONS && chars < MAX_BATCH_CHARS; at++) {
+      const submitted = queue[at]!
+      if (taken.has(submitted.id)) {
+        postponed.push(submitted)
+        continue
+      }
+      const operation = this.#guarded(submitted.make)
+      if (operation === undefined) continue
+      taken.add(submitted.id)
+      chars += sizeOf(operation)
+      entries.push({ operation, done: submitted.done, isSent: false })
+    }
+    if (postponed.length > 0 || at < queue.length) lane.queue = postponed.concat(queue.slice(at), lane.queue)
+    return entries.toSorted((a, b) => compareKeys(a.operation, b.operation))
+  }
+
+  async #exchange(lane: Lane, entries: readonly Entry[]): Promise<void> {
+    const batch = this.#nextBatch(lane, entries)
+    for (const entry of entries) entry.isSent = true
+    let result: BatchResult
+    try {
+      result = await this.retrying(
+        () => this.#store.exchange(batch),
+        () => this.#platform.wall() - batch.now < MAX_WRITER_IDLE_MS,
+      )
+    } catch {
+      lane.activeAt = Number.NEGATIVE_INFINITY
+      return this.#settleAll(entries, this.#isClosed ? CLOSED : GIVEN_UP)
+    }
+    switch (result.kind) {
+      case 'applied':
+        if (result.recorded) [lane.after, lane.activeAt] = [batch.number, batch.now]
+        return this.#applied(batch, entries, result.answers)
+      case 'rewound':
+        lane.activeAt = Number.NEGATIVE_INFINITY
+        this.counts.rewinds++
+        this.#emit({ kind: 'rewound' })
+        // the other half of a split batch has epochs from before, too
+        return this.#settleAll(lane.underWay, REWOUND)
+      case 'rejected':
+        return this.#rejected(lane, entries, result.reason)
+    }
+  }
+
+  #nextBatch(lane: Lane, entries: readonly Entry[]): Batch {
+    const now = Math.floor(this.#platform.wall())
+    // a store that has deleted an idle writer would take that writer's next batch for a sign of lost commits
+    if (now - lane.activeAt > MAX_WRITER_IDLE_MS) {
+      Object.assign(lane, { writer: this.#platform.uniqueId(), number: 0, after: 0, activeAt: now })
+    }
+    const operations = entries.map(entry => entry.operation)
+    return { writer: lane.writer, number: ++lane.number, after: lane.after, now, operations }
+  }
+
+  #applied(batch: Batch, entries: readonly Entry[], answers: readonly Answer[]): void {
+    this.counts.batches++
+    this.counts.operations += entries.length
+    const { onBatch } = this.#options
+    if (onBatch) this.#guarded(() => onBatch(entries.length, Math.max(0, this.#platform.wall() - batch.now)))
+    for (const [at, entry] of entries.entries()) {
+      if (answers[at]!.kind === 'fenced') this.counts.fenced++
+      this.#settle(entry, answers[at]!)
+    }
+  }
+
+  /** Halves the batch until the bad operation is alone, so that its neighbours are stored. */
+  async #rejected(lane: Lane, entries: readonly Entry[], reason: string): Promise<void> {
+    if (entries.length === 1) {
+      this.counts.rejected++
+      return this.#settleAll(entries, { kind: 'failed', why: 'rejected', reason })
+    }
+    for (const entry of entries) entry.isSent = false
+    const middle = entries.length >> 1
+    for (const half of [entries.slice(0, middle), entries.slice(middle)]) {
+      if (half[0]!.done !== undefined) await this.#exchange(lane, half)
+    }
+  }
+
+  #settle(entry: Entry, outcome: Answer | Failed): void {
+    const { done } = entry
+    entry.done = undefined
+    if (done !== undefined) this.#guarded(() => done(outcome))
+  }
+
+  #settleAll(entries: readonly Entry[], outcome: Failed): void {
+    for (const entry of entries) this.#settle(entry, outcome)
+  }
+
+  #failQueue(lane: Lane): void {
+    for (const { make, done } of lane.queue.splice(0)) {
+      if (this.#guarded(make) !== undefined) this.#guarded(() => done(CLOSED))
+    }
+  }
+
+  #wakeDrainWaiters(): void {
+    for (const resolve of this.#drainWaiters.splice(0)) resolve()
+  }
+
+  #noteFailure(error: unknown, isFirstOfCall: boolean): void {
+    this.counts.retries++
+    this.lastError = reasonOf(error)
+    if (isFirstOfCall) this.#failingCalls++
+    if (this.#downSince !== undefined) return
+    this.#downSince = this.#platform.wall()
+    this.#emit({ kind: 'down', error: this.lastError })
+  }
+
+  #noteSuccess(hadFailed: boolean): void {
+    // Other calls may still be in a long pause, and the store is probably back for them, too.
+    if (hadFailed) for (const end of this.#pauses) end()
+    if (this.#downSince === undefined || this.#failingCalls > 0 || this.#isClosed) return
+    const downMs = Math.max(0, this.#platform.wall() - this.#downSince)
+    this.#downSince = undefined
+    this.#emit({ kind: 'up', error: this.lastError!, downMs })
+  }
+
+  /** The pause doubles, and is spread by chance so that nodes do not return together. */
+  #pause(failures: number): Promise<void> {
+    if (this.#isClosed) return Promise.resolve()
+    const ms = Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** (failures - 1))
+    return new Promise(resolve => {
+      const end = (): void => {
+        cancel()
+        this.#pauses.delete(end)
+        resolve()
+      }
+      const cancel = this.#platform.setTimer(ms * (0.5 + this.#platform.random()), end)
+      this.#pauses.add(end)
+    })
+  }
+
+  #emit(event: StoreEvent): void {
+    this.#guarded(() => this.#options.onEvent?.(event))
+  }
+
+  /** An error in one caller's function must not stop the lane for all keys. It is thrown again on its own. */
+  #guarded<T>(run: () => T): T | undefined {
+    try {
+      return run()
+    } catch (error) {
+      this.#platform.defer(() => {
+        throw error
+      })
+      return undefined
+    }
+  }
+}
+
+function hash(text: string): number {
+  let sum = 0x811c9dc5
+  for (let at = 0; at < text.length; at++) sum = Math.imul(sum ^ text.charCodeAt(at), 0x01000193)
+  return sum >>> 8
+}

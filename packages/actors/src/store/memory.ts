@@ -1,0 +1,185 @@
+// A store in memory, for simulations. Nodes share one, and each reaches it through a `FaultyStore` of its own.
+//
+// Invariants: it has no clock and no randomness, so a seed replays it. A call takes effect before it returns its promise.
+// Queries look at every key: it is not meant for millions.
+import { applyBatch } from './batches.ts'
+import { rejectionOf } from './checks.ts'
+import {
+  type ActorKey,
+  type Batch,
+  type BatchResult,
+  type GroupStatistics,
+  type KeyCount,
+  type KeyQuery,
+  type ListedKey,
+  type ListedMessage,
+  type MessageId,
+  type MessageQuery,
+  type Page,
+  type Row,
+  type RowQuery,
+  type StateStore,
+  type StoredState,
+  type StoreInfo,
+  WAKE_AGAIN_MS,
+  WRITER_RETENTION_MS,
+} from './contract.ts'
+import { StoreUnavailable } from './errors.ts'
+import { byName, type KeyRecords, MemoryTables } from './memory-tables.ts'
+import { compareKeys, compareNames } from './names.ts'
+import { pageOf, rangeOf, sweptKeys } from './pages.ts'
+
+export class MemoryStore implements StateStore {
+  readonly info: StoreInfo
+  #tables = new MemoryTables()
+  #isClosed = false
+
+  constructor({ id = 'memory', lanes = 2 }: { id?: string; lanes?: number } = {}) {
+    this.info = { id, kind: 'memory', location: 'memory', lanes }
+  }
+
+  /** Takes a backup. The function that it returns restores it, and so loses all later commits. */
+  backup(): () => void {
+    const saved = this.#tables.copy()
+    return () => void (this.#tables = saved.copy())
+  }
+
+  async exchange(batch: Batch): Promise<BatchResult> {
+    const tables = this.#open()
+    const reason = rejectionOf(batch.operations)
+    return reason === undefined ? applyBatch(tables, batch) : { kind: 'rejected', reason }
+  }
+
+  async sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
+    const byGroup = groups.map(group => {
+      const due = this.#keysOf(group)
+        .flatMap(records => Array.from(records.messages.values(), message => ({ records, message })))
+        .filter(({ message }) => message.wake <= now)
+        .toSorted((a, b) => a.message.wake - b.message.wake)
+        .slice(0, limit)
+      for (const { records, message } of due)
+        records.messages.set(message.name, { ...message, wake: now + WAKE_AGAIN_MS })
+      return due.map(({ records }) => records)
+    })
+    return sweptKeys(byGroup, limit)
+  }
+
+  async expire(now: number, limit: number): Promise<number> {
+    const tables = this.#open()
+    let [receipts, keys, writers] = [0, 0, 0]
+    for (const records of tables.keys.values()) {
+      for (const { name, expires } of records.receipts.values()) {
+        if (expires <= now && receipts < limit) receipts += Number(records.receipts.delete(name))
+      }
+      if (records.actor?.state === null && records.actor.expires <= now && keys < limit) {
+        records.actor = undefined
+        keys++
+      }
+      tables.dropIfEmpty(records)
+    }
+    for (const [id, { seen }] of tables.writers) {
+      if (seen <= now - WRITER_RETENTION_MS && writers < limit) writers += Number(tables.writers.delete(id))
+    }
+    return receipts + keys + writers
+  }
+
+  async rows(query: RowQuery): Promise<Page<Row>> {
+    const { from, to } = rangeOf(query)
+    const rows = [...(this.#open().find(query)?.rows ?? [])]
+      .filter(([name]) => compareNames(name, from) >= 0 && (to === undefined || compareNames(name, to) < 0))
+      .toSorted(([a], [b]) => (query.reverse ? compareNames(b, a) : compareNames(a, b)))
+    return pageOf(rows, query.limit, ([, value]) => value.length)
+  }
+
+  async keys({ group, status, after, limit }: KeyQuery): Promise<Page<ListedKey>> {
+    const keys = this.#keysOf(group)
+      .flatMap(({ key, actor }) =>
+        actor?.state ? [{ key, version: actor.state.version, status: actor.state.status }] : [],
+      )
+      .filter(listed => status === undefined || listed.status === status)
+      .filter(({ key }) => after === undefined || compareNames(key, after) > 0)
+      .toSorted((a, b) => compareNames(a.key, b.key))
+    return pageOf(keys, limit)
+  }
+
+  async peek(key: ActorKey): Promise<StoredState | null> {
+    const actor = this.#open().find(key)?.actor
+    return actor?.state ? { ...actor.state, epoch: actor.epoch } : null
+  }
+
+  async counts(onlyGroup?: string): Promise<KeyCount[]> {
+    const counts = new Map<string, KeyCount>()
+    for (const { group, actor } of this.#keysOf(onlyGroup)) {
+      if (!actor?.state) continue
+      const { status } = actor.state
+      const id = status === null ? group : `${group}\0${status}`
+      counts.set(id, { group, status, count: (counts.get(id)?.count ?? 0) + 1 })
+    }
+    return [...counts].toSorted(([a], [b]) => compareNames(a, b)).map(([, count]) => count)
+  }
+
+  async statistics(groups: readonly string[], now: number): Promise<GroupStatistics[]> {
+    return groups.map(group => {
+      let oldestDue: number | null = null
+      let failing = 0
+      for (const { due, tries } of this.#keysOf(group).flatMap(({ messages }) => [...messages.values()])) {
+        if (tries > 0) failing++
+        else if (due <= now) oldestDue = Math.min(due, oldestDue ?? due)
+      }
+      return { group, oldestDue, failing }
+    })
+  }
+
+  async messages(query: MessageQuery): Promise<Page<ListedMessage>> {
+    const { after, failing, limit } = query
+    const order = (a: MessageId, b: MessageId): number => compareKeys(a, b) || byName(a, b)
+    const listed = this.#keysOf(query.group)
+      .filter(({ key }) => query.key === undefined || key === query.key)
+      .flatMap(({ group, key, messages }) =>
+        Array.from(messages.values(), ({ kind, name, body, due, rule, tries, ready, error }) => ({
+          group,
+          key,
+          kind,
+          name,
+          body,
+          due,
+          rule,
+          tries,
+          ready,
+          error,
+        })),
+      )
+      .filter(message => (!failing || message.tries > 0) && (after === undefined || order(message, after) > 0))
+      .toSorted(order)
+    return pageOf(listed, limit, ({ body }) => body.length)
+  }
+
+  async retry(id: MessageId, now: number): Promise<boolean> {
+    const messages = this.#open().find(id)?.messages
+    const message = messages?.get(id.name)
+    if (messages === undefined || !message?.tries) return false
+    messages.set(id.name, { ...message, ready: now, wake: now })
+    return true
+  }
+
+  async discard(id: MessageId): Promise<boolean> {
+    const records = this.#open().find(id)
+    if (!records?.messages.get(id.name)?.tries) return false
+    records.messages.delete(id.name)
+    this.#tables.dropIfEmpty(records)
+    return true
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+  }
+
+  #open(): MemoryTables {
+    if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+    return this.#tables
+  }
+
+  #keysOf(group: string | undefined): KeyRecords[] {
+    return [...this.#open().keys.values()].filter(records => group === undefined || records.group === group)
+  }
+}

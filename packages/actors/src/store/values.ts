@@ -1,0 +1,319 @@
+// Stored values as JSON text, in the form that doors use: {"$date": …}, $map, $set, $bigint, $bytes, $number and
+// $undefined. Stores add $text and $object for strings that a database cannot hold, $codec for users' classes, $native
+// for the other built-in kinds, and $ref.
+//
+// Invariants: a value comes back as a message would deliver it, with its keys in order, except that an object which
+// occurs twice comes back as two. Anything else is refused with its path. The text holds no NUL and no half of a
+// surrogate pair, not even escaped, so PostgreSQL can cast it to `jsonb`. This is a stored format: only add to it.
+import { InvalidCall } from '../core/errors.ts'
+import { nameOn, partsOf } from '../core/values/names.ts'
+import { homeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
+import { codecNamed, describe, kindOf, writtenKey } from '../core/values/sendable.ts'
+import { MAX_DEPTH, MAX_HOLES } from '../core/values/walk.ts'
+import type { Json } from './contract.ts'
+import { NotStorable } from './errors.ts'
+import { isText } from './names.ts'
+
+/** The longest text of one value. */
+export const MAX_VALUE_CHARS: number = 16 * 2 ** 20
+/** Of a longer path, an error shows only so many steps. */
+const MAX_SHOWN_STEPS = 24
+/** As many bytes as a call safely takes arguments. */
+const BASE64_CHUNK_BYTES = 0x8000
+
+/** Lets values hold refs to persistent actors and their groups. */
+export interface RefHooks {
+  /** The strings that name this object for ever, such as `[group, key]`; undefined if it is no such ref. */
+  nameOf(value: object): readonly string[] | undefined
+  /** The ref that those strings name. */
+  refTo(name: readonly string[]): unknown
+}
+
+/** Throws NotStorable. `root` is what its message calls the value, such as `state`. */
+export function encode(value: unknown, refs?: RefHooks, root = 'value'): Json {
+  const encoder = new Encoder(refs, root)
+  encoder.write(value)
+  return encoder.text
+}
+
+/** Throws InvalidCall if the text needs a codec, a ref or a form that this program lacks. */
+export function decode(text: Json, refs?: RefHooks): unknown {
+  const value: unknown = JSON.parse(text)
+  // an operator's `jsonb` functions may have changed the spaces, so only the quote and the $ are looked for
+  return text.includes('"$') ? revive(value, refs) : value
+}
+
+/** A property, an index, or a function that writes the step when an error needs it. */
+type Step = string | number | (() => string)
+
+class Encoder {
+  text = ''
+  readonly #refs: RefHooks | undefined
+  readonly #root: string
+  /** The objects that are being written, outermost first, and the step that leads on from each. */
+  readonly #holders: object[] = []
+  readonly #steps: Step[] = []
+
+  constructor(refs: RefHooks | undefined, root: string) {
+    this.#refs = refs
+    this.#root = root
+  }
+
+  write(value: unknown): void {
+    switch (typeof value) {
+      case 'string':
+        this.text += stringText(value)
+        break
+      case 'number':
+        if (Object.is(value, -0)) this.text += '{"$number":"-0"}'
+        else this.text += Number.isFinite(value) ? String(value) : `{"$number":"${value}"}`
+        break
+      case 'boolean':
+        this.text += String(value)
+        break
+      case 'undefined':
+        this.text += '{"$undefined":true}'
+        break
+      case 'bigint':
+        this.text += `{"$bigint":"${value}"}`
+        break
+      case 'object':
+        if (value === null) this.text += 'null'
+        else this.#object(value)
+        break
+      case 'function':
+      case 'symbol':
+        throw this.#refusal(describe(value))
+    }
+    if (this.text.length > MAX_VALUE_CHARS) {
+      throw this.#cycle() ?? new NotStorable(this.#root, '', `longer than ${MAX_VALUE_CHARS} characters as JSON`)
+    }
+  }
+
+  #object(value: object): void {
+    const prototype = Object.getPrototypeOf(value) as object | null
+    if (prototype === Object.prototype || prototype === null) return this.#record(value as Record<string, unknown>)
+    if (prototype === Array.prototype && Array.isArray(value)) return this.#array(value)
+
+    const name = this.#refs?.nameOf(value)
+    if (name !== undefined) return this.#tagged('$ref', () => this.#list(value, name, () => ''))
+    const kind = kindOf(value)
+    if (kind !== undefined) {
+      // the system's own kinds (other refs, channels, late replies) end with their process
+      if (codecNamed(kind.tag) !== kind)
+        throw this.#refusal(`${describe(value)} that lasts only as long as its process`)
+      return this.#tagged('$codec', () => this.#list(value, [kind.tag, kind.pack(value, undefined)], () => ''))
+    }
+    const native = nativeOf(value, prototype)
+    if (native !== undefined) return this.#native(value, native)
+
+    const home = homeOf(prototype)
+    if (home === Object.prototype) return this.#record(value as Record<string, unknown>)
+    if (home === Array.prototype && Array.isArray(value)) return this.#array(value)
+    throw this.#refusal(`${describe(value)} without a codec`)
+  }
+
+  #record(record: Record<string, unknown>): void {
+    const keys = Object.keys(record)
+    if (!keys.every(isText)) {
+      const parts = keys.flatMap(key => [key, record[key]])
+      return this.#tagged('$object', () => this.#pairs(record, parts, at => writtenKey(keys[at >> 1]!)))
+    }
+    this.text += '{'
+    for (let at = 0; at < keys.length; at++) {
+      const key = keys[at]!
+      // an only key that starts with $ gets one more, so that it is not taken for a tag
+      const written = keys.length === 1 && key.startsWith('$') ? `$${key}` : key
+      this.text += `${at === 0 ? '' : ','}${JSON.stringify(written)}:`
+      this.#child(record, key, record[key])
+    }
+    this.text += '}'
+  }
+
+  #array(array: unknown[]): void {
+    const parts = partsOf(array, MAX_HOLES)
+    if (parts === undefined) throw this.#refusal(`a sparse array of length ${array.length}`)
+    if (parts.named !== undefined) {
+      throw this.#refusal('a named property of an array', writtenKey(parts.named[0] as string))
+    }
+    this.#list(array, parts.items)
+  }
+
+  #native(value: object, native: Native): void {
+    const extra = native.whole ? undefined : nameOn(value)
+    if (extra !== undefined) throw this.#refusal(`a named property of a ${native.name}`, writtenKey(extra))
+    let parts: unknown[]
+    try {
+      parts = native.parts(value)
+    } catch (error) {
+      throw error instanceof TypeError ? this.#refusal(`no usable ${native.name}`) : error
+    }
+    const stepTo = (at: number): string => (native.deep ? native.step(parts, at) : '')
+    switch (native.name) {
+      case 'Date':
+        return this.#tagged('$date', () => this.write(new Date(parts[0] as number).toJSON() ?? ''))
+      case 'Uint8Array':
+        return this.#tagged('$bytes', () => this.write(toBase64(parts[0] as Uint8Array)))
+      case 'Map':
+        return this.#tagged('$map', () => this.#pairs(value, parts, stepTo))
+      case 'Set':
+        return this.#tagged('$set', () => this.#list(value, parts, stepTo))
+      default:
+        this.text += `{"$native":["${native.tag}"`
+        for (const [at, part] of parts.entries()) {
+          this.text += ','
+          if (native.deep && native.optional?.(at) === true) this.#optionalChild(value, part)
+          else this.#child(value, () => stepTo(at), part)
+        }
+        this.text += ']}'
+    }
+  }
+
+  #tagged(tag: string, writeContent: () => void): void {
+    this.text += `{"${tag}":`
+    writeContent()
+    this.text += '}'
+  }
+
+  #list(holder: object, items: readonly unknown[], stepTo?: (at: number) => string): void {
+    this.text += '['
+    for (let at = 0; at < items.length; at++) {
+      if (at > 0) this.text += ','
+      this.#child(holder, stepTo === undefined ? at : () => stepTo(at), items[at])
+    }
+    this.text += ']'
+  }
+
+  /** Writes keys and values, which alternate in `parts`, as a list of pairs. */
+  #pairs(holder: object, parts: readonly unknown[], stepTo: (at: number) => string): void {
+    this.text += '['
+    for (let at = 0; at < parts.length; at += 2) {
+      if (at > 0) this.text += ','
+      this.#list(holder, [parts[at], parts[at + 1]], half => stepTo(at + half))
+    }
+    this.text += ']'
+  }
+
+  #child(holder: object, step: Step, value: unknown): void {
+    this.#holders.push(holder)
+    this.#steps.push(step)
+    if (this.#steps.length > MAX_DEPTH)
+      throw this.#cycle() ?? this.#refusal(`nested more than ${MAX_DEPTH} levels deep`)
+    this.write(value)
+    this.#holders.pop()
+    this.#steps.pop()
+  }
+
+  /** An error is stored whatever hangs on it, such as a socket. As in a message, such a part becomes undefined. */
+  #optionalChild(holder: object, value: unknown): void {
+    const { text } = this
+    const depth = this.#steps.length
+    try {
+      const leadsBack = value === holder || this.#holders.includes(value as object) || this.#holders.includes(holder)
+      this.#child(holder, '', leadsBack && typeof value === 'object' ? undefined : value)
+    } catch (error) {
+      if (!(error instanceof NotStorable)) throw error
+      this.#holders.length = this.#steps.length = depth
+      this.text = text
+      this.write(undefined)
+    }
+  }
+
+  /** A cycle runs into one of the limits. Looking for it only then costs other values nothing. */
+  #cycle(): NotStorable | undefined {
+    const depth = this.#holders.findIndex((holder, at) => this.#holders.indexOf(holder) < at)
+    if (depth < 0) return undefined
+    this.#steps.length = depth
+    return this.#refusal('a reference to an object that holds it')
+  }
+
+  #refusal(what: string, lastStep = ''): NotStorable {
+    const steps = this.#steps.slice(0, MAX_SHOWN_STEPS).map(step => {
+      if (typeof step === 'function') return step()
+      return typeof step === 'number' ? `[${step}]` : writtenKey(step)
+    })
+    return new NotStorable(this.#root, steps.join('') + (this.#steps.length > MAX_SHOWN_STEPS ? '…' : lastStep), what)
+  }
+}
+
+function stringText(text: string): string {
+  return isText(text) ? JSON.stringify(text) : `{"$text":${JSON.stringify(JSON.stringify(text))}}`
+}
+
+function toBase64(bytes: Uint8Array): string {
+  let text = ''
+  for (let at = 0; at < bytes.length && text.length <= MAX_VALUE_CHARS; at += BASE64_CHUNK_BYTES) {
+    text += String.fromCharCode(...bytes.subarray(at, at + BASE64_CHUNK_BYTES))
+  }
+  return btoa(text)
+}
+
+function fromBase64(base64: string): Uint8Array {
+  const text = atob(base64)
+  const bytes = new Uint8Array(text.length)
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at)
+  return bytes
+}
+
+/** Changes the tree in place, as it has just been parsed. */
+function revive(value: unknown, refs: RefHooks | undefined): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) {
+    for (let at = 0; at < value.length; at++) value[at] = revive(value[at], refs)
+    return value
+  }
+  const record = value as Record<string, unknown>
+  const keys = Object.keys(record)
+  // JSON.parse has made each key an own property, so assigning to `__proto__` reaches no setter
+  for (const key of keys) record[key] = revive(record[key], refs)
+  const [tag = ''] = keys
+  return keys.length === 1 && tag.startsWith('$') ? fromTagged(tag, record[tag], refs) : record
+}
+
+function fromTagged(tag: string, content: unknown, refs: RefHooks | undefined): unknown {
+  switch (tag) {
+    case '$undefined':
+      return undefined
+    case '$number':
+      return Number(content)
+    case '$bigint':
+      return BigInt(content as string)
+    case '$text':
+      return JSON.parse(content as string)
+    case '$date':
+      return new Date((content as string) || Number.NaN)
+    case '$bytes':
+      return fromBase64(content as string)
+    case '$map':
+      return new Map(content as [unknown, unknown][])
+    case '$set':
+      return new Set(content as unknown[])
+    case '$object':
+      return Object.fromEntries(content as [string, unknown][])
+    case '$native':
+      return fromNative(content as [string, ...unknown[]])
+    case '$codec': {
+      const [name, packed] = content as [string, unknown]
+      const kind = codecNamed(name)
+      if (kind !== undefined) return kind.unpack(packed, undefined)
+      throw new InvalidCall(`a stored value needs the codec '${name}'; call codec() for its class before it is read`)
+    }
+    case '$ref':
+      if (refs !== undefined) return refs.refTo(content as string[])
+      throw new InvalidCall('a stored value holds a ref, which cannot be read here')
+    default:
+      if (tag.startsWith('$$')) return { [tag.slice(1)]: content }
+      throw unknownForm(tag)
+  }
+}
+
+function fromNative([tag, ...parts]: [string, ...unknown[]]): object {
+  const native = nativeTagged(tag)
+  if (native === undefined) throw unknownForm(`$native ${tag}`)
+  return native.deep ? native.fill(native.empty?.(parts, String), parts) : native.make(parts)
+}
+
+// Read as a plain object, it would be stored again as one, and the value would be lost.
+function unknownForm(form: string): InvalidCall {
+  return new InvalidCall(`a stored value has the form ${JSON.stringify(form)}, which needs a newer Troupe or Node.js`)
+}
