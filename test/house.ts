@@ -47,6 +47,7 @@ const ROOMS: readonly Room[] = [
   ...folders('core/membership core/links', NOTHING, true),
   ...folders('disk', /^(node:(crypto|fs|fs\/promises|path|sqlite|zlib)|msgpackr\/pack)$/),
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),
+  ...folders('store/sql', ANYTHING),
   ...folders('runtime/net runtime/codec runtime/lanes runtime/paths runtime/threads runtime/hub', ANYTHING),
   ...folders('api extension', NOTHING),
   ...folders('system http', ANYTHING),

@@ -219,11 +219,13 @@ export class GroupCommit {
         postponed.push(submitted)
         continue
       }
-      const operation = this.#guarded(submitted.make)
-      if (operation === undefined) continue
-      taken.add(submitted.id)
-      chars += sizeOf(operation)
-      entries.push({ operation, done: submitted.done, isSent: false })
+      this.#guarded(() => {
+        const operation = submitted.make()
+        if (operation === undefined) return
+        chars += sizeOf(operation)
+        taken.add(submitted.id)
+        entries.push({ operation, done: submitted.done, isSent: false })
+      })
     }
     if (postponed.length > 0 || at < queue.length) lane.queue = postponed.concat(queue.slice(at), lane.queue)
     return entries.toSorted((a, b) => compareKeys(a.operation, b.operation))

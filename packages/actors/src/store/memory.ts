@@ -26,7 +26,7 @@ import {
 } from './contract.ts'
 import { StoreUnavailable } from './errors.ts'
 import { byName, type KeyRecords, MemoryTables } from './memory-tables.ts'
-import { compareKeys, compareNames } from './names.ts'
+import { checkQuery, compareKeys, compareNames } from './names.ts'
 import { pageOf, rangeOf, sweptKeys } from './pages.ts'
 
 export class MemoryStore implements StateStore {
@@ -85,13 +85,14 @@ export class MemoryStore implements StateStore {
 
   async rows(query: RowQuery): Promise<Page<Row>> {
     const { from, to } = rangeOf(query)
-    const rows = [...(this.#open().find(query)?.rows ?? [])]
+    const rows = [...(this.#find(query)?.rows ?? [])]
       .filter(([name]) => compareNames(name, from) >= 0 && (to === undefined || compareNames(name, to) < 0))
       .toSorted(([a], [b]) => (query.reverse ? compareNames(b, a) : compareNames(a, b)))
     return pageOf(rows, query.limit, ([, value]) => value.length)
   }
 
   async keys({ group, status, after, limit }: KeyQuery): Promise<Page<ListedKey>> {
+    checkQuery([status, after])
     const keys = this.#keysOf(group)
       .flatMap(({ key, actor }) =>
         actor?.state ? [{ key, version: actor.state.version, status: actor.state.status }] : [],
@@ -103,7 +104,7 @@ export class MemoryStore implements StateStore {
   }
 
   async peek(key: ActorKey): Promise<StoredState | null> {
-    const actor = this.#open().find(key)?.actor
+    const actor = this.#find(key)?.actor
     return actor?.state ? { ...actor.state, epoch: actor.epoch } : null
   }
 
@@ -132,6 +133,7 @@ export class MemoryStore implements StateStore {
 
   async messages(query: MessageQuery): Promise<Page<ListedMessage>> {
     const { after, failing, limit } = query
+    checkQuery([query.key, after?.group, after?.key, after?.name])
     const order = (a: MessageId, b: MessageId): number => compareKeys(a, b) || byName(a, b)
     const listed = this.#keysOf(query.group)
       .filter(({ key }) => query.key === undefined || key === query.key)
@@ -155,7 +157,7 @@ export class MemoryStore implements StateStore {
   }
 
   async retry(id: MessageId, now: number): Promise<boolean> {
-    const messages = this.#open().find(id)?.messages
+    const messages = this.#find(id)?.messages
     const message = messages?.get(id.name)
     if (messages === undefined || !message?.tries) return false
     messages.set(id.name, { ...message, ready: now, wake: now })
@@ -163,7 +165,7 @@ export class MemoryStore implements StateStore {
   }
 
   async discard(id: MessageId): Promise<boolean> {
-    const records = this.#open().find(id)
+    const records = this.#find(id)
     if (!records?.messages.get(id.name)?.tries) return false
     records.messages.delete(id.name)
     this.#tables.dropIfEmpty(records)
@@ -179,7 +181,13 @@ export class MemoryStore implements StateStore {
     return this.#tables
   }
 
+  #find(key: ActorKey): KeyRecords | undefined {
+    checkQuery(Object.values(key))
+    return this.#open().find(key)
+  }
+
   #keysOf(group: string | undefined): KeyRecords[] {
+    checkQuery([group])
     return [...this.#open().keys.values()].filter(records => group === undefined || records.group === group)
   }
 }

@@ -38,6 +38,12 @@ export function checkName(what: string, name: string, maxBytes: number = MAX_NAM
   throw new InvalidCall(`${what} must be well-formed text of at most ${maxBytes} bytes, without NUL`)
 }
 
+/** Throws InvalidCall unless all strings among a query's values are text. A driver would read another key instead. */
+export function checkQuery(values: readonly unknown[]): void {
+  if (values.every(value => typeof value !== 'string' || isText(value))) return
+  throw new InvalidCall('a name in a query must be well-formed text, without NUL')
+}
+
 export function compareNames(a: string, b: string): number {
   const shared = Math.min(a.length, b.length)
   for (let at = 0; at < shared; at++) {

@@ -2,7 +2,7 @@
 //
 // Invariant: a page has at least one item if there is any, so a reader always gets on.
 import { type ActorKey, MAX_PAGE_BYTES, type Page, type RowQuery } from './contract.ts'
-import { compareNames, endOfPrefix, idOf } from './names.ts'
+import { checkQuery, compareNames, endOfPrefix, idOf } from './names.ts'
 
 /** Takes a page from the start of `source`, and reads no further. */
 export function pageOf<T>(source: Iterable<T>, limit: number, bytesOf: (item: T) => number = () => 0): Page<T> {
@@ -25,6 +25,7 @@ export function sweptKeys(byGroup: readonly (readonly ActorKey[])[], limit: numb
 
 /** The names that a query asks for: `from` is the first of them, and `to`, if there is one, the first behind them. */
 export function rangeOf({ prefix = '', after, before }: RowQuery): { from: string; to: string | undefined } {
+  checkQuery([prefix, after, before])
   // no name has a NUL, so none lies between `after` and this one
   const next = after === undefined ? '' : `${after}\u0001`
   const end = endOfPrefix(prefix)

@@ -1,0 +1,108 @@
+// Makes a PostgreSQL database ready to be a store: checks the server, and creates or migrates the tables.
+//
+// Invariants: tables that are up to date are only read, so a role needs no right to create any. What an operator must
+// mend is StoreUnusable, with what to do. What may pass by itself is StoreUnavailable.
+import type { PostgresDescription } from '../description.ts'
+import { StoreUnusable } from '../errors.ts'
+import { checkFormat, damaged, missing, type StoreRecord } from './format.ts'
+import { Connection, PostgresFailure, type Server } from './postgres-pool.ts'
+import { type Migration, migrationSql, POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
+
+const MIN_SERVER_VERSION = 13
+/** A migration may build an index on a large table, or wait for another node that does. */
+const MIGRATION_TIMEOUT_MS = 600_000
+const ADMINISTRATOR = 'let an administrator run the SQL of postgresSchema({ schema, role })'
+
+export interface SetUpOptions {
+  /** Refuses a database that has no store yet. */
+  readonly mustExist?: boolean
+  /** For tests. */
+  readonly migrations?: readonly Migration[]
+}
+
+/** Returns the store's id. */
+export async function setUp(
+  server: Server,
+  description: PostgresDescription,
+  { mustExist = false, migrations = POSTGRES_MIGRATIONS }: SetUpOptions = {},
+): Promise<string> {
+  const { schema, timeout, migrate } = description
+  const s = quoted(schema)
+  const location = locationOf(server, schema)
+  const connection = new Connection(server)
+  const query = <T>(text: string, ...values: string[]): Promise<T[]> => connection.query({ text, values }, timeout)
+  const readRecord = async (): Promise<StoreRecord | undefined> => {
+    const tables = await query(`select from pg_catalog.pg_tables where schemaname = $1 and tablename = 'store'`, schema)
+    if (tables.length === 0) return undefined
+    const [record] = await query<StoreRecord>(`select id, format, oldest_format from ${s}.store`)
+    return checkFormat(record, migrations.length, location)
+  }
+  try {
+    await connection.connect(timeout)
+    const [settings] = await query<ServerSettings>(
+      `select current_setting('server_version_num')::int as version, current_setting('server_encoding') as encoding`,
+    )
+    checkServer(settings!, location)
+    let record = await readRecord()
+    if (mustExist && record === undefined) throw missing(location)
+    if ((record?.format ?? 0) < migrations.length) {
+      if (!migrate) {
+        const problem = record === undefined ? 'has no tables' : `has the older format ${record.format}`
+        throw new StoreUnusable(`the store at ${location} ${problem}, and \`migrate\` is false; ${ADMINISTRATOR}`)
+      }
+      // at a stricter level, a node that has waited for the lock would not see what the one before it has done
+      const text = `set transaction isolation level read committed; ${migrationSql(schema, migrations)}`
+      await connection.query({ text, values: [] }, Math.max(timeout, MIGRATION_TIMEOUT_MS))
+      record = await readRecord()
+    }
+    // fails if a table is missing, or if the role may not read it
+    await query(`select from ${s}.actor, ${s}.entry, ${s}.receipt, ${s}.message, ${s}.writer, ${s}.session limit 0`)
+    return record!.id
+  } catch (error) {
+    throw error instanceof PostgresFailure ? explain(error, location) : error
+  } finally {
+    connection.close()
+  }
+}
+
+export const locationOf = (server: Server, schema: string): string => `${server.location} (schema ${schema})`
+
+interface ServerSettings {
+  readonly version: number
+  readonly encoding: string
+}
+
+function checkServer({ version, encoding }: ServerSettings, location: string): void {
+  if (version < MIN_SERVER_VERSION * 10_000) {
+    throw new StoreUnusable(`the store at ${location} needs PostgreSQL ${MIN_SERVER_VERSION} or later`)
+  }
+  if (encoding !== 'UTF8') {
+    throw new StoreUnusable(`the database at ${location} has the encoding ${encoding}; create one with UTF8`)
+  }
+}
+
+function explain(failure: PostgresFailure, location: string): Error {
+  const { state, reason } = failure
+  const unusable = (advice: string): Error =>
+    new StoreUnusable(`cannot use the store at ${location}: ${reason}; ${advice}`)
+  // PgBouncer and `pg` itself report a refused login without the server's codes
+  if (state.startsWith('28') || /SASL|authentication failed/.test(reason)) {
+    return unusable('check the user and the password in the URL')
+  }
+  if (/CERT|^ERR_TLS|^UNABLE_TO_/.test(state) || reason.includes('does not support SSL')) {
+    return unusable('check sslmode and sslrootcert in the URL')
+  }
+  switch (state) {
+    case '3D000':
+      return unusable('create the database first')
+    case '42501':
+      return unusable(ADMINISTRATOR)
+    case '42P07': // a table of that name exists
+    case '42703': // the table `store` has other columns
+      return unusable('the schema holds tables of another program, so name another one with the option `schema`')
+    case '42P01':
+      return damaged(location, reason)
+    default:
+      return failure
+  }
+}

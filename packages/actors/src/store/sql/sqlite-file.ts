@@ -1,0 +1,244 @@
+// One connection to a SQLite file: opening and migrating it, transactions, and waiting for other processes.
+//
+// Invariants: a transaction is synced before it returns. A file that is no store is never written. While another process
+// has the lock, this one waits by timers, so its thread stays free. No transaction stays open across an await, except in
+// a copy, which has the file alone.
+import { mkdir, open, stat } from 'node:fs/promises'
+import { dirname, resolve, toNamespacedPath } from 'node:path'
+import type { DatabaseSync, StatementSync } from 'node:sqlite'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { TroupeError } from '../../core/errors.ts'
+import type { Page } from '../contract.ts'
+import { reasonOf, StoreUnavailable, StoreUnusable } from '../errors.ts'
+import { pageOf } from '../pages.ts'
+import { checkFormat, damaged, missing, type StoreRecord } from './format.ts'
+import { type Database, limited, type PagedSelect, type SqlValue, type Statement } from './queries.ts'
+import { APPLICATION_ID, SQLITE_MIGRATIONS } from './sqlite-schema.ts'
+
+/** How long a call waits for another process's lock before it fails, and is reported. */
+const LOCK_TIMEOUT_MS = 3_000
+/** The same at the start, when another process may be migrating. */
+const OPEN_TIMEOUT_MS = 60_000
+/** A log that has grown beyond this is cut back at its next checkpoint. */
+const MAX_IDLE_LOG_BYTES = 64 * 2 ** 20
+
+/** SQLite's primary result codes. */
+const CODES = {
+  error: 1,
+  busy: 5,
+  readOnly: 8,
+  corrupt: 11,
+  cannotOpen: 14,
+  protocol: 15,
+  constraint: 19,
+  notADatabase: 26,
+}
+
+const codeOf = (error: unknown): number => ((error as { errcode?: number }).errcode ?? 0) & 0xff
+export const isBusy = (error: unknown): boolean => codeOf(error) === CODES.busy || codeOf(error) === CODES.protocol
+/** Whether a statement was given values that it can never take. */
+export const isBadValue = (error: unknown): boolean => error instanceof TypeError || codeOf(error) === CODES.constraint
+
+export class SqliteFile implements Database {
+  readonly prefix = ''
+  readonly path: string
+  readonly database: DatabaseSync
+  /** The store's id, once the file is open. */
+  id = ''
+  readonly #statements = new Map<string, StatementSync>()
+  #isClosed = false
+
+  private constructor(path: string, database: DatabaseSync) {
+    this.path = path
+    this.database = database
+  }
+
+  /** Creates and migrates the store if need be. `migrations` is for tests. */
+  static async open(relativePath: string, migrations = SQLITE_MIGRATIONS): Promise<SqliteFile> {
+    const path = resolve(relativePath)
+    // only here, as Node.js 22 and 24 warn of it
+    const { DatabaseSync } = await import('node:sqlite')
+    let file: SqliteFile
+    try {
+      await createFolder(dirname(path))
+      file = new SqliteFile(path, new DatabaseSync(toNamespacedPath(path)))
+    } catch (error) {
+      throw cannotOpen(path, error)
+    }
+    try {
+      await file.#whenFree(() => file.#prepareFile(migrations), OPEN_TIMEOUT_MS)
+      return file
+    } catch (error) {
+      file.close()
+      if (codeOf(error) === CODES.error) throw damaged(path, reasonOf(error))
+      const isRefused = codeOf(error) === CODES.readOnly || codeOf(error) === CODES.cannotOpen
+      throw isRefused ? cannotOpen(path, error) : file.explain(error)
+    }
+  }
+
+  /** Like `open`, but refuses a path where there is no store yet. */
+  static async openExisting(path: string): Promise<SqliteFile> {
+    const size = await stat(path).then(
+      found => found.size,
+      () => 0,
+    )
+    if (size === 0) throw missing(resolve(path))
+    return await SqliteFile.open(path)
+  }
+
+  /** Parameters are `?`. */
+  statement(text: string): StatementSync {
+    let statement = this.#statements.get(text)
+    if (statement === undefined) this.#statements.set(text, (statement = this.database.prepare(text)))
+    return statement
+  }
+
+  /** Returns how many rows it has changed. */
+  run(text: string, ...values: SqlValue[]): number {
+    return Number(this.statement(text).run(...values).changes)
+  }
+
+  get<T>(text: string, ...values: SqlValue[]): T | undefined {
+    return this.statement(text).get(...values) as T | undefined
+  }
+
+  /** Rows as ordinary objects, read as they are taken. */
+  *each<T>(text: string, ...values: SqlValue[]): Generator<T> {
+    for (const row of this.statement(text).iterate(...values)) yield { ...row } as T
+  }
+
+  /** Runs `work` in a transaction, once no other process is in the way. `work` may be started more than once. */
+  async transaction<T>(mode: 'read' | 'write', work: () => T): Promise<T> {
+    try {
+      return await this.#whenFree(() => this.#atomically(mode, work), LOCK_TIMEOUT_MS)
+    } catch (error) {
+      throw this.explain(error)
+    }
+  }
+
+  select<T>(statement: Statement): Promise<T[]> {
+    return this.transaction('read', () => [...this.each<T>(...positional(statement))])
+  }
+
+  page<T>(select: PagedSelect): Promise<Page<T>> {
+    return this.transaction('read', () => this.readPage(select))
+  }
+
+  /** `page`, within a transaction. */
+  readPage<T>(select: PagedSelect): Page<T> {
+    const { limit, sizeColumn = '' } = select
+    const bytesOf = (row: T): number => (row as Record<string, string | null>)[sizeColumn]?.length ?? 0
+    return pageOf(this.each<T>(...positional(limited(select))), limit, bytesOf)
+  }
+
+  change(statement: Statement): Promise<boolean> {
+    return this.transaction('write', () => this.run(...positional(statement)) > 0)
+  }
+
+  /** Turns an error of SQLite into one that names the file. */
+  explain(error: unknown): Error {
+    if (error instanceof TroupeError) return error
+    if (codeOf(error) === CODES.corrupt) return damaged(this.path, reasonOf(error))
+    if (codeOf(error) === CODES.notADatabase)
+      return foreign(this.path, 'it is no SQLite database, or its header is damaged')
+    return new StoreUnavailable(`the store at ${this.path} has failed: ${reasonOf(error)}`)
+  }
+
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.database.close()
+  }
+
+  #prepareFile(migrations: readonly string[]): void {
+    const formatOf = (): number => {
+      const record = this.#record()
+      return record === null ? 0 : checkFormat(record, migrations.length, this.path).format
+    }
+    const format = this.#atomically('read', formatOf)
+    const mode = this.get<{ journal_mode: string }>('pragma journal_mode = wal')!.journal_mode
+    if (mode !== 'wal') throw new StoreUnusable(`the store at ${this.path} cannot have a log; put it on a local disk`)
+    // on macOS only `fullfsync` reaches the disk itself
+    this.database.exec('pragma synchronous = full; pragma fullfsync = on')
+    this.database.exec(`pragma journal_size_limit = ${MAX_IDLE_LOG_BYTES}`)
+    if (format < migrations.length) {
+      this.#atomically('write', () => {
+        // read again under the lock, as another process may have come first
+        for (const migration of migrations.slice(formatOf())) {
+          this.database.exec(`${migration}; update store set format = format + 1`)
+        }
+        this.database.exec(`pragma application_id = ${APPLICATION_ID}`)
+      })
+    }
+    this.database.prepare('select 1 from actor, entry, receipt, message, writer') // throws if one is missing
+    this.id = this.#record()!.id
+  }
+
+  /** Null for a file that is still empty. */
+  #record(): StoreRecord | undefined | null {
+    const application = this.get<{ application_id: number }>('pragma application_id')!.application_id
+    if (application === APPLICATION_ID) return this.get('select id, format, oldest_format from store')
+    if (application === 0 && this.get('select 1 from sqlite_schema limit 1') === undefined) return null
+    throw foreign(this.path, 'it is the database of another program')
+  }
+
+  #atomically<T>(mode: 'read' | 'write', work: () => T): T {
+    this.run(mode === 'write' ? 'begin immediate' : 'begin')
+    try {
+      const result = work()
+      this.run('commit')
+      return result
+    } catch (error) {
+      try {
+        this.database.exec('rollback')
+      } catch {
+        // after a full disk or an I/O error, SQLite has rolled back by itself
+      }
+      throw error
+    }
+  }
+
+  // SQLite's own busy handler blocks the thread, and sleeps up to 100 ms, in which a busy process takes the lock again.
+  async #whenFree<T>(attempt: () => T, timeoutMs: number): Promise<T> {
+    const deadline = performance.now() + timeoutMs
+    for (;;) {
+      if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+      try {
+        return attempt()
+      } catch (error) {
+        if (!isBusy(error) || performance.now() > deadline) throw error
+      }
+      await sleep(1 + Math.random())
+    }
+  }
+}
+
+/** Each `$n` becomes a `?` with its own value, as early releases of node:sqlite take numbered parameters for named ones. */
+function positional({ text, values }: Statement): [text: string, ...values: SqlValue[]] {
+  const inOrder = Array.from(text.matchAll(/\$(\d+)/g), ([, number]) => values[Number(number) - 1]!)
+  return [text.replaceAll(/\$\d+/g, '?'), ...inOrder]
+}
+
+function foreign(path: string, reason: string): StoreUnusable {
+  return new StoreUnusable(`${path} is not a Troupe store: ${reason}; it was left unchanged`)
+}
+
+function cannotOpen(path: string, error: unknown): StoreUnusable {
+  return new StoreUnusable(
+    `cannot open the store at ${path} (${reasonOf(error)}); it must be a file, in a folder that this user can write`,
+  )
+}
+
+/** A new folder survives a power cut only if its parent is synced. */
+export async function createFolder(folder: string): Promise<void> {
+  const first = await mkdir(folder, { recursive: true })
+  if (first === undefined || process.platform === 'win32') return
+  for (let created = folder; created.length >= first.length; created = dirname(created))
+    await syncFolder(dirname(created))
+}
+
+export async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === 'win32') return // it cannot open folders, and NTFS logs their changes
+  const handle = await open(folder, 'r')
+  await handle.sync().finally(() => handle.close())
+}

@@ -1,0 +1,113 @@
+// The store in one SQLite file, which the processes of one machine can share.
+//
+// Invariants: the batches that arrive in one turn of the event loop share a transaction, and so one sync of the disk. None
+// is answered before that. Statements block the thread, so a system gives this store a thread of its own. A sweep or an
+// expiry that finds nothing takes no lock.
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { applyBatch } from '../batches.ts'
+import { rejectionOf } from '../checks.ts'
+import {
+  type ActorKey,
+  type Batch,
+  type BatchResult,
+  type Page,
+  type StateStore,
+  type StoreInfo,
+  WAKE_AGAIN_MS,
+  WRITER_RETENTION_MS,
+} from '../contract.ts'
+import { reasonOf, StoreUnavailable } from '../errors.ts'
+import { sweptKeys } from '../pages.ts'
+import { rowLimit, SqlQueries } from './queries.ts'
+import { isBadValue, type SqliteFile } from './sqlite-file.ts'
+import { SqliteTables } from './sqlite-tables.ts'
+
+/** For each table whose rows expire: its key, the column with the time, and how long a row outlives that time. */
+const EXPIRING = [
+  { table: 'receipt', id: 'rowid', time: 'expires', retentionMs: 0 },
+  { table: 'actor', id: 'rowid', time: 'expires', retentionMs: 0 },
+  { table: 'writer', id: 'id', time: 'seen', retentionMs: WRITER_RETENTION_MS },
+]
+
+export class SqliteStore extends SqlQueries implements StateStore {
+  readonly info: StoreInfo
+  readonly #file: SqliteFile
+  readonly #tables: SqliteTables
+  /** The batches that wait for the next transaction, and its results. */
+  #next: { readonly batches: Batch[]; readonly results: Promise<(BatchResult | Error)[]> } | undefined
+
+  constructor(file: SqliteFile) {
+    super(file)
+    this.#file = file
+    this.#tables = new SqliteTables(file)
+    this.info = { id: file.id, kind: 'sqlite', location: file.path, lanes: 1 }
+  }
+
+  async exchange(batch: Batch): Promise<BatchResult> {
+    const reason = rejectionOf(batch.operations)
+    if (reason !== undefined) return { kind: 'rejected', reason }
+    if (!batch.operations.some(({ kind }) => kind === 'commit' || kind === 'claim')) {
+      return await this.#file.transaction('read', () => applyBatch(this.#tables, batch))
+    }
+    const { batches, results } = (this.#next ??= this.#gather())
+    const at = batches.push(batch) - 1
+    const result = (await results)[at]!
+    if (result instanceof Error) throw result
+    return result
+  }
+
+  async sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>> {
+    const file = this.#file
+    const time = Math.floor(now)
+    const due = 'select rowid from message where grp = ? and wake <= ? order by wake limit ?'
+    const waking = await file.transaction('read', () => groups.filter(group => file.get(due, group, time, 1)))
+    if (waking.length === 0) return { items: [], more: false }
+    const take = `update message set wake = ? where rowid in (${due}) returning grp as "group", key`
+    const byGroup = await file.transaction('write', () =>
+      waking.map(group => [...file.each<ActorKey>(take, time + WAKE_AGAIN_MS, group, time, rowLimit(limit))]),
+    )
+    return sweptKeys(byGroup, limit)
+  }
+
+  async expire(now: number, limit: number): Promise<number> {
+    const file = this.#file
+    let count = 0
+    for (const { table, id, time, retentionMs } of EXPIRING) {
+      const expired = `select ${id} from ${table} where ${time} <= ? limit ?`
+      const cutoff = Math.floor(now) - retentionMs
+      if ((await file.transaction('read', () => file.get(expired, cutoff, 1))) === undefined) continue
+      const remove = `delete from ${table} where ${id} in (${expired})`
+      count += await file.transaction('write', () => file.run(remove, cutoff, rowLimit(limit)))
+    }
+    return count
+  }
+
+  async close(): Promise<void> {
+    this.#file.close()
+  }
+
+  #gather(): { batches: Batch[]; results: Promise<(BatchResult | Error)[]> } {
+    const batches: Batch[] = []
+    const results = nextTurn().then(() => {
+      this.#next = undefined
+      return this.#file.transaction('write', () => batches.map(batch => this.#apply(batch)))
+    })
+    return { batches, results }
+  }
+
+  /** Returns the errors that concern this batch alone, and throws those that end the transaction. */
+  #apply(batch: Batch): BatchResult | Error {
+    this.#file.run('savepoint batch')
+    let result: BatchResult | Error
+    try {
+      result = applyBatch(this.#tables, batch)
+    } catch (error) {
+      if (error instanceof StoreUnavailable) result = error
+      else if (isBadValue(error)) result = { kind: 'rejected', reason: reasonOf(error) }
+      else throw error
+      this.#file.run('rollback to batch')
+    }
+    this.#file.run('release batch')
+    return result
+  }
+}

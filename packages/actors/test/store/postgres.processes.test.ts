@@ -1,0 +1,323 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import type { StateStore } from '../../src/store/contract.ts'
+import { postgres, type PostgresOptions } from '../../src/store/description.ts'
+import { GroupCommit, type StoreEvent } from '../../src/store/group-commit.ts'
+import { openStore } from '../../src/store/sql/open.ts'
+import { serverAt } from '../../src/store/sql/postgres-pool.ts'
+import { type Migration, POSTGRES_MIGRATIONS, postgresSchema } from '../../src/store/sql/postgres-schema.ts'
+import { setUp } from '../../src/store/sql/postgres-setup.ts'
+import { encode } from '../../src/store/values.ts'
+import { hasPgBouncer, hasPostgres, PostgresServer, sql, viaPort } from '../fixtures/postgres-server.ts'
+import { TcpProxy } from '../fixtures/tcp-proxy.ts'
+import { commitOf, realPlatform, Writer } from './client.ts'
+import { storeContract } from './contract.ts'
+import { expectSample, useAsActors, useAsOperator } from './sample.ts'
+
+const a = { group: 'g', key: 'a' }
+const b = { group: 'g', key: 'b' }
+let schemas = 0
+const newSchema = (): string => `s${++schemas}`
+
+async function open(url: string, options: PostgresOptions = {}): Promise<StateStore> {
+  const store = await openStore(postgres(url, { schema: newSchema(), ...options }))
+  onTestFinished(() => store.close())
+  return store
+}
+
+/** The owner of key `a`, which counts in its state and tells `b` of each step. */
+async function counter(store: StateStore) {
+  const events: StoreEvent[] = []
+  const commits = new GroupCommit(store, realPlatform, { lanes: 1, onEvent: event => events.push(event) })
+  onTestFinished(() => commits.close())
+  const { epoch } = (await commits.send(commitOf(a, 0, { state: '0' }))) as { epoch: number }
+  let count = 0
+  const step = async (): Promise<string> => {
+    const state = String(++count)
+    return (await commits.send(commitOf(a, epoch, { state, tells: [{ ...b, body: state }] }))).kind
+  }
+  const expectEachStepOnce = async (): Promise<void> => {
+    const steps = Array.from({ length: count }, (_, at) => String(at + 1))
+    expect(await commits.retrying(() => new Writer(store).bodies(b))).toEqual(steps)
+    expect((await commits.retrying(() => store.peek(a)))?.state).toBe(String(count))
+  }
+  const untilDown = (): Promise<void> => expect.poll(() => commits.isDown, { interval: 5 }).toBe(true)
+  return { commits, events, epoch, step, expectEachStepOnce, untilDown }
+}
+
+describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
+  let server: PostgresServer
+  beforeAll(async () => {
+    server = await PostgresServer.start({ settings: { password_encryption: 'md5' } })
+    server.authenticate('host all app 127.0.0.1/32 md5')
+    await sql(server.url, `create role app login password 'secret/word'; select pg_reload_conf()`)
+  })
+  afterAll(() => server.close())
+  const asApp = (password = 'secret%2Fword'): string => server.url.replace('postgres@', `app:${password}@`)
+  async function startProxy(): Promise<TcpProxy> {
+    const proxy = await TcpProxy.start(server.port)
+    onTestFinished(() => proxy.close())
+    return proxy
+  }
+
+  describe('directly, in a database that sorts by language', () => {
+    let store: StateStore
+    beforeAll(async () => {
+      // PostgreSQL 13 and 14, and builds without ICU, have no such databases
+      const url = await server
+        .createDatabase(`template template0 locale_provider icu icu_locale 'en'`)
+        .catch(() => server.url)
+      store = await openStore(postgres(url, { schema: 'user' }))
+    })
+    afterAll(() => store.close())
+    storeContract(() => store)
+  })
+
+  describe.skipIf(!hasPgBouncer)('through PgBouncer in transaction mode', () => {
+    let store: StateStore
+    beforeAll(async () => {
+      const description = postgres(viaPort(server.url, await server.startPgBouncer()), { schema: 'bounced' })
+      const stores = await Promise.all([1, 2, 3].map(() => openStore(description)))
+      store = stores.pop()!
+      await Promise.all(stores.map(other => other.close()))
+    })
+    afterAll(() => store.close())
+    storeContract(() => store)
+  })
+
+  describe('its tables', () => {
+    test.each(['read committed', 'serializable'])('are created once by nodes that start together (%s)', async level => {
+      const schema = newSchema()
+      const url = `${server.url}?options=${encodeURIComponent(`-c default_transaction_isolation=${level.replace(' ', '\\ ')}`)}`
+      const stores = await Promise.all(Array.from({ length: 10 }, () => open(url, { schema, timeout: 30_000 })))
+      expect(await sql(server.url, `select id, format from ${schema}.store`)).toEqual([
+        { id: stores[0]!.info.id, format: POSTGRES_MIGRATIONS.length },
+      ])
+      expect(new Set(stores.map(({ info }) => info.id)).size).toBe(1)
+    })
+
+    test('of format 1 open whole', async () => {
+      await sql(server.url, readFileSync(join(import.meta.dirname, 'format-1.sql'), 'utf8'))
+      await expectSample(await open(server.url, { schema: 'troupe' }))
+    })
+
+    test('are migrated whole or not at all, and the previous release still opens them', async () => {
+      const description = postgres(server.url, { schema: newSchema() })
+      const migrate = async (...more: Migration[]): Promise<string> =>
+        setUp(await serverAt(server.url), description, { migrations: [...POSTGRES_MIGRATIONS, ...more] })
+      const id = await migrate()
+      const added: Migration = s => `alter table ${s}.store add column extra text`
+      await expect(migrate(added, () => 'select 1 / 0')).rejects.toThrow('division by zero')
+      expect([await migrate(added), await migrate()]).toEqual([id, id])
+    })
+
+    test.each([
+      ['of a newer format', 'update S.store set format = 99, oldest_format = 99', /format 99.*upgrade/],
+      ['of another program', 'drop table S.store; create table S.store (city text)', /another program/],
+      ['of another program, by other names', 'drop table S.store', /another program/],
+      ['with one missing', 'drop table S.entry', /damaged.*entry/],
+    ])('%s are refused', async (_, change, message) => {
+      const schema = newSchema()
+      await sql(server.url, `${postgresSchema({ schema })}${change.replaceAll('S.', `${schema}.`)}`)
+      const opening = open(server.url, { schema })
+      await expect(opening).rejects.toThrow(message)
+      await expect(opening).rejects.toMatchObject({ code: 'store-unusable' })
+    })
+
+    test('can be created by an administrator, for a role that may not', async () => {
+      const schema = newSchema()
+      await expect(open(asApp(), { schema })).rejects.toThrow(/permission denied.*postgresSchema/)
+      await expect(open(server.url, { schema, migrate: false })).rejects.toThrow(/no tables.*postgresSchema/)
+      await sql(server.url, postgresSchema({ schema, role: 'app' }).repeat(2))
+      const store = await open(asApp(), { schema })
+      await useAsActors(store)
+      expect(store.info.location).toBe(`postgres://127.0.0.1:${server.port}/postgres (schema ${schema})`)
+    })
+
+    test('hold values that operators can query as jsonb', async () => {
+      const schema = newSchema()
+      const state = encode({ balance: 7, 'odd\0': ['\0', '\uDC00', 5e-324] })
+      await new Writer(await open(server.url, { schema })).commit(a, 0, { state })
+      expect(await sql(server.url, `select jsonb_typeof(state::jsonb) from ${schema}.actor`)).toEqual([
+        { jsonb_typeof: 'object' },
+      ])
+    })
+
+    test('reject a value that is no JSON, and its neighbour is stored', async () => {
+      const commits = new GroupCommit(await open(server.url), realPlatform, { lanes: 1 })
+      const outcomes = await Promise.all([
+        commits.send(commitOf(a, 0, { state: '{' })),
+        commits.send(commitOf(b, 0, { state: '1' })),
+      ])
+      expect(outcomes).toMatchObject([{ kind: 'failed', why: 'rejected' }, { kind: 'committed' }])
+      expect(commits.counts.retries).toBe(0)
+    })
+
+    test('are read by index, also with plans that were made while they were empty', async () => {
+      const schema = newSchema()
+      const store = await open(server.url, { schema, lanes: 1 })
+      const tables = ['actor', 'entry', 'receipt', 'message'].map(table => `${schema}.${table}`)
+      await sql(
+        server.url,
+        `${tables.map(table => `alter table ${table} set (autovacuum_enabled = off);`).join('')} analyze ${tables.join()}`,
+      )
+      await useAsActors(store)
+      await sql(server.url, `${tables.map(table => `delete from ${table};`).join('')}`)
+      const many = `from generate_series(1, 5000) n`
+      await sql(
+        server.url,
+        `insert into ${schema}.actor select 'cart', 'k' || n, 1, 0, 'done', null, '1' ${many};
+        insert into ${schema}.entry select 'cart', 'k' || n, 'row', '1' ${many};
+        insert into ${schema}.receipt select 'cart', 'k' || n, 'call', 9e15, '1' ${many};
+        insert into ${schema}.message select 'cart', 'k' || n, 'tick', 'reminder', 9e15, 9e15, 9e15, 0, null, null, '1' ${many}`,
+      )
+      await useAsActors(store)
+      // listings are planned at each call, by the statistics that autovacuum keeps
+      await sql(server.url, `analyze ${tables.join()}`)
+      await useAsOperator(store)
+      await store.close()
+      const sessions = `select from pg_stat_activity where application_name = 'troupe' and datname = 'postgres' and query like '%"${schema}"%'`
+      await expect.poll(() => sql(server.url, sessions)).toEqual([])
+      const read = await sql<{ relname: string; rows: string }>(
+        server.url,
+        `select relname, seq_tup_read + (select sum(idx_tup_read) from pg_stat_user_indexes i where i.relid = t.relid) as rows
+        from pg_stat_user_tables t where schemaname = '${schema}'`,
+      )
+      expect(read.filter(({ rows }) => Number(rows) > 0).length).toBeGreaterThanOrEqual(tables.length)
+      expect(read.filter(({ rows }) => Number(rows) > 1_000)).toEqual([])
+    })
+  })
+
+  describe('opening it', () => {
+    test('says what to install', async () => {
+      await expect(serverAt(server.url, () => Promise.reject(new Error('not found')))).rejects.toThrow('npm install pg')
+    })
+
+    test.each<[string, () => string, string, RegExp]>([
+      ['a wrong password', () => asApp('secret'), 'store-unusable', /check the user and the password/],
+      ['a password with a bare /', () => asApp('1/secret'), 'store-unusable', /encodeURIComponent/],
+      ['a port that is no number', () => asApp().replace(/:\d+\//, ':x/'), 'store-unusable', /URL cannot be used/],
+      ['a missing database', () => `${asApp()}_none`, 'store-unusable', /create the database/],
+      ['a server without TLS', () => `${asApp()}?sslmode=verify-full`, 'store-unusable', /sslmode/],
+    ])('explains %s, without the password', async (_, url, code, message) => {
+      const error = (await open(url()).catch((thrown: unknown) => thrown)) as Error
+      expect(error).toMatchObject({ code, message: expect.stringMatching(message) as string })
+      expect(`${error.stack} ${JSON.stringify(error)} ${JSON.stringify(error.cause)}`).not.toContain('secret')
+    })
+
+    test('gives up on a server that does not answer', async () => {
+      const proxy = await startProxy()
+      proxy.isBlackHole = true
+      const opening = open(viaPort(server.url, proxy.port), { timeout: 50 })
+      await expect(opening).rejects.toMatchObject({
+        code: 'store-unavailable',
+        message: expect.stringContaining('no answer') as string,
+      })
+    })
+  })
+
+  describe('when it fails', () => {
+    test('a commit whose answer is lost counts once, on both paths', async () => {
+      const proxy = await startProxy()
+      const store = await open(viaPort(server.url, proxy.port))
+      const { commits, epoch, events, step, expectEachStepOnce } = await counter(store)
+      proxy.loseAnswer()
+      expect(await commits.send(commitOf(a, epoch, { state: '0' }))).toEqual({ kind: 'committed', epoch })
+      proxy.loseAnswer()
+      expect(await step()).toBe('committed')
+      expect([proxy.counts.lostAnswers, events.map(({ kind }) => kind)]).toEqual([2, ['down', 'up', 'down', 'up']])
+      await expectEachStepOnce()
+    })
+
+    test('a silent connection is replaced, and its late batch changes nothing', async () => {
+      const proxy = await startProxy()
+      const schema = newSchema()
+      await open(server.url, { schema })
+      const store = await open(viaPort(server.url, proxy.port), { schema, timeout: 1_000 })
+      const { events, step, expectEachStepOnce } = await counter(store)
+      proxy.silence()
+      expect([await step(), await step()]).toEqual(['committed', 'committed'])
+      expect(events).toContainEqual({ kind: 'down', error: expect.stringContaining('no answer') as string })
+      await proxy.deliverLate()
+      await expectEachStepOnce()
+    })
+
+    test('closing it does not wait for a silent server', async () => {
+      const proxy = await startProxy()
+      const store = await open(viaPort(server.url, proxy.port), { timeout: 600_000 })
+      proxy.silence()
+      proxy.isBlackHole = true
+      const calls = Promise.allSettled([store.peek(a), ...[1, 2, 3].map(() => new Writer(store).claim(a))])
+      await store.close()
+      expect((await calls).map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected', 'rejected'])
+    })
+
+    test('broken idle connections end neither the process nor the store', async () => {
+      const proxy = await startProxy()
+      const { step, expectEachStepOnce } = await counter(await open(viaPort(server.url, proxy.port)))
+      proxy.cut()
+      await sql(server.url, 'select')
+      expect(await step()).toBe('committed')
+      await expectEachStepOnce()
+    })
+
+    test('writes wait while the database only reads, and do not cling to its connections', async () => {
+      await sql(server.url, 'create role reader login superuser')
+      const store = await open(server.url.replace('postgres@', 'reader@'))
+      const { events, step, expectEachStepOnce, untilDown } = await counter(store)
+      await sql(server.url, 'alter role reader set default_transaction_read_only = on')
+      await sql(server.url, `select pg_terminate_backend(pid, 9999) from pg_stat_activity where usename = 'reader'`)
+      const stepped = step()
+      await untilDown()
+      expect((await store.peek(a))?.state).toBe('0')
+      await expect(new Writer(store).claim(b)).rejects.toThrow('read-only')
+      // sessions that are open stay read-only, as after a failover
+      await sql(server.url, 'alter role reader reset all')
+      expect(await stepped).toBe('committed')
+      expect(events.map(({ kind }) => kind)).toEqual(['down', 'up'])
+      await expectEachStepOnce()
+    })
+
+    test('writes wait while the disk is full', async () => {
+      const schema = newSchema()
+      const { events, step, expectEachStepOnce, untilDown } = await counter(await open(server.url, { schema }))
+      await sql(
+        server.url,
+        `create function ${schema}.full() returns trigger language plpgsql as $$
+          begin raise 'No space left on device' using errcode = 'disk_full'; end $$;
+        create trigger is_full before insert on ${schema}.message execute function ${schema}.full()`,
+      )
+      const stepped = step()
+      await untilDown()
+      await sql(server.url, `drop trigger is_full on ${schema}.message`)
+      expect(await stepped).toBe('committed')
+      expect(events[0]).toEqual({ kind: 'down', error: expect.stringContaining('No space left') as string })
+      await expectEachStepOnce()
+    })
+
+    test('a crash loses no confirmed commit, even where commits are asynchronous by default', async () => {
+      const settings = { synchronous_commit: 'off', wal_writer_delay: '10s' }
+      await server.restart(settings)
+      const { step, expectEachStepOnce, untilDown } = await counter(await open(server.url))
+      await step()
+      await server.crash()
+      const stepped = step()
+      await untilDown()
+      await server.restart({ synchronous_commit: 'on' })
+      expect(await stepped).toBe('committed')
+      await expectEachStepOnce()
+    })
+
+    test('a restored backup is noticed at the next batch', async () => {
+      const store = await open(server.url)
+      const { commits, epoch, events, step } = await counter(store)
+      const restore = await server.backup()
+      await step()
+      await restore()
+      expect(await commits.send(commitOf(a, epoch, { state: '2' }))).toMatchObject({ kind: 'failed', why: 'rewound' })
+      expect(events).toContainEqual({ kind: 'rewound' })
+      expect(await commits.send({ kind: 'claim', ...a })).toMatchObject({ state: '0' })
+    })
+  })
+})

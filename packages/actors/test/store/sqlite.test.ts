@@ -1,0 +1,161 @@
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import type { StateStore } from '../../src/store/contract.ts'
+import { sqlite } from '../../src/store/description.ts'
+import { openStore } from '../../src/store/sql/open.ts'
+import { SqliteFile } from '../../src/store/sql/sqlite-file.ts'
+import { SQLITE_MIGRATIONS } from '../../src/store/sql/sqlite-schema.ts'
+import { SqliteStore } from '../../src/store/sql/sqlite.ts'
+import { commitOf, Writer } from './client.ts'
+import { storeContract } from './contract.ts'
+import { expectSample, useAsActors, useAsOperator } from './sample.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'troupe-sqlite-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+let files = 0
+const newPath = (): string => join(folder, `${++files}.sqlite`)
+const a = { group: 'g', key: 'a' }
+
+async function openFile(path = newPath(), migrations = SQLITE_MIGRATIONS): Promise<SqliteFile> {
+  const file = await SqliteFile.open(path, migrations)
+  onTestFinished(() => file.close())
+  return file
+}
+
+function execute(path: string, sql: string): void {
+  const database = new DatabaseSync(path)
+  database.exec(sql)
+  database.close()
+}
+
+describe('the store in SQLite', () => {
+  let store: StateStore
+  beforeAll(async () => void (store = await openStore(sqlite(join(folder, 'new', 'folder', 'store.sqlite')))))
+  afterAll(() => store.close())
+  storeContract(() => store)
+})
+
+describe('its file', () => {
+  test('keeps its id and its data, and another file has another id', async () => {
+    const first = new SqliteStore(await openFile())
+    await new Writer(first).commit(a, 0, { state: '1' })
+    await first.close()
+    await expect(first.peek(a)).rejects.toThrow('closed')
+    const again = new SqliteStore(await openFile(first.info.location))
+    expect([again.info.id, (await again.peek(a))?.state]).toEqual([first.info.id, '1'])
+    expect((await openFile()).id).not.toBe(first.info.id)
+  })
+
+  test('is synced at each commit', async () => {
+    expect((await openFile()).get('pragma synchronous')).toEqual({ synchronous: 2 })
+  })
+
+  test('of format 1 opens whole', async () => {
+    const path = newPath()
+    copyFileSync(join(import.meta.dirname, 'format-1.sqlite'), path)
+    await expectSample(new SqliteStore(await openFile(path)))
+  })
+
+  test('is migrated whole or not at all, and the previous release still opens it', async () => {
+    const { path } = await openFile()
+    const added = 'alter table store add column extra text'
+    await expect(openFile(path, [...SQLITE_MIGRATIONS, `${added}; select broken`])).rejects.toThrow('broken')
+    await openFile(path, [...SQLITE_MIGRATIONS, added])
+    const format = SQLITE_MIGRATIONS.length + 1
+    expect((await openFile(path)).get('select format, extra from store')).toEqual({ format, extra: null })
+  })
+
+  const spoil = (path: string, from: number): void => writeFileSync(path, readFileSync(path).fill(0xff, from))
+  test.each<[string, (path: string) => void, RegExp]>([
+    [
+      'of a newer format',
+      path => execute(path, 'update store set format = 99, oldest_format = 99'),
+      /format 99.*upgrade/,
+    ],
+    [
+      'of another program',
+      path => execute(path, 'pragma journal_mode = delete; pragma application_id = 0'),
+      /another program/,
+    ],
+    ['that is no database', path => writeFileSync(path, 'some notes\n'.repeat(99)), /no SQLite database/],
+    ['that is damaged', path => spoil(path, 100), /damaged.*backup/],
+    ['that is cut short', path => writeFileSync(path, readFileSync(path).subarray(0, 8192)), /damaged.*backup/],
+    ['without one of its tables', path => execute(path, 'drop table entry'), /damaged.*entry/],
+  ])('%s is refused, and left unchanged', async (_, change, message) => {
+    const file = await openFile()
+    file.close()
+    change(file.path)
+    const before = readFileSync(file.path)
+    const opening = openStore(sqlite(file.path))
+    await expect(opening).rejects.toThrow(message)
+    await expect(opening).rejects.toMatchObject({
+      code: 'store-unusable',
+      message: expect.stringContaining(file.path) as string,
+    })
+    expect(readFileSync(file.path).equals(before)).toBe(true)
+    expect(existsSync(`${file.path}-wal`)).toBe(false)
+  })
+
+  test('cannot be a folder', async () => {
+    await expect(openStore(sqlite(folder))).rejects.toThrow('it must be a file')
+  })
+})
+
+test('a full disk stores nothing of the batch, and the same batch works later', async () => {
+  const file = await openFile()
+  const store = new SqliteStore(file)
+  const writer = new Writer(store)
+  const epoch = await writer.commit(a, 0, { state: '1' })
+  file.database.exec('pragma max_page_count = 1')
+  const batch = writer.batch(commitOf(a, epoch, { state: '2', rows: [['large', `"${'x'.repeat(99_999)}"`]] }))
+  await expect(store.exchange(batch)).rejects.toThrow('full')
+  expect((await store.peek(a))?.state).toBe('1')
+  file.database.exec('pragma max_page_count = 9999')
+  expect(await writer.apply(batch)).toEqual([{ kind: 'committed', epoch }])
+})
+
+test("a write waits for another connection's lock, while reads and empty sweeps go on", async () => {
+  const store = new SqliteStore(await openFile())
+  const other = await openFile(store.info.location)
+  other.run('begin immediate')
+  const committed = new Writer(store).commit(a, 0, { state: '1' })
+  await new Promise(setImmediate)
+  expect([await store.peek(a), (await store.sweep(['g'], 0, 9)).items, await store.expire(0, 9)]).toEqual([null, [], 0])
+  other.run('commit')
+  expect(await committed).toBeGreaterThan(0)
+})
+
+test('batches that share a transaction do not share a rejection', async () => {
+  const store = new SqliteStore(await openFile())
+  const bad = commitOf({ ...a, key: 'bad' }, 0, { state: '1', events: [[] as never] })
+  const results = await Promise.all(
+    [bad, commitOf(a, 0, { state: '1' })].map(one => store.exchange(new Writer(store).batch(one))),
+  )
+  expect(results.map(({ kind }) => kind)).toEqual(['rejected', 'applied'])
+  expect((await store.keys({ group: 'g', limit: 9 })).items).toMatchObject([{ key: 'a' }])
+})
+
+test('no statement scans or sorts a table that grows with the keys', async () => {
+  const file = await openFile()
+  const texts = new Set<string>()
+  const statement = file.statement.bind(file)
+  file.statement = text => (texts.add(text), statement(text))
+  await useAsActors(new SqliteStore(file))
+  await useAsOperator(new SqliteStore(file))
+  expect(texts.size).toBeGreaterThan(35)
+  const steps = [...texts].flatMap(text =>
+    file.database
+      .prepare(`explain query plan ${text}`)
+      .all()
+      .map(({ detail }) => `${String(detail)}: ${text}`),
+  )
+  // A partial index holds only what its query counts or lists. A whole group is the range of `grp=?` alone.
+  const scans = steps.filter(step =>
+    /^SCAN (?!store|writer|CONSTANT|.*(actor_status|message_failing):)|TEMP B-TREE/.test(step),
+  )
+  expect(scans).toEqual([])
+  expect(steps.filter(step => /\(grp=\?\):.* key = /.test(step))).toEqual([])
+})
