@@ -9,13 +9,15 @@ import { InvalidCall } from '../core/errors.ts'
 import { nameOn, partsOf } from '../core/values/names.ts'
 import { homeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
 import { codecNamed, describe, kindOf, writtenKey } from '../core/values/sendable.ts'
-import { MAX_DEPTH, MAX_HOLES } from '../core/values/walk.ts'
+import { MAX_HOLES } from '../core/values/walk.ts'
 import type { Json } from './contract.ts'
 import { NotStorable } from './errors.ts'
 import { isText } from './names.ts'
 
 /** The longest text of one value. */
 export const MAX_VALUE_CHARS: number = 16 * 2 ** 20
+/** A level takes up to three in JSON, and SQLite's JSON functions read 1,000. */
+const MAX_DEPTH = 256
 /** Of a longer path, an error shows only so many steps. */
 const MAX_SHOWN_STEPS = 24
 /** As many bytes as a call safely takes arguments. */

@@ -88,8 +88,6 @@ declare
   new_status text := case when new_state is not null then op->>'status' end;
   new_expires bigint := case when new_state is null then now_ms + 86400000 end;
   forgets boolean := coalesce((op->'forget')::boolean, false);
-  list jsonb;
-  item jsonb;
 begin
   if verdict = 0 then
     insert into "troupe".actor values (g, k, nextval('"troupe".counter'), new_version, new_status, new_expires, new_state)
@@ -107,6 +105,16 @@ begin
     delete from "troupe".entry where grp = g and key = k;
     delete from "troupe".message where grp = g and key = k and kind = 'reminder';
   end if;
+  perform "troupe".apply_lists(g, k, op, now_ms);
+  return verdict;
+end $$;
+CREATE FUNCTION troupe.apply_lists(g text, k text, op jsonb, now_ms bigint) RETURNS void
+    LANGUAGE plpgsql
+    AS $$
+declare
+  list jsonb;
+  item jsonb;
+begin
   list := op->'rows';
   for i in 0 .. coalesce(jsonb_array_length(list), 0) - 1 loop
     item := list->i;
@@ -138,7 +146,6 @@ begin
     insert into "troupe".message values (g, k, '~' || lpad(nextval('"troupe".counter')::text, 19, '0'),
       'event', now_ms, 0, now_ms + 2000, 0, null, null, (list->>i)::json);
   end loop;
-  return verdict;
 end $$;
 CREATE FUNCTION troupe.apply_states(writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb) RETURNS bigint[]
     LANGUAGE plpgsql
@@ -418,9 +425,9 @@ INSERT INTO troupe.message VALUES ('cart', 'bob''s 🛒', '~0000000000000000003'
 INSERT INTO troupe.message VALUES ('cart', 'bob''s 🛒', '~0000000000000000004', 'tell', 1000000000000, 0, 1000000002000, 0, NULL, NULL, '"second"');
 INSERT INTO troupe.message VALUES ('cart', 'ann', '~0000000000000000005', 'event', 1000000000000, 0, 1000000002000, 0, NULL, NULL, '"added"');
 INSERT INTO troupe.receipt VALUES ('cart', 'ann', 'add/1', 4503599627370496, '{"value":1}');
-INSERT INTO troupe.store VALUES ('779527675dee487eab669df2746e2d2c', 1, 1, NULL);
-INSERT INTO troupe.writer VALUES ('4338a7f5-5b32-4029-a87b-19fba9c7d3d1', 1, 1000000000000, '{1}');
-INSERT INTO troupe.writer VALUES ('d4322b7a-07ec-4a40-80d9-1e555f50655d', 1, 1000000000000, '{2}');
+INSERT INTO troupe.store VALUES ('fce35c757222469ebc7f8beae4151c56', 1, 1, NULL);
+INSERT INTO troupe.writer VALUES ('ef7b6351-2815-40ea-b4c7-7b84ba2808e8', 1, 1000000000000, '{1}');
+INSERT INTO troupe.writer VALUES ('12af9773-9a0e-4361-bb0d-6e04cf963c2f', 1, 1000000000000, '{2}');
 SELECT pg_catalog.setval('troupe.counter', 5, true);
 ALTER TABLE ONLY troupe.actor
     ADD CONSTRAINT actor_pkey PRIMARY KEY (grp, key);

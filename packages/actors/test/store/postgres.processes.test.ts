@@ -1,5 +1,8 @@
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { StateStore } from '../../src/store/contract.ts'
 import { postgres, type PostgresOptions } from '../../src/store/description.ts'
@@ -189,7 +192,46 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
     })
   })
 
+  test("a claim that waits for the old owner's commit returns all of that commit", async () => {
+    const schema = newSchema()
+    const writer = new Writer(await open(server.url, { schema }))
+    const epoch = await writer.commit(a, 0, { state: '0' })
+    const old = new pg.Client(server.url)
+    await old.connect()
+    onTestFinished(() => old.end())
+    await old.query('begin')
+    const commit = commitOf(a, epoch, { state: '1', events: ['1'] })
+    await old.query(`select ${schema}.apply_batch('old', 1, 0, 0, $1)`, [JSON.stringify([commit])])
+    const claimed = writer.claim(a)
+    await expect.poll(() => sql(server.url, 'select from pg_locks where not granted'), { interval: 5 }).toHaveLength(1)
+    await old.query('commit')
+    expect(await claimed).toMatchObject({ state: '1', inbox: { messages: [{ kind: 'event' }] } })
+  })
+
   describe('opening it', () => {
+    test('takes TLS from the URL, and refuses a certificate that it does not trust', async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'troupe-tls-'))
+      onTestFinished(() => rmSync(folder, { recursive: true }))
+      const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout server.key -out server.crt'
+      const subject = '-subj /CN=localhost -addext subjectAltName=DNS:localhost,IP:127.0.0.1'
+      execFileSync('openssl', `${request} ${subject}`.split(' '), { cwd: folder, stdio: 'ignore' })
+      for (const name of ['server.key', 'server.crt']) server.writeFile(name, readFileSync(join(folder, name), 'utf8'))
+      await server.restart({ ssl: 'on' })
+      onTestFinished(() => server.restart({ ssl: 'off' }))
+
+      const proxy = await startProxy()
+      const url = `${viaPort(server.url, proxy.port)}?sslmode=verify-full`
+      await expect(open(url)).rejects.toThrow(/self-signed.*sslrootcert/)
+      const trusted = `${url}&sslrootcert=${encodeURIComponent(join(folder, 'server.crt'))}`
+      const { step, expectEachStepOnce } = await counter(await open(trusted, { timeout: 1_000 }))
+      const sessions = `select distinct ssl from pg_stat_ssl join pg_stat_activity using (pid) where application_name = 'troupe'`
+      expect(await sql(server.url, sessions)).toEqual([{ ssl: true }])
+      proxy.silence()
+      expect(await step()).toBe('committed')
+      proxy.cut()
+      await expectEachStepOnce()
+    })
+
     test('says what to install', async () => {
       await expect(serverAt(server.url, () => Promise.reject(new Error('not found')))).rejects.toThrow('npm install pg')
     })

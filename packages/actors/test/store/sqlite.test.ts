@@ -154,8 +154,8 @@ test('no statement scans or sorts a table that grows with the keys', async () =>
   )
   // A partial index holds only what its query counts or lists. A whole group is the range of `grp=?` alone.
   const scans = steps.filter(step =>
-    /^SCAN (?!store|writer|CONSTANT|.*(actor_status|message_failing):)|TEMP B-TREE/.test(step),
+    /^SCAN (?!store|writer|listed|CONSTANT|.*(actor_status|message_failing):)|TEMP B-TREE/.test(step),
   )
   expect(scans).toEqual([])
-  expect(steps.filter(step => /\(grp=\?\):.* key = /.test(step))).toEqual([])
+  expect(steps.filter(step => /(?<!message_failing) \(grp=\?\):/.test(step))).toEqual([])
 })

@@ -46,7 +46,10 @@ export interface Server {
   newClient(): Client
 }
 
-export async function serverAt(url: string, load = () => import('pg')): Promise<Server> {
+export async function serverAt(
+  url: string,
+  load: () => Promise<{ default: { Client: typeof Client } }> = () => import('pg'),
+): Promise<Server> {
   const pg = await load().catch((error: unknown) => {
     throw new StoreUnusable(`a store in PostgreSQL needs the package pg: run \`npm install pg\` (${reasonOf(error)})`)
   })

@@ -69,7 +69,7 @@ const lockWriter = (
 
 const DURABLY = `if current_setting('synchronous_commit') = 'off' then set local synchronous_commit = on; end if;`
 
-const writes = (s: string): string => `
+const applyCommit = (s: string): string => `
 -- Stores one commit, and returns its verdict: the key's epoch, or -1 if the key has another owner.
 create function ${s}.apply_commit(op jsonb, now_ms bigint) returns bigint language plpgsql as $$
 declare
@@ -81,8 +81,6 @@ declare
   new_status text := case when new_state is not null then op->>'status' end;
   new_expires bigint := case when new_state is null then now_ms + 86400000 end;
   forgets boolean := coalesce((op->'forget')::boolean, false);
-  list jsonb;
-  item jsonb;
 begin
   if verdict = 0 then
     insert into ${s}.actor values (g, k, nextval('${s}.counter'), new_version, new_status, new_expires, new_state)
@@ -101,7 +99,17 @@ begin
     delete from ${s}.entry where grp = g and key = k;
     delete from ${s}.message where grp = g and key = k and kind = 'reminder';
   end if;
+  perform ${s}.apply_lists(g, k, op, now_ms);
+  return verdict;
+end $$;
+`
 
+const applyLists = (s: string): string => `
+create function ${s}.apply_lists(g text, k text, op jsonb, now_ms bigint) returns void language plpgsql as $$
+declare
+  list jsonb;
+  item jsonb;
+begin
   list := op->'rows';
   for i in 0 .. coalesce(jsonb_array_length(list), 0) - 1 loop
     item := list->i;
@@ -137,9 +145,10 @@ begin
     insert into ${s}.message values (g, k, '~' || lpad(nextval('${s}.counter')::text, 19, '0'),
       'event', now_ms, 0, now_ms + 2000, 0, null, null, (list->>i)::json);
   end loop;
-  return verdict;
 end $$;
+`
 
+const changeMessage = (s: string): string => `
 create function ${s}.change_message(g text, k text, change jsonb) returns void language plpgsql as $$
 declare
   n text collate "C" := change->>'name';
@@ -166,7 +175,7 @@ begin
 end $$;
 `
 
-const reads = (s: string): string => `
+const readInbox = (s: string): string => `
 create function ${s}.read_inbox(g text, k text, now_ms bigint) returns json language plpgsql stable as $$
 declare
   messages json[] := '{}';
@@ -193,7 +202,9 @@ begin
   end if;
   return json_build_object('kind', 'inbox', 'messages', messages, 'more', more);
 end $$;
+`
 
+const readAnswer = (s: string): string => `
 create function ${s}.read_claim(g text, k text, verdict bigint, now_ms bigint) returns json language plpgsql stable as $$
 declare
   a ${s}.actor;
@@ -233,7 +244,7 @@ begin
 end $$;
 `
 
-const batches = (s: string): string => `
+const applyBatch = (s: string): string => `
 -- Returns [verdicts, answers]. The answer to a commit is null, as its verdict says all.
 create function ${s}.apply_batch(writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb)
 returns json language plpgsql ${BY_INDEX} as $$
@@ -294,7 +305,9 @@ begin
   end loop;
   return json_build_array(results, answers);
 end $$;
+`
 
+const exchange = (s: string): string => `
 create procedure ${s}.exchange(
   writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb, inout result json default null
 ) language plpgsql as $$
@@ -303,7 +316,9 @@ begin
   result := ${s}.apply_batch(writer_id, batch_number, after_number, now_ms, ops);
   commit;
 end $$;
+`
 
+const commitStates = (s: string): string => `
 -- The short path, for commits that only replace the state of stored keys. Each is [group, key, epoch, version, status,
 -- state]. Returns the verdicts, or null if this is not plainly the writer's next batch: then it must be rolled back.
 create function ${s}.apply_states(writer_id text, batch_number bigint, after_number bigint, now_ms bigint, ops jsonb)
@@ -334,7 +349,7 @@ begin
 end $$;
 `
 
-const upkeep = (s: string): string => `
+const sweep = (s: string): string => `
 -- Returns, for each group, the keys of the messages that it has taken. It waits for no lock, so it joins no deadlock.
 create function ${s}.take_due(groups jsonb, now_ms bigint, again_ms bigint, max_rows int)
 returns json language plpgsql ${BY_INDEX} as $$
@@ -363,7 +378,9 @@ begin
   set local synchronous_commit = off; -- if this commit is lost, a key is woken twice
   commit;
 end $$;
+`
 
+const expire = (s: string): string => `
 create function ${s}.delete_expired(now_ms bigint, writer_retention_ms bigint, max_rows int)
 returns int language plpgsql ${BY_INDEX} as $$
 declare
@@ -395,7 +412,19 @@ begin
 end $$;
 `
 
-const format1: Migration = s => tables(s) + writes(s) + reads(s) + batches(s) + upkeep(s)
+const routines = [
+  applyCommit,
+  applyLists,
+  changeMessage,
+  readInbox,
+  readAnswer,
+  applyBatch,
+  exchange,
+  commitStates,
+  sweep,
+  expire,
+]
+const format1: Migration = s => [tables, ...routines].map(part => part(s)).join('')
 
 export const POSTGRES_MIGRATIONS: readonly Migration[] = [format1]
 

@@ -20,6 +20,8 @@ import {
 import { checkQuery } from '../names.ts'
 import { rangeOf } from '../pages.ts'
 
+const MAX_ROWS = 2 ** 31 - 1
+
 export type SqlValue = string | number | null
 
 /** Parameters are `$1`, `$2` and so on. */
@@ -118,10 +120,12 @@ export abstract class SqlQueries {
 
   async statistics(groups: readonly string[], now: number): Promise<GroupStatistics[]> {
     const message = `${this.#database.prefix}message`
+    // Without the order, which a limit preserves, SQLite would count along the index of all messages.
+    const failing = `select 1 from ${message} where grp = $1 and tries > 0 order by key, name limit ${MAX_ROWS}`
     // A message that is due has been woken for, or is about to be, so the index of the sweep finds it.
     const text = `select
       (select min(due) from ${message} where grp = $1 and wake <= $3 and due <= $2 and tries = 0) as "oldestDue",
-      (select count(*) from ${message} where grp = $1 and tries > 0) as failing`
+      (select count(*) from (${failing}) listed) as failing`
     const all: GroupStatistics[] = []
     for (const group of groups) {
       const values = [group, Math.floor(now), Math.floor(now) + 2 * WAKE_AGAIN_MS]
@@ -170,5 +174,5 @@ export function limited({ text, values, order, limit }: PagedSelect): Statement 
 
 /** A limit as SQL takes it. SQLite reads a negative one as no limit, and neither takes Infinity. */
 export function rowLimit(limit: number): number {
-  return limit >= 1 ? Math.min(Math.ceil(limit), 2 ** 31 - 1) : 0
+  return limit >= 1 ? Math.min(Math.ceil(limit), MAX_ROWS) : 0
 }

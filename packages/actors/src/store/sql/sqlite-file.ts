@@ -54,7 +54,7 @@ export class SqliteFile implements Database {
   }
 
   /** Creates and migrates the store if need be. `migrations` is for tests. */
-  static async open(relativePath: string, migrations = SQLITE_MIGRATIONS): Promise<SqliteFile> {
+  static async open(relativePath: string, migrations: readonly string[] = SQLITE_MIGRATIONS): Promise<SqliteFile> {
     const path = resolve(relativePath)
     // only here, as Node.js 22 and 24 warn of it
     const { DatabaseSync } = await import('node:sqlite')
@@ -240,5 +240,9 @@ export async function createFolder(folder: string): Promise<void> {
 export async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return // it cannot open folders, and NTFS logs their changes
   const handle = await open(folder, 'r')
-  await handle.sync().finally(() => handle.close())
+  try {
+    await handle.sync()
+  } finally {
+    await handle.close()
+  }
 }

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import { postgres, sqlite } from './description.ts'
+
+const url = 'postgres://user:secret@localhost/shop'
+
+test('descriptions are plain data, with their defaults', () => {
+  expect(sqlite('data/store.sqlite')).toStrictEqual({ kind: 'sqlite', path: 'data/store.sqlite' })
+  expect(postgres(url, { lanes: undefined })).toStrictEqual({
+    kind: 'postgres',
+    url,
+    schema: 'troupe',
+    lanes: 2,
+    timeout: 3_000,
+    migrate: true,
+  })
+})
+
+test.each<[() => unknown, string]>([
+  [() => postgres(undefined as never), 'not undefined'],
+  [() => postgres(url.replace('postgres', 'mysql')), 'takes a URL'],
+  [() => postgres(url, { schema: 'a"; drop schema b; --' }), 'lowercase letters'],
+  [() => postgres(url, { schema: 'pg_temp' }), 'pg_'],
+  [() => postgres(url, { lanes: 0 }), 'lanes'],
+  [() => postgres(url, { timeout: Number.NaN }), 'timeout'],
+  [() => postgres(url, { ssl: true } as never), "no option 'ssl'"],
+  [() => sqlite(url), 'not a URL'],
+  [() => sqlite(''), 'path of a file'],
+  [() => sqlite(':memory:'), 'temporary folder'],
+])('a mistake is refused at once, without the password (%#)', (describe, message) => {
+  expect(describe).toThrow(message)
+  expect(describe).not.toThrow('secret')
+})

@@ -1,0 +1,278 @@
+import { expect, test } from 'vitest'
+import { type Batch, type Commit, type StateStore, WRITER_RETENTION_MS } from './contract.ts'
+import { FaultyStore } from './faulty.ts'
+import {
+  type CommitPlatform,
+  GroupCommit,
+  MAX_BATCH_CHARS,
+  MAX_BATCH_OPERATIONS,
+  type StoreEvent,
+} from './group-commit.ts'
+import { MemoryStore } from './memory.ts'
+
+const SEED_COUNT = 20
+
+/** Virtual time: `run` fires timers in order, each when all promises have settled. */
+class World implements CommitPlatform {
+  time = 0
+  readonly thrown: unknown[] = []
+  readonly #timers = new Set<{ at: number; run: () => void }>()
+  #seed: number
+  #ids = 0
+
+  constructor(seed: number) {
+    this.#seed = seed
+  }
+  wall = (): number => this.time
+  random = (): number => (this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
+  uniqueId = (): string => `writer ${++this.#ids}`
+  defer = (run: () => void): void => void this.setTimer(0, run)
+  setTimer = (ms: number, run: () => void): (() => void) => {
+    const timer = { at: this.time + ms, run }
+    this.#timers.add(timer)
+    return () => this.#timers.delete(timer)
+  }
+
+  async run(ms = Number.POSITIVE_INFINITY): Promise<void> {
+    const end = this.time + ms
+    for (;;) {
+      await new Promise(setImmediate)
+      const [next] = [...this.#timers].toSorted((a, b) => a.at - b.at)
+      if (next === undefined || next.at > end) return
+      this.#timers.delete(next)
+      this.time = Math.max(this.time, next.at)
+      try {
+        next.run()
+      } catch (error) {
+        this.thrown.push(error)
+      }
+    }
+  }
+}
+
+function setUp({ lanes = 1, seed = 1, store = new MemoryStore() } = {}) {
+  const world = new World(seed)
+  const connection = new FaultyStore(store, world.setTimer)
+  const sent: Batch[] = []
+  const events: StoreEvent[] = []
+  const exchange = (batch: Batch) => (sent.push(batch), connection.exchange(batch))
+  const commits = new GroupCommit({ exchange }, world, { lanes, onEvent: event => events.push(event) })
+  const keysSent = (): string[] => sent.map(({ operations }) => operations.map(({ key }) => key).join(''))
+  return { world, store, connection, commits, sent, events, keysSent }
+}
+
+const create = (key: string, more: Partial<Commit> = {}): Commit => ({
+  kind: 'commit',
+  group: 'g',
+  key,
+  epoch: 0,
+  state: '1',
+  ...more,
+})
+
+test('what gathers while a batch is under way is the next batch, sorted, and no timer delays it', async () => {
+  const { world, connection, commits, keysSent } = setUp()
+  connection.delayMs = 10
+  void commits.send(create('a'))
+  await world.run(5)
+  for (const key of 'dcb') void commits.send(create(key))
+  await world.run()
+  expect([keysSent(), world.time]).toEqual([['a', 'bcd'], 20])
+})
+
+test("a key's operations go one to a batch, in order, and each is made when it leaves", async () => {
+  const { world, commits, keysSent } = setUp({ lanes: 4 })
+  let epoch = 0
+  const kinds: string[] = []
+  commits.submit(
+    create('a'),
+    () => undefined,
+    () => kinds.push('withdrawn'),
+  )
+  for (let turn = 0; turn < 3; turn++) {
+    commits.submit(
+      create('a'),
+      () => create('a', { epoch }),
+      outcome => {
+        kinds.push(outcome.kind)
+        if (outcome.kind === 'committed') epoch = outcome.epoch
+      },
+    )
+  }
+  await world.run()
+  expect([keysSent(), kinds]).toEqual([
+    ['a', 'a', 'a'],
+    ['committed', 'committed', 'committed'],
+  ])
+})
+
+test('batches are limited by operations and by size', async () => {
+  const { world, commits, sent } = setUp()
+  for (let n = 0; n <= MAX_BATCH_OPERATIONS; n++) void commits.send(create(`${n}`))
+  await world.run()
+  for (const key of 'abc') void commits.send(create(key, { state: `"${'x'.repeat(MAX_BATCH_CHARS / 2)}"` }))
+  await world.run()
+  expect(sent.map(({ operations }) => operations.length)).toEqual([MAX_BATCH_OPERATIONS, 1, 2, 1])
+})
+
+test('a rejected batch is halved until the bad operation fails alone', async () => {
+  const { world, commits, keysSent } = setUp()
+  const outcomes = Promise.all(
+    Array.from('abcd', key => commits.send(create(key, { status: key === 'c' ? '\0' : key }))),
+  )
+  await world.run()
+  const reason = expect.stringContaining('a status') as string
+  expect(await outcomes).toMatchObject([
+    { kind: 'committed' },
+    { kind: 'committed' },
+    { why: 'rejected', reason },
+    { kind: 'committed' },
+  ])
+  expect(keysSent()).toEqual(['abcd', 'ab', 'cd', 'c', 'd'])
+})
+
+test('an outage is reported once, with growing pauses, and reads that work do not end it', async () => {
+  const { world, connection, commits, sent, events } = setUp()
+  connection.isDown = true
+  const outcome = commits.send(create('a'))
+  await world.run(5_000)
+  Object.assign(connection, { isDown: false, isFull: true })
+  await commits.retrying(() => connection.counts())
+  await world.run(5_000)
+  expect([commits.isDown, new Set(sent).size]).toEqual([true, 1])
+  expect(sent.length).toBeLessThan(50)
+  connection.isFull = false
+  await world.run(750)
+  expect([(await outcome).kind, commits.isDown]).toEqual(['committed', false])
+  expect(events).toEqual([
+    { kind: 'down', error: 'the store is down' },
+    { kind: 'up', error: 'the store is full', downMs: world.time },
+  ])
+})
+
+test('lost commits are announced before any operation fails, and the lane goes on', async () => {
+  const store = new MemoryStore()
+  const { world, commits, events } = setUp({ store })
+  const restore = store.backup()
+  void commits.send(create('a'))
+  await world.run()
+  restore()
+  const seen: unknown[] = []
+  commits.submit(
+    create('b'),
+    () => create('b'),
+    outcome => seen.push(...events, outcome),
+  )
+  const next = commits.send(create('b'))
+  await world.run()
+  expect([...seen, await next]).toMatchObject([{ kind: 'rewound' }, { why: 'rewound' }, { kind: 'committed' }])
+})
+
+test('a writer that the store has deleted for idling is not taken for lost commits', async () => {
+  const { world, store, commits, events } = setUp()
+  void commits.send(create('a'))
+  await world.run()
+  world.time += WRITER_RETENTION_MS
+  expect(await store.expire(world.time, 9)).toBe(1)
+  const outcome = commits.send(create('b'))
+  await world.run()
+  expect([(await outcome).kind, events]).toEqual(['committed', []])
+})
+
+test('a batch is not repeated once the store may have forgotten it', async () => {
+  const { world, connection, commits, sent } = setUp()
+  connection.loseAnswers()
+  const outcome = commits.send(create('a'))
+  await world.run(0)
+  world.time += WRITER_RETENTION_MS
+  await world.run()
+  expect([await outcome, sent.length]).toMatchObject([{ why: 'unknown' }, 1])
+})
+
+test('close says which operations may be stored, and leaves no timer', async () => {
+  const { world, connection, commits } = setUp()
+  connection.isDown = true
+  const underWay = commits.send(create('a'))
+  const read = commits.retrying(() => connection.counts()).catch((error: unknown) => error)
+  await world.run(100)
+  const [queued, drained, { time }] = [commits.send(create('b')), commits.drained(), world]
+  commits.close()
+  const later = commits.send(create('c'))
+  await Promise.all([world.run(), drained])
+  expect(await Promise.all([underWay, queued, later, read])).toMatchObject([
+    { why: 'unknown' },
+    { why: 'closed' },
+    { why: 'closed' },
+    { code: 'system-closed' },
+  ])
+  expect(world.time).toBe(time)
+})
+
+test("one caller's error stops no other", async () => {
+  const { world, commits } = setUp()
+  const fail = (): never => {
+    throw new Error('bug')
+  }
+  commits.submit(create('a'), fail, () => {})
+  commits.submit(create('b'), () => create('b'), fail)
+  const outcome = commits.send(create('c'))
+  await world.run()
+  expect([(await outcome).kind, world.thrown.length]).toEqual(['committed', 2])
+})
+
+/** Two nodes take counters from each other while their connections fail. Returns whether the books are right. */
+async function booksBalance(
+  seed: number,
+  spoil: (batch: Batch, store: StateStore) => Promise<Batch> | Batch,
+): Promise<boolean> {
+  const world = new World(seed)
+  const store = new MemoryStore()
+  const confirmed = new Map(Array.from('ab', key => [key, [] as string[]]))
+  const work = [1, 2].flatMap(() => {
+    const connection = new FaultyStore(store, world.setTimer)
+    const exchange = async (batch: Batch) => {
+      const chance = world.random()
+      Object.assign(connection, { isDown: chance < 0.1, delayMs: 20 * world.random() })
+      if (chance > 0.8) connection.loseAnswers()
+      else if (chance > 0.7) connection.deliverLate(100 * world.random())
+      return await connection.exchange(await spoil(batch, store))
+    }
+    const commits = new GroupCommit({ exchange }, world, { lanes: 2 })
+    return Array.from(confirmed, async ([key, states]) => {
+      for (let round = 0; round < 10; round++) {
+        const claimed = await commits.send({ kind: 'claim', group: 'g', key })
+        if (claimed.kind === 'failed') throw new Error(claimed.reason)
+        const state = String(Number(claimed.state) + 1)
+        const outcome = await commits.send(
+          create(key, { epoch: claimed.epoch, state, tells: [{ group: 'log', key, body: state }] }),
+        )
+        if (outcome.kind === 'committed') states.push(state)
+      }
+    })
+  })
+  await Promise.all([world.run(), ...work])
+  for (const [key, states] of confirmed) {
+    const told = (await store.messages({ group: 'log', key, limit: 99 })).items.map(({ body }) => body)
+    const counted = states.map((_, at) => at + 1).join()
+    if (told.join() !== counted || states.toSorted((x, y) => Number(x) - Number(y)).join() !== counted) return false
+  }
+  return true
+}
+
+test('under any faults, each confirmed commit counts once, and no other one counts', async () => {
+  for (let seed = 1; seed <= SEED_COUNT; seed++)
+    expect(await booksBalance(seed, batch => batch), `seed ${seed}`).toBe(true)
+})
+
+test('that check fails without the recognition of repeats, and without the fence', async () => {
+  let copies = 0
+  expect(await booksBalance(1, batch => ({ ...batch, writer: `${++copies}`, after: 0 }))).toBe(false)
+  const unfenced = async (batch: Batch, store: StateStore): Promise<Batch> => {
+    const operations = batch.operations.map(async operation => ({
+      ...operation,
+      epoch: (await store.peek(operation))?.epoch ?? 0,
+    }))
+    return { ...batch, operations: await Promise.all(operations) }
+  }
+  expect(await booksBalance(1, unfenced)).toBe(false)
+})

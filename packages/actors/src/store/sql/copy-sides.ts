@@ -1,0 +1,166 @@
+// The source or the target of a copy, in SQLite and in PostgreSQL: one connection that has the store alone.
+//
+// Invariants: `lock` starts the only transaction, and refuses a store that a node has open. Without `commit`, `close` and
+// the end of the process both take back all that was written.
+import { InvalidCall } from '../../core/errors.ts'
+import type { Page } from '../contract.ts'
+import type { PostgresDescription, StoreDescription } from '../description.ts'
+import { Connection, serverAt } from './postgres-pool.ts'
+import { POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
+import { locationOf, setUp } from './postgres-setup.ts'
+import { readPage, SESSION_REFRESH_MS } from './postgres.ts'
+import type { PagedSelect, SqlValue } from './queries.ts'
+import { isBusy, SqliteFile } from './sqlite-file.ts'
+import { SQLITE_MIGRATIONS } from './sqlite-schema.ts'
+
+/** A session that has not been refreshed for this long belongs to a process that has ended. */
+const STALE_SESSION_MS = 3 * SESSION_REFRESH_MS
+/** Counting and analyzing a large table takes its time. */
+const STATEMENT_TIMEOUT_MS = 600_000
+
+export interface Table {
+  readonly name: string
+  readonly key: readonly string[]
+  /** The column that holds JSON. */
+  readonly value: string
+  /** Each with the type in which it travels. */
+  readonly columns: Readonly<Record<string, 'text' | 'bigint'>>
+}
+
+export type TableRow = Readonly<Record<string, SqlValue>>
+
+const KEY = { grp: 'text', key: 'text' } as const
+const NAME = { ...KEY, name: 'text' } as const
+const TIMES = { due: 'bigint', ready: 'bigint', wake: 'bigint' } as const
+
+/** All that a copy takes. Writers and sessions belong to processes that have ended. */
+export const TABLES: readonly Table[] = [
+  {
+    name: 'actor',
+    key: Object.keys(KEY),
+    value: 'state',
+    columns: { ...KEY, epoch: 'bigint', version: 'bigint', status: 'text', expires: 'bigint', state: 'text' },
+  },
+  { name: 'entry', key: Object.keys(NAME), value: 'value', columns: { ...NAME, value: 'text' } },
+  { name: 'receipt', key: Object.keys(NAME), value: 'value', columns: { ...NAME, expires: 'bigint', value: 'text' } },
+  {
+    name: 'message',
+    key: Object.keys(NAME),
+    value: 'body',
+    columns: { ...NAME, kind: 'text', ...TIMES, tries: 'bigint', rule: 'text', error: 'text', body: 'text' },
+  },
+]
+
+export interface CopySide {
+  readonly id: string
+  readonly location: string
+  /** What stands before a table's name. */
+  readonly prefix: string
+  /** The newest format that this release knows. */
+  readonly knownFormat: number
+  lock(): Promise<void>
+  select<T>(text: string): Promise<T[]>
+  page(select: PagedSelect): Promise<Page<TableRow>>
+  insert(table: Table, rows: readonly TableRow[]): Promise<void>
+  /** No epoch and no message has a greater number. */
+  counter(): Promise<number>
+  commit(counter: number, origin: string): Promise<void>
+  close(): Promise<void>
+}
+
+export async function openSide(
+  description: StoreDescription,
+  { mustExist }: { mustExist: boolean },
+): Promise<CopySide> {
+  if (description.kind === 'postgres') return await postgresSide(description, mustExist)
+  return sqliteSide(await (mustExist ? SqliteFile.openExisting(description.path) : SqliteFile.open(description.path)))
+}
+
+function inUse(location: string, note = ''): InvalidCall {
+  return new InvalidCall(`copyStore: the store at ${location} is in use; stop its nodes first${note}`)
+}
+
+function sqliteSide(file: SqliteFile): CopySide {
+  const explained = async <T>(work: () => T): Promise<T> => {
+    try {
+      return work()
+    } catch (error) {
+      throw isBusy(error) ? inUse(file.path) : file.explain(error)
+    }
+  }
+  return {
+    id: file.id,
+    location: file.path,
+    prefix: '',
+    knownFormat: SQLITE_MIGRATIONS.length,
+    // each open connection holds a shared lock on the file, even while it is idle
+    lock: () => explained(() => file.database.exec('pragma locking_mode = exclusive; begin exclusive')),
+    select: <T>(text: string) => explained(() => [...file.each<T>(text)]),
+    page: select => explained(() => file.readPage(select)),
+    insert: (table, rows) =>
+      explained(() => {
+        const columns = Object.keys(table.columns)
+        const text = `insert into ${table.name} (${columns.join()}) values (${columns.map(() => '?').join()})`
+        for (const row of rows) file.run(text, ...columns.map(column => row[column] ?? null))
+      }),
+    counter: () => explained(() => file.get<{ counter: number }>('select counter from store')!.counter),
+    commit: (counter, origin) =>
+      explained(() => {
+        file.run('update store set counter = ?, origin = ?', counter, origin)
+        file.run('commit')
+      }),
+    close: async () => file.close(),
+  }
+}
+
+async function postgresSide(description: PostgresDescription, mustExist: boolean): Promise<CopySide> {
+  const server = await serverAt(description.url)
+  const id = await setUp(server, description, { mustExist })
+  const location = locationOf(server, description.schema)
+  const s = quoted(description.schema)
+  const connection = new Connection(server)
+  const query = <T>(text: string, ...values: SqlValue[]): Promise<T[]> =>
+    connection.query({ text, values }, STATEMENT_TIMEOUT_MS)
+  const tableNames = TABLES.map(({ name }) => `${s}.${name}`).join()
+  const refuseSessions = async (): Promise<void> => {
+    const fresh = await query(
+      `select from ${s}.session where seen > clock_timestamp() - interval '${STALE_SESSION_MS} ms'`,
+    )
+    if (fresh.length > 0) throw inUse(location, ` (one that was killed counts for ${STALE_SESSION_MS / 1000} s)`)
+  }
+  return {
+    id,
+    location,
+    prefix: `${s}.`,
+    knownFormat: POSTGRES_MIGRATIONS.length,
+    async lock() {
+      await connection.connect(description.timeout)
+      await refuseSessions() // before the lock, which would hold up running nodes
+      await query('begin isolation level read committed')
+      await query(`set local lock_timeout = '10s'`)
+      await query(`lock table ${s}.session, ${tableNames} in exclusive mode`)
+      await refuseSessions()
+    },
+    select: query,
+    page: select => readPage(select, statement => connection.query(statement, STATEMENT_TIMEOUT_MS)),
+    async insert({ name, value, columns }, rows) {
+      const names = Object.keys(columns)
+      const selected = names.map(column => (column === value ? `${column}::json` : column))
+      const declared = Object.entries(columns).map(([column, type]) => `${column} ${type}`)
+      const records = `jsonb_to_recordset($1) as copied(${declared.join()})`
+      await query(
+        `insert into ${s}.${name} (${names.join()}) select ${selected.join()} from ${records}`,
+        JSON.stringify(rows),
+      )
+    },
+    counter: async () => (await query<{ last_value: number }>(`select last_value from ${s}.counter`))[0]!.last_value,
+    async commit(counter, origin) {
+      await query(`select setval('${s}.counter', $1)`, counter)
+      await query(`update ${s}.store set origin = $1`, origin)
+      await query(`analyze ${tableNames}`)
+      await query('set local synchronous_commit = on')
+      await query('commit')
+    },
+    close: async () => connection.close(),
+  }
+}

@@ -1,0 +1,114 @@
+// Copies a store into an empty one, between SQLite and PostgreSQL in either direction.
+//
+// Invariants: both stores are locked while it runs, so no commit is left behind. The target is written in one transaction,
+// so an interrupted copy leaves it empty. The source's data is not changed. Epochs and the names of messages go on
+// growing in the target, which keeps its own id.
+import { InvalidCall } from '../../core/errors.ts'
+import type { StoreDescription } from '../description.ts'
+import { type CopySide, openSide, type TableRow, type Table, TABLES } from './copy-sides.ts'
+import { Conditions } from './queries.ts'
+
+const ROWS_PER_PAGE = 2_000
+
+/** How many records `copyStore` has copied. */
+export interface CopyResult {
+  readonly keys: number
+  readonly rows: number
+  readonly receipts: number
+  /** Reminders, tells and events. */
+  readonly messages: number
+}
+
+/**
+ * Copies all persistent actors into an empty store: `copyStore(sqlite('./data/store.sqlite'), postgres(url))`, or the
+ * other way. Stop the nodes first. Throws InvalidCall if either store is in use, or if the target is not empty. After an
+ * interruption, call it again.
+ */
+export async function copyStore(from: StoreDescription, to: StoreDescription): Promise<CopyResult> {
+  for (const description of [from, to]) {
+    const kind: unknown = (description as StoreDescription | undefined)?.kind
+    if (kind !== 'sqlite' && kind !== 'postgres')
+      throw new InvalidCall('copyStore takes two stores: sqlite(path) or postgres(url)')
+  }
+  const source = await openSide(from, { mustExist: true })
+  try {
+    const target = await openSide(to, { mustExist: false })
+    try {
+      return await copyBetween(source, target)
+    } finally {
+      await target.close()
+    }
+  } finally {
+    await source.close()
+  }
+}
+
+async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResult> {
+  if (source.id === target.id) {
+    throw new InvalidCall(
+      `copyStore: ${target.location} is the source itself, or a backup of it; the target must be empty`,
+    )
+  }
+  await source.lock()
+  await target.lock()
+  const [stored] = await source.select<{ format: number }>(`select format from ${source.prefix}store`)
+  // a newer format may hold more than this release would copy
+  if (stored!.format > source.knownFormat) {
+    throw new InvalidCall(`copyStore: the store at ${source.location} has a newer format; upgrade Troupe first`)
+  }
+
+  const counter = await source.counter()
+  const [batches] = await source.select<{ sum: number }>(
+    `select cast(coalesce(sum(batch), 0) as bigint) as sum from ${source.prefix}writer`,
+  )
+  // it changes with each commit, so it tells a finished copy of this very state from any other content
+  const origin = `${source.id} ${counter} ${batches!.sum}`
+  if (await isFinishedCopy(target, origin)) return await countRecords(target)
+  for (const { name } of TABLES) {
+    if (await hasRows(target, name)) throw new InvalidCall(`copyStore: the store at ${target.location} is not empty`)
+  }
+
+  for (const table of TABLES) await copyTable(table, source, target)
+  const result = await countRecords(target)
+  await target.commit(Math.max(counter, await target.counter()), origin)
+  return result
+}
+
+async function copyTable(table: Table, source: CopySide, target: CopySide): Promise<void> {
+  const { name, key, value } = table
+  const columns = Object.keys(table.columns).map(column =>
+    column === value ? `cast(${value} as text) as ${value}` : column,
+  )
+  const isBehind = `(${key.join()}) > (${key.map(() => '?').join()})`
+  let last: TableRow | undefined
+  for (;;) {
+    const where = new Conditions().and(isBehind, ...key.map(column => last?.[column]))
+    const { items, more } = await source.page({
+      text: `select ${columns.join()} from ${source.prefix}${name} ${where.text}`,
+      values: where.values,
+      order: key.join(),
+      limit: ROWS_PER_PAGE,
+      sizeColumn: value,
+    })
+    if (items.length > 0) await target.insert(table, items)
+    if (!more) return
+    last = items.at(-1)
+  }
+}
+
+/** A copy that was interrupted behind its commit has nothing left to do, unless nodes have written to it since. */
+async function isFinishedCopy(target: CopySide, origin: string): Promise<boolean> {
+  const [record] = await target.select<{ origin: string | null }>(`select origin from ${target.prefix}store`)
+  return record!.origin === origin && !(await hasRows(target, 'writer'))
+}
+
+async function hasRows(side: CopySide, table: string): Promise<boolean> {
+  return (await side.select(`select 1 as found from ${side.prefix}${table} limit 1`)).length > 0
+}
+
+async function countRecords(side: CopySide): Promise<CopyResult> {
+  const count = (table: string): string => `(select count(*) from ${side.prefix}${table})`
+  const [result] = await side.select<CopyResult>(`select ${count('actor where expires is null')} as keys,
+    ${count('entry')} as "rows", ${count('receipt')} as receipts, ${count('message')} as messages`)
+  return result!
+}

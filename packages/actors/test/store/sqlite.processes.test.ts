@@ -1,0 +1,64 @@
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { postgres, sqlite } from '../../src/store/description.ts'
+import { backupStore } from '../../src/store/sql/backup.ts'
+import { copyStore } from '../../src/store/sql/copy.ts'
+import { openStore } from '../../src/store/sql/open.ts'
+
+const key = { group: 'counter', key: 'shared' }
+
+/** The counter in a store, after checking that it has one row for each step. */
+async function countIn(path: string): Promise<number> {
+  const store = await openStore(sqlite(path))
+  const count = Number((await store.peek(key))?.state)
+  const { items } = await store.rows({ ...key, limit: Number.POSITIVE_INFINITY })
+  await store.close()
+  expect(items).toHaveLength(count)
+  return count
+}
+
+test('processes that start together share one file, are backed up meanwhile, and lose nothing when killed', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'troupe-sqlite-'))
+  const path = join(folder, 'data', 'store.sqlite')
+  const children = [1, 2, 3].map(() =>
+    fork(join(import.meta.dirname, '../fixtures/store-process.ts'), [path], { execArgv: [] }),
+  )
+  const ended = Promise.all(children.map(child => once(child, 'close')))
+  const killAll = (): Promise<unknown> => (children.forEach(child => child.kill('SIGKILL')), ended)
+  onTestFinished(async () => {
+    await killAll()
+    rmSync(folder, { recursive: true })
+  })
+  await Promise.all(children.map(child => once(child, 'message')))
+
+  const ids: string[] = []
+  const counts = children.map((child): number[] => {
+    const confirmed: number[] = []
+    child.on('message', (message: { id: string } | { count: number }) => {
+      if ('id' in message) ids.push(message.id)
+      else confirmed.push(message.count)
+    })
+    child.send('start')
+    return confirmed
+  })
+  await expect.poll(() => counts.every(confirmed => confirmed.length >= 5)).toBe(true)
+  expect([ids.length, new Set(ids).size]).toEqual([3, 1])
+
+  const backup = join(folder, 'backups', 'first.sqlite')
+  const confirmedBefore = Math.max(...counts.flat())
+  await backupStore(sqlite(path), backup)
+  expect(readdirSync(join(folder, 'backups'))).toEqual(['first.sqlite'])
+  expect(await countIn(backup)).toBeGreaterThanOrEqual(confirmedBefore)
+  await expect(backupStore(sqlite(path), backup)).rejects.toThrow('exists already')
+  await expect(backupStore(sqlite(`${path}x`), `${backup}x`)).rejects.toThrow('there is no store')
+  await expect(backupStore(postgres('postgres://localhost'), backup)).rejects.toThrow('pg_dump')
+  await expect(copyStore(sqlite(path), sqlite(join(folder, 'copy.sqlite')))).rejects.toThrow('in use')
+
+  await killAll()
+  expect(new Set(counts.flat()).size).toBe(counts.flat().length)
+  expect(await countIn(path)).toBeGreaterThanOrEqual(Math.max(...counts.flat()))
+})
