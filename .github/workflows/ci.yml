@@ -17,7 +17,7 @@ concurrency:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    # .ci/run installs Debian's chromium, nats-server and nginx. Ubuntu's chromium is a snap.
+    # .ci/run installs Debian's chromium, and the servers that tests start. Ubuntu's chromium is a snap.
     container:
       image: node:24-bookworm
       options: --init --shm-size=1g

@@ -6,7 +6,7 @@ import type { Commit, MessageChange, Operation } from './contract.ts'
 import { isName, MAX_GROUP_BYTES, MAX_NAME_BYTES } from './names.ts'
 
 /** The most characters in one commit. It must fit one statement, and one frame between threads. */
-export const MAX_COMMIT_CHARS: number = 48 * 2 ** 20
+const MAX_COMMIT_CHARS = 48 * 2 ** 20
 /** What a name, a value or a tell costs beside its text. */
 const ITEM_CHARS = 32
 

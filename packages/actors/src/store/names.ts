@@ -17,7 +17,7 @@ export function isText(text: string): boolean {
 }
 
 /** The length of well-formed text in UTF-8. */
-export function utf8Length(text: string): number {
+function utf8Length(text: string): number {
   let bytes = text.length
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at)

@@ -232,8 +232,16 @@ describe.skipIf(!hasPostgres)('the store in PostgreSQL', () => {
       await expectEachStepOnce()
     })
 
-    test('says what to install', async () => {
-      await expect(serverAt(server.url, () => Promise.reject(new Error('not found')))).rejects.toThrow('npm install pg')
+    test('says what to install', () => {
+      const program = `
+        import { registerHooks } from 'node:module'
+        registerHooks({ resolve: (name, context, next) => next(name === 'pg' ? 'not-installed' : name, context) })
+        const { openStore } = await import(process.argv[1])
+        await openStore(JSON.parse(process.argv[2])).catch(error => console.log(error.message))`
+      const args = [new URL('../../src/store/sql/open.ts', import.meta.url).href, JSON.stringify(postgres(server.url))]
+      expect(String(execFileSync(process.execPath, ['--input-type=module', '-e', program, ...args]))).toContain(
+        'npm install pg',
+      )
     })
 
     test.each<[string, () => string, string, RegExp]>([

@@ -46,13 +46,17 @@ export interface Server {
   newClient(): Client
 }
 
-export async function serverAt(
-  url: string,
-  load: () => Promise<{ default: { Client: typeof Client } }> = () => import('pg'),
-): Promise<Server> {
-  const pg = await load().catch((error: unknown) => {
+/** The import stands in a `try`, so that a bundler does not ask for `pg` where a program has no need of it. */
+async function loadClient(): Promise<typeof Client> {
+  try {
+    return (await import('pg')).default.Client
+  } catch (error) {
     throw new StoreUnusable(`a store in PostgreSQL needs the package pg: run \`npm install pg\` (${reasonOf(error)})`)
-  })
+  }
+}
+
+export async function serverAt(url: string): Promise<Server> {
+  const PgClient = await loadClient()
   // A parser would take parts of such a password for the host or the database, and errors would show them.
   if (/^[^/]*\/\/[^/?#]*[/?#].*@/s.test(url)) {
     throw new StoreUnusable("the store's URL has an @ behind a /, ? or #; write these with encodeURIComponent")
@@ -63,7 +67,7 @@ export async function serverAt(
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
   }
-  const newClient = (): Client => new pg.default.Client(config)
+  const newClient = (): Client => new PgClient(config)
   try {
     const { host, port, database = '' } = newClient()
     return { location: `postgres://${host}:${port}/${database}`, newClient }
