@@ -49,15 +49,15 @@ const output: OutputOptions = {
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',
-        test: /src[\\/](api|extension)[\\/][\w-]+\.ts$|(announcements|gateways|policy)\.ts$/,
+        test: /src[\\/](api|hosting)[\\/][\w-]+\.ts$|(announcements|gateways|policy)\.ts$/,
         minShareCount: 2,
         priority: 2,
       },
       // what createSystem loads, and threads do not
       { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
       // what starts threads; the hub's needs no Piscina
-      { name: 'thread-options', test: /threads[\\/](compile-cache|plug-and-play)\.ts$/, priority: 1 },
-      { name: 'host-threads', test: /threads[\\/](host-threads|task-worker)\.ts$/ },
+      { name: 'thread-options', test: /modules[\\/](compile-cache|plug-and-play)\.ts$/, priority: 1 },
+      { name: 'host-threads', test: /(threads[\\/]host-threads|offload[\\/]task-worker)\.ts$/ },
       // what threads load where nodes speak over sockets, and what the first one has of it in any case
       { name: 'path-memory', test: /paths[\\/]memory\.ts$|socket-path\.ts$/, priority: 2 },
       { name: 'sockets', test: /runtime[\\/](net|paths)[\\/][\w-]+\.ts$/, minShareCount: 2 },

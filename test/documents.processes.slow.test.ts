@@ -73,7 +73,7 @@ test('docs/errors.md names every error class with its code', () => {
 })
 
 test('docs/hosting.md names all that @troupe/actors/hosting exports', () => {
-  const source = read('packages/actors/src/extension/index.ts').replaceAll(/\/\*\* @deprecated .*\n.*\n/g, '')
+  const source = read('packages/actors/src/hosting/index.ts').replaceAll(/\/\*\* @deprecated .*\n.*\n/g, '')
   const lists = [...source.matchAll(/^export (?:type )?\{([^}]+)\}/gm)]
   const names = lists.flatMap(([, list]) => list!.replaceAll(/\btype /g, '').match(/\w+/g)!)
   expect(names.length).toBeGreaterThan(30)

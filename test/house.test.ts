@@ -41,7 +41,7 @@ const cases: Record<string, Case> = {
       { 'packages/paxos/src/replicated.ts': `import { ring } from '@troupe/ring'` },
       { 'packages/paxos/src/log/replica.ts': `import { Store } from '../disk/store.ts'` },
       { 'packages/paxos/src/disk/store.ts': `import { connect } from 'node:net'` },
-      { 'packages/ring/src/strategies/jump.ts': `import { hash } from 'node:crypto'` },
+      { 'packages/ring/src/hashing/strategies/jump.ts': `import { hash } from 'node:crypto'` },
     ],
     kept: {
       [`${a}/core/turns/cell.ts`]: `import { Mailbox } from './mailbox.ts'\nimport { ask } from '../actors/ask.ts'\n// import '../../system/system.ts'\nconst s = "from 'node:fs'"`,
@@ -49,8 +49,8 @@ const cases: Record<string, Case> = {
       [`${a}/runtime/lanes/lane.ts`]: `import { Packr } from 'msgpackr'\nimport { Cell } from '../../core/turns/cell.ts'\nimport 'node:os'`,
       [`${a}/system/system.ts`]: `import '../runtime/lanes/lane.ts'\nimport '../core/turns/cell.ts'\nimport '../api/ref.ts'`,
       'packages/paxos/src/replicated.ts': `import { behavior } from '@troupe/actors'\nimport './ballot.ts'`,
-      'packages/ring/src/hash/hash.ts': `import { hash } from 'node:crypto'\nimport xxhash from 'xxhash-wasm'`,
-      'packages/ring/src/strategies/jump.ts': `import '../hash/hash.ts'`,
+      'packages/ring/src/hashing/hash/hash.ts': `import { hash } from 'node:crypto'\nimport xxhash from 'xxhash-wasm'`,
+      'packages/ring/src/hashing/strategies/jump.ts': `import '../hash/hash.ts'`,
     },
   },
   'nothing inside a package imports its index.ts': {

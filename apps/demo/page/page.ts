@@ -4,8 +4,8 @@
 // Invariants: an airport keeps its place among the others of its thread, so that only what moves is seen to move. The
 // table is sorted again now and then, not with each answer, as nobody can read rows that jump.
 import { client } from '@troupe/actors/client'
-import type { Api } from '../src/doors.ts'
-import type { Cluster, Order, Seen } from '../src/tower.ts'
+import type { Api } from '../src/serve/doors.ts'
+import type { Cluster, Order, Seen } from '../src/serve/tower.ts'
 
 const byId = (id: string): HTMLElement => document.getElementById(id)!
 function make(tag: string, of: { text?: string; name?: string }, ...children: Node[]): HTMLElement {

@@ -5,7 +5,7 @@
 //   copied as four blocks of bytes, on whichever thread that stands.
 // - Airports are numbers, given in the order in which they are first mentioned. A batch says which it is the first to
 //   mention, so whoever has had all batches before it knows every number in it.
-import type { Flight } from './flights.ts'
+import type { Flight } from './input/flights.ts'
 
 /** Flights in a batch; the last one of a file may have fewer. */
 export const BATCH = 4_096

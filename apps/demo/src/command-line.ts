@@ -3,7 +3,7 @@
 // Invariant: what comes out is complete and in range; nobody behind this file checks an option again.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { type DateOrder, dateOrders, type Decimal, decimals } from './cells.ts'
+import { type DateOrder, dateOrders, type Decimal, decimals } from './input/cells.ts'
 
 export interface Options {
   /** The file that was named; undefined for the flights that come with the demo. */

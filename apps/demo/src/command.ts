@@ -9,14 +9,14 @@ import { inspect } from 'node:util'
 import { createSystem, type Keyed, type Ref, type System, TroupeError } from '@troupe/actors'
 import type { LockServer } from '@troupe/lock'
 import { sharded } from '@troupe/ring'
-import { reconcile } from './reconciliation.ts'
+import { reconcile } from './faults/reconciliation.ts'
 import { airport } from './airport.ts'
 import { type Options, parseCommandLine, usage, UsageError } from './command-line.ts'
-import { BAD_FILE } from './flight-file.ts'
-import { type Replaced, replacedThread } from './losses.ts'
-import { Nodes } from './nodes.ts'
-import { dataFile, namesOf } from './airport-names.ts'
-import { headed, type Progress, progressOn, silent } from './progress.ts'
+import { BAD_FILE } from './input/flight-file.ts'
+import { type Replaced, replacedThread } from './faults/losses.ts'
+import { Nodes } from './faults/nodes.ts'
+import { dataFile, namesOf } from './input/airport-names.ts'
+import { headed, type Progress, progressOn, silent } from './output/progress.ts'
 import { differences } from './reference.ts'
 import { replay, type Replayed } from './replay.ts'
 import { openRunways } from './runways.ts'
@@ -29,8 +29,8 @@ import {
   right,
   type ThreadLoss,
   unexplainedListed,
-} from './report.ts'
-import { screenOn } from './screen.ts'
+} from './output/report.ts'
+import { screenOn } from './output/screen.ts'
 
 const DEFAULT_FLIGHTS = 'flights-20k.json'
 const INTERRUPTED = 130
@@ -39,7 +39,7 @@ const now = (): number => performance.now()
 
 async function main(given: readonly string[]): Promise<number> {
   const args = given[0] === '--' ? given.slice(1) : given
-  if (args[0] === 'cap') return (await import('./cap.ts')).cap(args.slice(1))
+  if (args[0] === 'cap') return (await import('./cap/cap.ts')).cap(args.slice(1))
   const options = parseCommandLine(args)
   if (options.help) {
     process.stdout.write(usage)
@@ -48,7 +48,7 @@ async function main(given: readonly string[]): Promise<number> {
   const path = options.input ?? dataFile(DEFAULT_FLIGHTS)
   const screen = screenOn(process.stdout)
   if (options.serve) {
-    const { serving } = await import('./serving.ts')
+    const { serving } = await import('./serve/serving.ts')
     await serving({ ...options, path }, url => screen.write(`The airports are at ${url}\nCtrl-C ends it.\n`))
     return 0
   }

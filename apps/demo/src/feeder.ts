@@ -10,11 +10,11 @@ import { goroutine, type Keyed, type Receiver, type Ref, type Sender } from '@tr
 import type { LockServer } from '@troupe/lock'
 import type { airport } from './airport.ts'
 import type { Batch } from './batch.ts'
-import type { Loss } from './losses.ts'
-import { type Moved, Moves } from './moves.ts'
-import type { Standing } from './progress.ts'
+import type { Loss } from './faults/losses.ts'
+import { type Moved, Moves } from './faults/moves.ts'
+import type { Standing } from './output/progress.ts'
 import type { AllFigures } from './reference.ts'
-import type { Placement } from './placement.ts'
+import type { Placement } from './faults/placement.ts'
 import { Traffic } from './traffic.ts'
 
 export interface Flown {

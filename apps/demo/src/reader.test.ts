@@ -6,8 +6,8 @@ import { ActorStopped, type Channel, createSystem, type System } from '@troupe/a
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type Batch, BATCH } from './batch.ts'
-import { BAD_FILE, type FlightFile } from './flight-file.ts'
-import type { Flight } from './flights.ts'
+import { BAD_FILE, type FlightFile } from './input/flight-file.ts'
+import type { Flight } from './input/flights.ts'
 import { batchesOf, reader } from './reader.ts'
 import { Reference } from './reference.ts'
 

@@ -9,8 +9,8 @@
 //   why.
 import { goroutine, type Sender } from '@troupe/actors'
 import { type Batch, BATCH, Batcher, type Columns } from './batch.ts'
-import { FlightFile } from './flight-file.ts'
-import type { Spelling } from './flights.ts'
+import { FlightFile } from './input/flight-file.ts'
+import type { Spelling } from './input/flights.ts'
 import { type AllFigures, Reference } from './reference.ts'
 
 /** Batches that are kept for later passes: 8 million flights. */

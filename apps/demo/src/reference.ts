@@ -5,7 +5,7 @@
 // - It sees each row once. Replaying a file n times multiplies its counts and sums by n and changes nothing else, so
 //   that the figures of n replays follow from those of one.
 import type { Figures } from './airport.ts'
-import type { Flight } from './flights.ts'
+import type { Flight } from './input/flights.ts'
 
 export type AllFigures = Map<string, Figures>
 

@@ -1,9 +1,9 @@
 // JSON and CSV bring the same flights, in whatever pieces their text comes.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { csvFlights } from './csv-flights.ts'
-import { columns, FlightRows } from './flights.ts'
-import { jsonFlights } from './json-flights.ts'
+import { csvFlights } from './input/csv-flights.ts'
+import { columns, FlightRows } from './input/flights.ts'
+import { jsonFlights } from './input/json-flights.ts'
 
 const code = fc.stringMatching(/^[A-Z0-9]{3,4}$/)
 const row = fc.record({

@@ -6,8 +6,8 @@ import type { LockServer } from '@troupe/lock'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Batch, BATCH } from './batch.ts'
-import type { Loss } from './losses.ts'
-import { placementOf } from './placement.ts'
+import type { Loss } from './faults/losses.ts'
+import { placementOf } from './faults/placement.ts'
 import { MAX_IN_AIR_IF_SHARDED, MOST_IN_AIR, Traffic } from './traffic.ts'
 
 /** Airports that count. Each question handles so many of the messages that are waiting. */

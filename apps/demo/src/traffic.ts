@@ -22,9 +22,9 @@ import {
 import type { LockServer } from '@troupe/lock'
 import { airport, answered, keptAirport, PATIENCE } from './airport.ts'
 import { type Batch, BATCH } from './batch.ts'
-import { type Loss, lost } from './losses.ts'
+import { type Loss, lost } from './faults/losses.ts'
 import type { AllFigures } from './reference.ts'
-import { firstPlace, type Placement } from './placement.ts'
+import { firstPlace, type Placement } from './faults/placement.ts'
 
 /** A quarter of the messages that an actor's mailbox holds. */
 export const MOST_IN_AIR = 16_384

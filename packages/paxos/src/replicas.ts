@@ -4,7 +4,7 @@
 // asks again gets the same.
 import { type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
 import { withKey } from '@troupe/actors/hosting'
-import { MEMBERS } from './hosting/gateway.ts'
+import { MEMBERS } from './hosting/replica-client.ts'
 import type { GroupReport } from './hosting/group-status.ts'
 
 /** Shows and changes the replicas of a group. Nodes are given by their names. */

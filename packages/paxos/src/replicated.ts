@@ -16,7 +16,7 @@ import {
   select,
 } from '@troupe/actors'
 import { clock, hostedAs, type HostOptions, keyed, type Opener, withKey } from '@troupe/actors/hosting'
-import { BEGIN, CALL, gateway, STALE } from './hosting/gateway.ts'
+import { BEGIN, CALL, gateway, STALE } from './hosting/replica-client.ts'
 import { isPassing } from './hosting/group-errors.ts'
 import { replicasOf } from './hosting/group-status.ts'
 import { replica } from './hosting/replica-actor.ts'

@@ -7,7 +7,7 @@ import { keyed, RecordedActor, seal, type Sealed, unseal } from '@troupe/actors/
 import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '../src/disk/open-store.ts'
 import type { Command } from '../src/hosting/command.ts'
-import { gateway } from '../src/hosting/gateway.ts'
+import { gateway } from '../src/hosting/replica-client.ts'
 import { GroupMachine } from '../src/hosting/machine.ts'
 import { recoverReplicas } from '../src/hosting/recovery.ts'
 import { resealedLog, specName, specRecord, storedSpecs } from '../src/hosting/stored-values.ts'

@@ -1,7 +1,7 @@
 // What docs/ring.md gives to programs in other languages to check themselves against. If one of these changes, keys
 // move in every cluster that is upgraded: that is a new strategy or a new hash, with a name of its own.
 import { expect, test } from 'vitest'
-import { hashNamed, type HashName } from '../src/hash/hash.ts'
+import { hashNamed, type HashName } from '../src/hashing/hash/hash.ts'
 import { ring, type Strategy } from '../src/index.ts'
 
 const KEYS = ['user-1', 'user-2', 'user-3', 'user-42', 'ключ', '']

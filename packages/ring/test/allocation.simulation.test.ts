@@ -4,8 +4,8 @@ import { slotOf } from '@troupe/actors/hosting'
 import { sharded } from '@troupe/ring'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { ownersByLoad } from '../src/hosting/allocation.ts'
-import { shardCoordinator } from '../src/hosting/shard-coordinator.ts'
+import { ownersByLoad } from '../src/sharding/allocation.ts'
+import { shardCoordinator } from '../src/sharding/shard-coordinator.ts'
 import { witness } from './fixtures/witness.ts'
 
 const SHARDS = 24

@@ -7,7 +7,7 @@ import { available } from '@troupe/ring'
 import { mergeable, register } from '@troupe/ring/mergeable'
 import { afterEach, expect, test } from 'vitest'
 import { CopyStore } from '../src/available/copy-store.ts'
-import type { Entry, Snapshot } from '../src/copies/journal.ts'
+import type { Entry, Snapshot } from '../src/available/protocol/journal.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-available-disk-'))
 afterEach(() => rmSync(folder, { recursive: true, force: true }))

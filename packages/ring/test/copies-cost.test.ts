@@ -2,8 +2,8 @@
 // takes.
 import { serialize } from 'node:v8'
 import { expect, test } from 'vitest'
-import { Copy } from '../src/copies/copy.ts'
-import type { Message } from '../src/copies/messages.ts'
+import { Copy } from '../src/available/protocol/copy.ts'
+import type { Message } from '../src/available/protocol/messages.ts'
 import { counter, mergeable } from '../src/mergeable/mergeable.ts'
 
 const post = () => mergeable({ likes: counter() })

@@ -3,7 +3,7 @@
 // It looks at this: an answered change is there, unless as many disks were lost as had it; all owners show the same; what
 // was deleted stays deleted; sums are exact.
 import { deepStrictEqual } from 'node:assert'
-import type { Copy } from '../src/copies/copy.ts'
+import type { Copy } from '../src/available/protocol/copy.ts'
 import { counter, map, mergeable, plain, register, set } from '../src/mergeable/mergeable.ts'
 import type { Seen } from '../src/mergeable/seen.ts'
 

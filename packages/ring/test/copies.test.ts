@@ -1,8 +1,8 @@
 // What copies of a shard say to each other when some of it is lost, one step at a time.
 import { expect, test } from 'vitest'
-import { Copy } from '../src/copies/copy.ts'
-import type { Entry } from '../src/copies/journal.ts'
-import { inParts, type Message } from '../src/copies/messages.ts'
+import { Copy } from '../src/available/protocol/copy.ts'
+import type { Entry } from '../src/available/protocol/journal.ts'
+import { inParts, type Message } from '../src/available/protocol/messages.ts'
 import { clear, counter, mergeable, plain, register, set } from '../src/mergeable/mergeable.ts'
 
 const post = () => mergeable({ likes: counter(), likedBy: set<string>(), title: register('') })

@@ -3,7 +3,7 @@
 import { MoveFailed, type Ref } from '@troupe/actors'
 import type { Router } from '@troupe/actors/hosting'
 import { expect, test } from 'vitest'
-import { rebalance } from '../src/hosting/rebalance.ts'
+import { rebalance } from '../src/sharding/rebalance.ts'
 
 /** Shards that stand on `places`, and say when they begin to move and when their keys' actors have followed. */
 function shards(places: readonly string[], begins: (thread: string) => void, ends: (thread: string) => void) {

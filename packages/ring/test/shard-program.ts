@@ -7,7 +7,7 @@
 import { TroupeError } from '@troupe/actors'
 import { type SimulatedNodes, simulateNodes } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
-import { shardCoordinator } from '../src/hosting/shard-coordinator.ts'
+import { shardCoordinator } from '../src/sharding/shard-coordinator.ts'
 import { resting, turns, witness } from './fixtures/witness.ts'
 
 export interface Chances {

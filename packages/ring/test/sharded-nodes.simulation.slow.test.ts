@@ -13,7 +13,7 @@ vi.mock(import('@troupe/actors/hosting'), async original => {
 })
 /** Copies of the table that say that they have it, and forget it. */
 const forgetful = vi.hoisted(() => ({ are: false }))
-vi.mock(import('../src/hosting/shard-table.ts'), async original => {
+vi.mock(import('../src/sharding/shard-table.ts'), async original => {
   const table = await original()
   return { ...table, write: (...args) => (forgetful.are ? true : table.write(...args)) }
 })

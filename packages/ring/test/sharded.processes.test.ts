@@ -6,7 +6,7 @@ import { createSystem, type Keyed, type NodeOptions, type Ref, type System, Trou
 import { nats } from '@troupe/actors/nats'
 import { sharded } from '@troupe/ring'
 import { afterEach, expect, inject, test } from 'vitest'
-import { type Shard, shardCoordinator } from '../src/hosting/shard-coordinator.ts'
+import { type Shard, shardCoordinator } from '../src/sharding/shard-coordinator.ts'
 import { type Tally, tally } from './fixtures/keyed-actors.ts'
 
 const KEYS = Array.from({ length: 60 }, (_, n) => `key ${n}`)

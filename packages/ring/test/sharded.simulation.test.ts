@@ -4,7 +4,7 @@ import { behavior, type Ref, thread } from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
-import { shardCoordinator } from '../src/hosting/shard-coordinator.ts'
+import { shardCoordinator } from '../src/sharding/shard-coordinator.ts'
 import { tally } from './fixtures/keyed-actors.ts'
 
 const SEEDS = Number(process.env['SEEDS'] ?? 60)

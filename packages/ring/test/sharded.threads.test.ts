@@ -13,7 +13,7 @@ import {
 } from '@troupe/actors'
 import { copies, sharded, shardTable } from '@troupe/ring'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { shardCoordinator } from '../src/hosting/shard-coordinator.ts'
+import { shardCoordinator } from '../src/sharding/shard-coordinator.ts'
 import { ender, keeper, kept, tally } from './fixtures/keyed-actors.ts'
 
 const thrown = async (promise: Promise<unknown>): Promise<any> => {

@@ -4,7 +4,7 @@
 // group counts its actors itself, so actors that have ended make room, and those of other gateways count. A group that
 // cannot count is bounded by the keys that this gateway has seen in the last hour.
 import type { KeyedGroup, RoutedRef } from '../core/actors/keyed-ref.ts'
-import { countActors, hasActor, hasCensus } from '../extension/census.ts'
+import { countActors, hasActor, hasCensus } from '../hosting/census.ts'
 import { shortKey } from './limits.ts'
 import { Denied } from './problem.ts'
 

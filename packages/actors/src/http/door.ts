@@ -15,7 +15,7 @@ import type { EventKind } from '../api/event.ts'
 import type { IdentityKind, KeyRule, Rule } from '../api/identity.ts'
 import type { AnyRef, Ref, ReplyOf } from '../api/ref.ts'
 import { described, type InputOf, type Schema } from '../api/takes.ts'
-import type { Keyed } from '../extension/hosted.ts'
+import type { Keyed } from '../hosting/hosted.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 

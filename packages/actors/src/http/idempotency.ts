@@ -7,7 +7,7 @@
 // can be made again. No key is forgotten early: when no more keys fit, new ones are refused. A repeat that is not known
 // here may have run at another gateway, or before a restart, so it is in doubt. Only replicated actors know more
 // (keys.ts).
-import { RecentKeys } from '../extension/recent-keys.ts'
+import { RecentKeys } from '../hosting/recent-keys.ts'
 import { type Answer, isStream } from './answer.ts'
 import type { Input } from './arguments.ts'
 import { Denied } from './problem.ts'

@@ -9,7 +9,7 @@ import { type CallKey, RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { Expired, TroupeError } from '../core/errors.ts'
 import type { Core } from '../core/thread/core.ts'
-import { hasActor, hasCensus } from '../extension/census.ts'
+import { hasActor, hasCensus } from '../hosting/census.ts'
 import type { Visit } from './entrance.ts'
 import { discardReply } from './streamed-reply.ts'
 

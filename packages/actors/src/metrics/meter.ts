@@ -8,8 +8,8 @@ import { behavior } from '../api/behavior.ts'
 import { sample, type Sampler } from '../core/balance/sampling.ts'
 import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import { receiver } from '../extension/host.ts'
-import { resides } from '../extension/routing.ts'
+import { receiver } from '../hosting/host.ts'
+import { resides } from '../hosting/routing.ts'
 
 /** Actors that are looked at before others have their turn: some 0.2 ms. */
 const AT_ONCE = 2_000

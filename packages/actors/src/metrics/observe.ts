@@ -9,7 +9,7 @@
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
 import { overhear, type Overhear } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
-import { receiver } from '../extension/host.ts'
+import { receiver } from '../hosting/host.ts'
 import { type Linked, links } from '../system/cluster.ts'
 import { type Answered, gatewaysOf } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'

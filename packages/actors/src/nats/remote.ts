@@ -23,9 +23,9 @@ import {
   unpackError,
   words,
 } from '../core/errors.ts'
-import { receiver, type Sends } from '../extension/host.ts'
-import { keyed, patience } from '../extension/hosted.ts'
-import { routesOwnKeys } from '../extension/served-key.ts'
+import { receiver, type Sends } from '../hosting/host.ts'
+import { keyed, patience } from '../hosting/hosted.ts'
+import { routesOwnKeys } from '../hosting/served-key.ts'
 import { ANY, type AnswerHead, type AskedHead, doorSubject, enclosed, opened } from './envelope.ts'
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'

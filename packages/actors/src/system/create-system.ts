@@ -3,7 +3,7 @@
 // Invariants: a host thread loads none of that. It loads users' modules, and with them this file, before its first reply.
 // A system has the classes and registries of the copy of this package whose createSystem was called.
 import { createRequire } from 'node:module'
-import { halt, isHostThread } from '../runtime/threads/host-mark.ts'
+import { halt, isHostThread } from '../runtime/modules/host-mark.ts'
 import type { SystemOptions } from './options.ts'
 import type * as parts from './system.ts'
 

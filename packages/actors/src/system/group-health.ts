@@ -2,7 +2,7 @@
 //
 // Invariant: a report counts only for a while, and a replica repeats it. So a replica that is lost with its thread leaves
 // nothing behind.
-import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../extension/group-majority.ts'
+import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../hosting/group-majority.ts'
 
 /** A node may have thousands of keys without a majority, and a probe's answer should stay small. */
 const MAX_LISTED_GROUPS = 100

@@ -9,7 +9,7 @@ import { InvalidCall, inWords } from '../core/errors.ts'
 import { defaultLimits, type Limits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
-import type { WatchLimits } from '../runtime/threads/watch.ts'
+import type { WatchLimits } from '../runtime/watchdog/watch.ts'
 import { type NodeOptions, nodeSettings, type NodeWishes } from './node-options.ts'
 import { checkedTracing, type Tracing } from './tracing.ts'
 

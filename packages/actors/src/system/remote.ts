@@ -6,7 +6,7 @@ import type { AnyBehavior } from '../api/behavior.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
-import type { Sends } from '../extension/host.ts'
+import type { Sends } from '../hosting/host.ts'
 
 /** Another cluster on the same NATS: what `system.remote('eu')` returns. */
 export interface RemoteCluster {

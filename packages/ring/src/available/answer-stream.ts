@@ -5,8 +5,8 @@
 // Invariants: a link refuses messages when too many wait, and changes wait behind all that is on it. So no more than the
 // window is ever on its way. A shard has one answer in the queue: its question may be repeated while it waits.
 import { after, MailboxFull, select } from '@troupe/actors'
-import { inSizedParts, type SizeOf } from '../copies/answer-parts.ts'
-import type { AnswerPart, Message, Remains } from '../copies/messages.ts'
+import { inSizedParts, type SizeOf } from './protocol/answer-parts.ts'
+import type { AnswerPart, Message, Remains } from './protocol/messages.ts'
 
 /** The way to the other host. */
 export interface AnswerLink {

@@ -9,9 +9,9 @@
 // something is one change for each stretch between two waits: others' changes may come in while it waits.
 import { after, type Behavior, type Context, InvalidCall, Refusal, refusal, select } from '@troupe/actors'
 import { composed, deadLetter, interceptReply, patience, resides, stateOfParent } from '@troupe/actors/hosting'
-import type { Copy } from '../copies/copy.ts'
-import { Search } from '../copies/search.ts'
-import type { UntypedRef } from '../hosting/keyed-actor.ts'
+import type { Copy } from './protocol/copy.ts'
+import { Search } from './protocol/search.ts'
+import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import type { Seen } from '../mergeable/seen.ts'
 import { type Envelopes, type HandlerRules, type Invocation, SESSION, STATED } from './envelope.ts'
 import { KeyTurn, type ReplyFormat, tooFew, type TurnHost } from './key-turn.ts'

@@ -5,9 +5,9 @@
 // on its thread. When that is lost, or its disk has failed, it begins again with what the disk has.
 import { after, behavior, type Context, type Later, type Ref, select } from '@troupe/actors'
 import { expendable, merges, resides, type Sealed } from '@troupe/actors/hosting'
-import type { MemberTable } from '../copies/members.ts'
-import type { AnswerPart, Legacy, Message } from '../copies/messages.ts'
-import type { Summary } from '../copies/summary.ts'
+import type { MemberTable } from './protocol/members.ts'
+import type { AnswerPart, Legacy, Message } from './protocol/messages.ts'
+import type { Summary } from './protocol/summary.ts'
 import type { Seen } from '../mergeable/seen.ts'
 import { CopyGroup, type GroupContext, type HostCalls, type Owner } from './copy-group.ts'
 import { type CopySettings, difference, HOST } from './settings.ts'

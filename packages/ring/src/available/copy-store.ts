@@ -15,8 +15,8 @@ import {
   surroundings,
   unseal,
 } from '@troupe/actors/hosting'
-import type { Entry, Saved, Snapshot } from '../copies/journal.ts'
-import type { MemberTable } from '../copies/members.ts'
+import type { Entry, Saved, Snapshot } from './protocol/journal.ts'
+import type { MemberTable } from './protocol/members.ts'
 
 interface Log {
   /** The next number. */

@@ -4,9 +4,9 @@
 // actor. The state is not the actor's, so nothing else is lost with it.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
 import { clock, holdMessage, isEnding, isWorking, keyed, type LastingScope, stopIfIdle } from '@troupe/actors/hosting'
-import type { UntypedRef } from '../hosting/keyed-actor.ts'
+import type { UntypedRef } from '../sharding/keyed-actor.ts'
 import { copiedActor } from './copied-actor.ts'
-import { copyWay } from './gateway.ts'
+import { copyWay } from './available-proxy.ts'
 import type { CopySettings } from './settings.ts'
 
 type HostContext = Context<unknown, 'ended'>

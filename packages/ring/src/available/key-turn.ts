@@ -6,8 +6,8 @@
 // what has changed in the key since, up to the end of the code that gives it.
 import { type Context, InvalidCall, Refusal, refusal } from '@troupe/actors'
 import type { Reply, ReplyInterceptor } from '@troupe/actors/hosting'
-import type { Copy } from '../copies/copy.ts'
-import { Turn } from '../copies/spread.ts'
+import type { Copy } from './protocol/copy.ts'
+import { Turn } from './protocol/spread.ts'
 import type { LayeredState } from './layered-state.ts'
 
 /** What a turn needs of the host. */

@@ -6,8 +6,8 @@
 // sees less than before when a node comes back.
 import type { AnyBehavior, Context, Later, Ref } from '@troupe/actors'
 import { clock, handlerOf, lasting, type LastingScope, patience, slotOf } from '@troupe/actors/hosting'
-import type { Copy } from '../copies/copy.ts'
-import type { Reach } from '../copies/spread.ts'
+import type { Copy } from './protocol/copy.ts'
+import type { Reach } from './protocol/spread.ts'
 import { copyOf, covers, type Seen } from '../mergeable/seen.ts'
 import { type Envelopes, type HandlerRules, SESSION, STATED } from './envelope.ts'
 import type { KeyActors } from './key-actors.ts'

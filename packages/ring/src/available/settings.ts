@@ -2,7 +2,7 @@
 //
 // Invariant: it is plain data, but for the init, which may hold whatever can travel.
 import type { BehaviorNames } from '@troupe/actors/hosting'
-import { inWords } from '../hosting/group.ts'
+import { inWords } from '../sharding/group.ts'
 
 export interface CopySettings {
   readonly group: string

@@ -7,7 +7,7 @@
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Yjs from 'yjs'
-import { murmur3OfText } from '../hash/murmur3.ts'
+import { murmur3OfText } from '../hashing/hash/murmur3.ts'
 import { Field, FILL, GIVE, ISEMPTY, ISSET, PEN, SWEEP, TAKE, type Theirs } from './field.ts'
 import { kindOfField } from './mergeable.ts'
 

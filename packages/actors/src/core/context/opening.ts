@@ -1,4 +1,4 @@
-// Behaviors that a host opens instead of spawning one actor (extension/hosted.ts), as core sees them.
+// Behaviors that a host opens instead of spawning one actor (hosting/hosted.ts), as core sees them.
 //
 // Invariant: such a value is known by its key alone, whatever else it has: to types some of them are behaviors.
 import type { SystemScope } from './scope.ts'

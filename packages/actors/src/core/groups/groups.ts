@@ -1,4 +1,4 @@
-// Groups of actors that hosts make (extension/hosted.ts), as one thread knows them: a name, and the way from here.
+// Groups of actors that hosts make (hosting/hosted.ts), as one thread knows them: a name, and the way from here.
 //
 //   ref of a group ── its key's router, where this thread's gateway has named it ──▶ the actor of the key
 //                 └── else this thread's gateway, an actor ──▶ wherever the group has the key now

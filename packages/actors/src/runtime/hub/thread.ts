@@ -10,8 +10,8 @@ import { isOutdated } from '../../core/links/lineage.ts'
 import type { CertificateSource, HubNews, HubOrder } from '../../core/peers/node-settings.ts'
 import { Renewal } from './certificates.ts'
 import type { HubTask } from './hub-worker.ts'
-import { compileCache } from '../threads/compile-cache.ts'
-import { archiveOptions } from '../threads/plug-and-play.ts'
+import { compileCache } from '../modules/compile-cache.ts'
+import { archiveOptions } from '../modules/plug-and-play.ts'
 
 /** ms between two looks whether modules have defined more behaviors. */
 const LOOK = 500

@@ -4,7 +4,7 @@
 // keeps to: `resourceLimits` say what a thread was to have, and `--max-old-space-size` overrides them.
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
-import { nodeFlag } from './node-flags.ts'
+import { nodeFlag } from '../modules/node-flags.ts'
 
 const YOUNG = new Set(['new_space', 'new_large_object_space'])
 const YOUNG_LIMIT = youngLimit()

@@ -11,14 +11,14 @@ import { type NotedTurn, notedTurn } from '../../core/turns/current-turn.ts'
 import { Pulse, type Report } from '../lanes/pulse.ts'
 import type { SharedMemory } from '../lanes/shared-memory.ts'
 import { type HostTask, type PoolOptions, ThreadPool } from './workers.ts'
-import type { WatchLimits } from './watch.ts'
+import type { WatchLimits } from '../watchdog/watch.ts'
 import { SystemClosed, UpgradeFailed } from '../../core/errors.ts'
 import type { Lines } from '../../core/upgrade/rollout.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
 import { MOST_LIVES, NOBODY } from '../lanes/thread-board.ts'
 import { Reports } from './reports.ts'
 import { emptyVault, isVaultOf } from '../lanes/vault.ts'
-import { Watchdog } from './watchdog.ts'
+import { Watchdog } from '../watchdog/watchdog.ts'
 
 // Invariant: whoever is told hears of each end, each successor and each report once, on the first thread.
 /** What is told of host threads, by their numbers. */

@@ -4,7 +4,7 @@
 // listens for, does what it would without any system, however many there are: it ends the process, unless
 // `--unhandled-rejections` says otherwise. One that some system takes does not, whatever the others say. Nothing here
 // holds a system: the process's own list of listeners does.
-import { nodeFlag } from './node-flags.ts'
+import { nodeFlag } from '../modules/node-flags.ts'
 
 const EVENT = 'unhandledRejection'
 const ours = new WeakSet<object>()

@@ -6,8 +6,8 @@
 // keeps nothing but itself.
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
 import type { WakePorts } from '../lanes/wake-ports.ts'
-import { hostMark } from './host-mark.ts'
-import { TaskWorker } from './task-worker.ts'
+import { hostMark } from '../modules/host-mark.ts'
+import { TaskWorker } from '../offload/task-worker.ts'
 import type { SystemParts } from './system-parts.ts'
 import type { Limits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'

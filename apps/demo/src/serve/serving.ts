@@ -1,0 +1,96 @@
+// `--serve`: flights without end, at a pace that one can watch, and a server that shows the airports: to programs by
+// their doors, and to people by a page.
+//
+// Invariants: the page is plain files. Its script is TypeScript, whose types are taken away when it is served, as
+// Node.js does with this file. It ends with Ctrl-C; nodes that the page has started end with it.
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { stripTypeScriptTypes } from 'node:module'
+import { join } from 'node:path'
+import { createSystem, type Receiver, type Ref, type System, thread } from '@troupe/actors'
+import { serve } from '@troupe/actors/http'
+import { sharded } from '@troupe/ring'
+import { airport } from '../airport.ts'
+import { type Options, UsageError } from '../command-line.ts'
+import { open } from './doors.ts'
+import { Nodes } from '../faults/nodes.ts'
+import { namesOf } from '../input/airport-names.ts'
+import { replay } from '../replay.ts'
+import { openRunways } from '../runways.ts'
+import { type Order, tower } from './tower.ts'
+
+/** Flights a second: a pass over those that come with the demo takes a minute. */
+const PACE = 333
+const ENDLESS = 1_000_000
+
+/** Resolves when it was interrupted; rejects when flights are lost. `say` is told where the page is. */
+export async function serving(options: Options & { path: string }, say: (url: string) => void): Promise<void> {
+  const interrupted = once(process, 'SIGINT')
+  await using nodes = new Nodes(options.nodes, options.threads, true, options.over)
+  await using system = await createSystem({ threads: options.threads, ...nodes.self })
+  await nodes.together(system)
+  const locks = await openRunways(system)
+  const group = await system.spawn(sharded(airport, { init: locks }))
+  const orders = system.channel<Order>({ capacity: 1 })
+  const init = { group, orders: orders.sender, nodes: [...nodes.names] }
+  const sight = await system.spawn(tower, init, { on: thread(0) })
+  const api = open(system, group, sight)
+  const server = await listening({ gateway: api, fetch: pageOf }, options)
+  const meet = async (codes: readonly string[]): Promise<void> => {
+    const places = await namesOf(codes)
+    sight.tell.meet(codes.map(code => [code, places.get(code)?.city ?? '']))
+  }
+  const pace = { perSecond: PACE, meet }
+  const plan = { ...options, spelling: options, repeat: ENDLESS, nodes, locks, airports: group, pace }
+  const failed = Promise.all([replay(system, plan).done, carriedOut(system, nodes, orders.receiver, sight)])
+  failed.catch(() => {}) // when the system closes, so do these
+  say(server.url)
+  try {
+    await Promise.race([interrupted, failed])
+  } finally {
+    await server.close()
+  }
+}
+
+/** Nodes come and go as the page wants. The first one is this process, and stays. */
+async function carriedOut(
+  system: System,
+  nodes: Nodes,
+  orders: Receiver<Order>,
+  sight: Ref<typeof tower>,
+): Promise<void> {
+  const names = [...nodes.names]
+  let last = names.length
+  for await (const order of orders) {
+    if (order === 'grow') {
+      const joined = await nodes.join(system, `node-${++last}`)
+      if (joined === undefined) return // all of it is about to end
+      names.push(joined)
+    } else await nodes.leave(names.pop())
+    sight.tell.changed([...names])
+  }
+}
+
+async function listening(api: Parameters<typeof serve>[0], { port, host }: Options): ReturnType<typeof serve> {
+  try {
+    return await serve(api, port, host)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'EADDRINUSE') throw error
+    throw new UsageError(`port ${port} is taken; choose another one with --port`, { cause: error })
+  }
+}
+
+const folder = join(import.meta.dirname, '../../page')
+const files: Record<string, readonly [file: string, type: string]> = {
+  '/': ['index.html', 'text/html; charset=utf-8'],
+  '/page.css': ['page.css', 'text/css'],
+  '/page.js': ['page.ts', 'text/javascript'],
+}
+async function pageOf(request: Request): Promise<Response> {
+  const [file, type] = files[new URL(request.url).pathname] ?? []
+  if (file === undefined) return new Response('Nothing is here\n', { status: 404 })
+  const text = await readFile(join(folder, file), 'utf8')
+  const body = file.endsWith('.ts') ? stripTypeScriptTypes(text) : text
+  return new Response(body, { headers: { 'content-type': type!, 'cache-control': 'no-cache' } })
+}
