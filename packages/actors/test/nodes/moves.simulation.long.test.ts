@@ -207,6 +207,13 @@ describe('random programs on several nodes', () => {
     expect(await runNodes(seed, counts, more)).toEqual([])
   })
 
+  test('a stale route to an orphan that has stopped sends no fence in a circle: seed 11421', async () => {
+    expect(await runNodes(11_421, counts, { paths: 'among strangers' })).toEqual([])
+  })
+  test('a route that is created while its predecessor ends gets its answers: seed 12402', async () => {
+    expect(await runNodes(12_402, counts, turnover(12_402))).toEqual([])
+  })
+
   /** A commit that came back late, when its actor was already on its way elsewhere. */
   test('found once, with selects: seed 316', async () => {
     expect(await runNodes(316, counts, { selects: true })).toEqual([])

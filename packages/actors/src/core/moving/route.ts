@@ -189,6 +189,8 @@ export class Route<Held = unknown> {
     // whoever has it would not send this back; it has ended there, while its origin was lost and could not be told
     const back = this.self === this.origin && this.phase === 'away' && from === this.place
     if (back && stamp === this.epoch) return NOWHERE
+    // Routes of orphans are never forgotten. So a stay here that this route does not know was the actor's last one.
+    if (this.origin < 0 && this.phase === 'away' && stamp > this.epoch) return NOWHERE
     if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.coming) return this.self
     if (!this.resident && stamp < this.epoch) this.#hint(from)
     else if (stamp > this.epoch) this.outdated(stamp)

@@ -307,7 +307,8 @@ export class Routes extends MovedAddresses {
       this.core.handoffs.arrivals.ended(route)
       for (const own of route.held) if (!isMessage(own)) this.core.inbound.undeliverable(own, reason)
     }
-    this.letGo(address)
+    // Answering the held frames can release others, which create a new route.
+    if (this.of(address).route === undefined) this.letGo(address)
   }
 
   /** Something has changed: a look will be needed for routes that are no longer used. */
