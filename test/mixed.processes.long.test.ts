@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test as basic } from 'vitest'
 import type { Findings } from './mixed/clients.ts'
 import { MixedCluster } from './mixed/cluster.ts'
-import { checkOut, KEYLESS, missing, PREVIOUS, programs } from './mixed/releases.ts'
+import { checkOut, missing, PREVIOUS, programs } from './mixed/releases.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-mixed-'))
 const why = await missing()
@@ -31,8 +31,6 @@ const NAMES = ['a', 'b', 'c']
 const patient = { timeout: 120_000, interval: 200 }
 
 describe.for([
-  { from: 'first', to: 'this' },
-  { from: 'this', to: 'first' },
   { from: 'previous', to: 'this' },
   { from: 'this', to: 'previous' },
 ] as const)('nodes of release "$from" give way to those of release "$to"', ({ from, to }) => {
@@ -62,14 +60,12 @@ describe.for([
     for (const member of cluster.members) await member.do('begin', ['account', 'lock'])
     const found: Findings[] = []
     for (const name of NAMES) {
-      // all replicas of a key must see the same, and those of the first release see no key
-      if (from === 'first') expect(await cluster.member(name).do('key')).toBe('')
       found.push(await cluster.stop(name, 'kill'))
       const next = await cluster.start(name, releases[to])
       await next.do('begin', ['account', 'lock'])
       await expect.poll(() => next.do('isWhole'), patient).toBe(true)
     }
-    if (to === 'this') await expect.poll(() => cluster.member('a').do('key'), patient).toBe('red')
+    await expect.poll(() => cluster.member('a').do('key'), patient).toBe('red')
     for (const member of cluster.members) found.push(await member.do('end'))
     await check(found, 'account', cluster)
     for (const { done } of found) expect(done.lock).toBeGreaterThan(0)
@@ -78,7 +74,7 @@ describe.for([
 
 test('names stay known after the node that keeps them has computed for a while', async ({ cluster }) => {
   const keeper = await cluster.start('a', releases.this)
-  const other = await cluster.start('b', releases.first)
+  const other = await cluster.start('b', releases.previous)
   await other.do('spawn', 'plain', 'b')
   const computing = keeper.do('compute', 3_000)
   expect(await other.do('ask', 'plain')).toBe(1)
@@ -86,10 +82,7 @@ test('names stay known after the node that keeps them has computed for a while',
   expect(await keeper.do('ask', 'plain')).toBe(2)
 })
 
-test('each gateway knows what has run, once all nodes know keys; who does not goes on with the same data', async ({
-  cluster,
-}) => {
-  const keyless = await checkOut(join(folder, 'keyless'), KEYLESS)
+test('gateways of both releases know which calls have run', async ({ cluster }) => {
   for (const name of ['a', 'b']) await cluster.start(name, releases.this)
   const post = (name: string, ...call: [key: string, again?: string]) => cluster.member(name).do('post', ...call)
   const replace = async (name: string, release: string): Promise<void> => {
@@ -97,39 +90,60 @@ test('each gateway knows what has run, once all nodes know keys; who does not go
     const next = await cluster.start(name, release)
     await expect.poll(() => next.do('isWhole'), patient).toBe(true)
   }
-  await cluster.start('c', keyless)
+  await cluster.start('c', releases.previous)
   expect(await post('a', 'k')).toEqual([200, 1])
-  expect(await post('b', 'k', '100')).toEqual([503, 'in-doubt'])
-  expect(await post('a', 'k', '100')).toEqual([200, 1])
+  for (const name of NAMES) expect(await post(name, 'k', '100')).toEqual([200, 1])
   expect(await post('c', 'l')).toEqual([200, 2])
   await replace('c', releases.this)
   expect(await post('a', 'm')).toEqual([200, 3])
   for (const name of ['b', 'c']) expect(await post(name, 'm', '100')).toEqual([200, 3])
-  await replace('c', keyless)
+  await replace('c', releases.previous)
   await expect.poll(() => cluster.member('c').do('posted'), patient).toBe(3)
   expect(await post('c', 'n')).toEqual([200, 4])
 })
 
+test('a node of the first release is refused, and learns which version it needs', async ({ cluster }) => {
+  await cluster.start('a', releases.this)
+  await expect(cluster.start('b', releases.first)).rejects.toThrow('it needs version 0.1.0 (commit 9861549) or newer')
+})
+
+test('a cluster of the first release is updated by way of release 8, and its keys get `ctx.key`', async ({
+  cluster,
+}) => {
+  for (const name of NAMES) await cluster.start(name, releases.first)
+  for (const member of cluster.members) await member.do('begin', ['account'])
+  expect(await cluster.member('a').do('key')).toBe('')
+  const found: Findings[] = []
+  for (const release of [releases.previous, releases.this]) {
+    for (const name of NAMES) {
+      found.push(await cluster.stop(name, 'kill'))
+      const next = await cluster.start(name, release)
+      await next.do('begin', ['account'])
+      await expect.poll(() => next.do('isWhole'), patient).toBe(true)
+    }
+  }
+  await expect.poll(() => cluster.member('a').do('key'), patient).toBe('red')
+  for (const member of cluster.members) found.push(await member.do('end'))
+  await check(found, 'account', cluster)
+})
+
 test.for([
-  { from: 'earlier', to: 'this' },
-  { from: 'this', to: 'earlier' },
   { from: 'previous', to: 'this' },
   { from: 'this', to: 'previous' },
 ] as const)('copies merge while nodes of $from give way to those of $to', async ({ from, to }, { cluster }) => {
-  const all = { ...releases, earlier: await checkOut(join(folder, `earlier, ${from} to ${to}`), KEYLESS) }
   const liked: string[] = []
   const like = async (name: string): Promise<void> => {
     const who = `${name} ${liked.length}`
     liked.push(who)
     expect(await cluster.member(name).do('like', who)).toBe(2)
   }
-  for (const name of NAMES) await cluster.start(name, all[from])
+  for (const name of NAMES) await cluster.start(name, releases[from])
   await Promise.all(cluster.members.map(member => member.do('likes')))
   for (const name of NAMES) {
     for (const each of NAMES) await like(each)
     await cluster.stop(name, name === 'b' ? 'kill' : 'leave')
     for (const other of NAMES) if (other !== name) await like(other)
-    await cluster.start(name, all[to])
+    await cluster.start(name, releases[to])
     await like(name)
     for (const member of cluster.members) {
       await expect.poll(() => member.do('lacking'), patient).toBe(0)
