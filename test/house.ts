@@ -73,8 +73,9 @@ const ROOMS: readonly Room[] = [
   room('protocol', /^packages\/ring\/src\/available\/protocol\//, NOTHING, true),
   room('travel', /^packages\/ring\/src\/mergeable\/travels\.ts$/, ACTORS),
   room('index', /^packages\/ring\/src\/mergeable\/index\.ts$/, NOTHING),
-  room('sharding', /^packages\/ring\/src\/sharding\//, ACTORS),
+  room('sharding', /^packages\/ring\/src\/sharding\/(?!sharded\.ts)/, ACTORS),
   room('available', /^packages\/ring\/src\/available\//, ACTORS),
+  room('sharded', /^packages\/ring\/src\/sharding\/sharded\.ts$/, ACTORS),
   room('index', /^packages\/ring\/src\/index\.ts$/, NOTHING),
 
   room(
@@ -338,7 +339,7 @@ function headerOf(lines: string[]): number {
   return end - start
 }
 
-/** The top level, packages and apps are those of HOUSE.md. */
+/** The top level, the packages and the apps are those that ARCHITECTURE.md lists. */
 export function foldersAreThePlanned(tree: Tree): string[] {
   const broken = new Set<string>()
   for (const path of tree.keys()) {
