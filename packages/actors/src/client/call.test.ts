@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { bodyOf, pauseAfter } from './call.ts'
+import { encodeArguments, retryDelayOf } from './call.ts'
 import { type CallError, failure } from './failure.ts'
 
 const unavailable = (ran: 'no' | 'unknown'): CallError => failure('node-lost', 'gone', ran, 503)
@@ -16,25 +16,25 @@ test.for<[what: string, CallError, isMadeAgain: boolean]>([
   ['a handler says that somebody is behind', failure('behind', 'run', 'yes', 409), false],
   ['a handler says that it came too often', failure('too-many-requests', 'wait', 'yes', 429), false],
 ])('made again where %s', ([, error, isMadeAgain]) => {
-  expect(pauseAfter(error, 0, 0) !== undefined).toBe(isMadeAgain)
-  expect(pauseAfter(error, 3, 0) !== undefined).toBe(isMadeAgain)
+  expect(retryDelayOf(error, 0, 0) !== undefined).toBe(isMadeAgain)
+  expect(retryDelayOf(error, 3, 0) !== undefined).toBe(isMadeAgain)
 })
 
 test('made again at once where its headers were refused, as the next ones are fresh; but only once', () => {
   const error = failure('unauthorized', 'who?', 'no', 401)
-  expect([pauseAfter(error, 0, 1), pauseAfter(error, 1, 1)]).toEqual([0, undefined])
+  expect([retryDelayOf(error, 0, 1), retryDelayOf(error, 1, 1)]).toEqual([0, undefined])
 })
 
 test('pauses grow, and are no shorter than the gateway wants them', () => {
-  const pauses = [0, 1, 2, 3].map(tries => pauseAfter(failure('unreachable', 'nobody'), tries, 0.5))
+  const pauses = [0, 1, 2, 3].map(tries => retryDelayOf(failure('unreachable', 'nobody'), tries, 0.5))
   expect(pauses).toEqual([75, 150, 300, 600])
-  expect(pauseAfter(Object.assign(unavailable('no'), { retryAfter: 2 }), 0, 0)).toBe(2_000)
+  expect(retryDelayOf(Object.assign(unavailable('no'), { retryAfter: 2 }), 0, 0)).toBe(2_000)
 })
 
 test('arguments are a list, but for bytes that are all of them', () => {
   const bytes = Uint8Array.of(1, 2)
-  expect(bodyOf([bytes])).toEqual([bytes, 'application/octet-stream'])
-  expect(bodyOf([bytes, 1])).toEqual(['[{"$bytes":"AQI="},1]', 'application/json'])
-  expect(bodyOf([])).toEqual(['[]', 'application/json'])
-  expect(() => bodyOf([() => 1])).toThrow(TypeError)
+  expect(encodeArguments([bytes])).toEqual([bytes, 'application/octet-stream'])
+  expect(encodeArguments([bytes, 1])).toEqual(['[{"$bytes":"AQI="},1]', 'application/json'])
+  expect(encodeArguments([])).toEqual(['[]', 'application/json'])
+  expect(() => encodeArguments([() => 1])).toThrow(TypeError)
 })

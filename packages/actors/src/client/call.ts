@@ -1,12 +1,11 @@
-// One call: it is sent, and sent again where that does no harm, until it is answered or its time is over.
+// Sends one call, and retries it where that is safe, until it is answered or its deadline passes.
 //
 // Invariants:
-// - All tries have one Idempotency-Key, so a gateway that has run the call answers as before. After a try without an
-//   answer the next one says so, and how many ms ago the first one was (`troupe-again`): where it may have run without
-//   anybody who still knows, it does not run again, and the caller learns `ran: 'unknown'`.
-// - What the gateway has not run is sent again, and what had no answer. Anything else is for the caller to judge.
-// - Where nobody answered last, a question goes first that changes nothing. So what is called while a server is down
-//   runs once, when it is back.
+// - All attempts share one Idempotency-Key, so a gateway that has run the call repeats its response.
+// - After an unanswered attempt, the next one carries `troupe-again`, the ms since the first attempt. If the call may
+//   have run and no record of it remains, it does not run again, and the caller gets `ran: 'unknown'`.
+// - Only calls that have not run, or got no response, are retried. Other errors go to the caller.
+// - While the server seems down, a probe precedes each attempt. So a call made during an outage runs once afterwards.
 import type { CallOptions, Problem } from './door-types.ts'
 import { eventsOf } from './event-stream.ts'
 import { type CallError, failure, failureOf } from './failure.ts'
@@ -14,20 +13,23 @@ import type { Ran } from './refusal.ts'
 import type { Requests } from './requests.ts'
 import { fromJson, toJson } from './value.ts'
 
-/** Arguments, as they are sent. */
+/** The encoded arguments of a call: the request body, its content type, and the query if the body is a file. */
 export type Body = readonly [body: NonNullable<RequestInit['body']>, type: string, query?: string]
 
-/** A text that nobody else has. (Pages that have come without TLS have no randomUUID.) */
+/** Returns a random unique id. Pages that are served without TLS have no `randomUUID`. */
 export const newId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-')
 
-/** ms beyond the deadline in which the gateway's own word that it has passed may come. */
-const WAY = 1_000
+/** How long the client waits beyond the deadline, so that the gateway's own timeout response can arrive. */
+const DEADLINE_GRACE_MS = 1_000
 
-/** ms: a timer that is set for more than 2 ** 31 goes off at once. */
-const LONGEST = 2 ** 30
+/** The cap on a deadline. A timer that is set for more than 2 ** 31 ms fires at once. */
+const MAX_DEADLINE_MS = 2 ** 30
 
-/** Throws TypeError where something has no form in JSON. Bytes go as they are if they are all, and so does a file. */
-export function bodyOf(args: readonly unknown[]): Body {
+/**
+ * Encodes the arguments of a call. A file, or bytes that are the only argument, are sent raw, and anything else as
+ * JSON. Throws TypeError if a value cannot be encoded.
+ */
+export function encodeArguments(args: readonly unknown[]): Body {
   const isAlone = args.length === 1
   const at = args.findIndex(
     arg => arg instanceof Blob || arg instanceof ReadableStream || (isAlone && arg instanceof Uint8Array),
@@ -40,48 +42,48 @@ export function queryOf(args: readonly unknown[]): string {
   return `args=${encodeURIComponent(toJson(args))}`
 }
 
-/** A key in a path. Slashes stay, as there are servers that take none in another form. */
-export function segmentOf(key: string): string {
+/** Encodes an actor's key for a URL path. Slashes stay unescaped, because some servers reject `%2F`. */
+export function encodeKey(key: string): string {
   if (/^$|(^|\/)\.\.?(\/|$)|\p{Cs}/u.test(key))
     throw failure('invalid-call', `the key '${key}' cannot be part of a URL`, 'no')
   return encodeURIComponent(key).replaceAll('%2F', '/')
 }
 
-/** Gives the reply. `began`: since when its time runs. */
+/** Makes the call and resolves with its reply. The deadline counts from `startedAt`, a `performance.now()` value. */
 export async function call(
   requests: Requests,
   path: string,
   [body, type, query]: Body,
   { deadline = 5_000, signal }: CallOptions,
-  began: number = performance.now(),
+  startedAt: number = performance.now(),
 ): Promise<unknown> {
-  const left = (): number => began + Math.min(deadline, LONGEST) - performance.now()
-  const over = new AbortController()
-  const late = setTimeout(() => over.abort(), left() + WAY)
-  const ended = signal ? AbortSignal.any([over.signal, signal]) : over.signal
+  const remainingMs = (): number => startedAt + Math.min(deadline, MAX_DEADLINE_MS) - performance.now()
+  const controller = new AbortController()
+  const deadlineTimer = setTimeout(() => controller.abort(), remainingMs() + DEADLINE_GRACE_MS)
+  const ended = signal ? AbortSignal.any([controller.signal, signal]) : controller.signal
   const headers = { 'content-type': type, 'idempotency-key': newId() }
   const target = query ? path + (path.includes('?') ? '&' : '?') + query : path
   let ran: Ran = 'no'
-  const date = Date.now() // the other clock may stand still while the machine sleeps
-  const age = (): number => Math.ceil(Math.max(performance.now() - began, Date.now() - date)) + 1
+  const date = Date.now() // `performance.now()` may stop while the machine sleeps
+  const age = (): number => Math.ceil(Math.max(performance.now() - startedAt, Date.now() - date)) + 1
   try {
     for (let tries = 0; ; tries++) {
-      if (left() <= 0) over.abort()
+      if (remainingMs() <= 0) controller.abort()
       ended.throwIfAborted()
       const before: Ran = ran
-      const again = before === 'no' ? {} : { 'troupe-again': `${age()}` }
+      const retryHeaders = before === 'no' ? {} : { 'troupe-again': `${age()}` }
       try {
         if (requests.isDown) await requests.probe(ended)
         ran = 'unknown'
-        const all = { ...headers, ...again, prefer: `wait=${left() / 1_000}` }
+        const all = { ...headers, ...retryHeaders, prefer: `wait=${remainingMs() / 1_000}` }
         const response = await requests.send(target, { method: 'POST', body, headers: all, signal: ended, ...STREAMED })
-        return await replyOf(response, ended, over)
+        return await replyOf(response, ended, controller)
       } catch (thrown) {
         const error = thrown as CallError
-        const pause = pauseAfter(error, tries, Math.random())
+        const pause = retryDelayOf(error, tries, Math.random())
         if (error.ran === 'no') ran = before
-        if (pause === undefined || pause > left() || body instanceof ReadableStream) {
-          // the error is about the last try: an earlier one may have run, or none was sent
+        if (pause === undefined || pause > remainingMs() || body instanceof ReadableStream) {
+          // the error describes only the last attempt: an earlier one may have run, or none may have been sent
           throw error.status === undefined || error.ran === 'yes' ? error : Object.assign(error, { ran })
         }
         await new Promise(resolve => setTimeout(resolve, pause))
@@ -89,27 +91,27 @@ export async function call(
     }
   } catch (error) {
     if (signal?.aborted) throw failure('aborted', `${path}: its signal was aborted`, ran)
-    throw over.signal.aborted ? failure('expired', `${path} has not answered within ${deadline} ms`, ran) : error
+    throw controller.signal.aborted ? failure('expired', `${path} has not answered within ${deadline} ms`, ran) : error
   } finally {
-    clearTimeout(late)
+    clearTimeout(deadlineTimer)
   }
 }
-/** Without it, fetch takes no stream as body. */
+/** `fetch` needs this option to accept a stream as body. */
 const STREAMED = { duplex: 'half' } as const
 
-/** ms after which a call that has failed is made again; undefined where it is not. `chance` is from 0 to 1. */
-export function pauseAfter(error: CallError, tries: number, chance: number): number | undefined {
+/** Returns the ms to wait before retrying a failed call, or undefined if it must not be retried. `jitter` is 0 to 1. */
+export function retryDelayOf(error: CallError, tries: number, jitter: number): number | undefined {
   const { code, status, ran, retryAfter = 0 } = error
-  if (status === 401 && tries === 0) return 0 // with fresh headers
-  // whoever is behind says less the next time (requests.ts)
-  const isPassing = status === 503 || status === 429 || code === 'behind'
-  if (code !== 'unreachable' && !(ran === 'no' && isPassing)) return undefined
-  return Math.max(retryAfter * 1_000, SOONEST * 2 ** tries) + chance * SOONEST * 2 ** tries
+  if (status === 401 && tries === 0) return 0 // retry with fresh headers
+  // a `behind` response resets the session token, so the retry can succeed (requests.ts)
+  const isTransient = status === 503 || status === 429 || code === 'behind'
+  if (code !== 'unreachable' && !(ran === 'no' && isTransient)) return undefined
+  return Math.max(retryAfter * 1_000, BASE_RETRY_DELAY_MS * 2 ** tries) + jitter * BASE_RETRY_DELAY_MS * 2 ** tries
 }
-/** ms. */
-const SOONEST = 50
+/** The first retry delay. It doubles with each attempt. */
+const BASE_RETRY_DELAY_MS = 50
 
-/** `signal` is that of the request, and `request` aborts it. */
+/** Decodes the reply in a response. `signal` is the signal of the request, and `request` aborts the request. */
 async function replyOf(response: Response, signal: AbortSignal, request: AbortController): Promise<unknown> {
   const type = response.headers.get('content-type')
   try {
@@ -125,7 +127,7 @@ async function replyOf(response: Response, signal: AbortSignal, request: AbortCo
   }
 }
 
-/** A streamed reply, behind one empty value. Leaving it, or aborting the signal, ends the request. */
+/** Yields one placeholder, then the values of a streamed reply. Leaving the loop, or aborting, ends the request. */
 async function* valuesOf(response: Response, signal: AbortSignal, request: AbortController): AsyncGenerator {
   try {
     yield

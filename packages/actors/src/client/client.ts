@@ -1,18 +1,18 @@
-// A gateway's doors, as its callers have them: `client<typeof api>('/api')` has an actor, or a group of them, for each
-// door, and these the same `ask` and `tell` as refs. Names are those of the gateway's type: nothing is generated, and
-// nothing checked here.
+// The typed client of a gateway. `client<typeof api>('/api')` has a remote actor, or a group, for each door, with the
+// same `ask` and `tell` as a ref. Names come from the gateway's type: no code is generated, and no name is checked
+// here.
 //
 // Invariants:
-// - What one client tells an actor arrives in order, and what it asks arrives behind that. Arguments are taken as they
-//   are at that moment.
-// - A tell that waits for others does not run out of time while these get through.
-import { type Body, bodyOf, call, queryOf, segmentOf } from './call.ts'
+// - One client's tells to an actor arrive in order, and its later asks arrive after them.
+// - Arguments are encoded at the moment of the call.
+// - A queued tell does not time out while the tells ahead of it make progress.
+import { type Body, encodeArguments, call, queryOf, encodeKey } from './call.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
-import { type ClientOptions, type Local, Requests } from './requests.ts'
+import { type ClientOptions, type LocalGateway, Requests } from './requests.ts'
 
-/** What `client` returns without the type of a gateway. */
+/** The default type argument of `client`. It makes the compiler ask for the type of a gateway. */
 export interface NeedsItsType {
   readonly '~doors': { readonly 'write client<typeof api>(url)': AnyDoor }
 }
@@ -30,57 +30,59 @@ export function client<Gateway extends { readonly '~doors': unknown }>(
   options?: ClientOptions,
 ): Client<Gateway>
 export function client(to: string | URL | object, options: ClientOptions = {}): unknown {
-  const requests = new Requests(to as string | URL | Local, options)
+  const requests = new Requests(to as string | URL | LocalGateway, options)
   const { problem = console.error } = options
-  const parts = { requests, feeds: new Feeds(requests, options), problem, told: new Map<string, Promise<number>>() }
-  return named(door => remote(parts, `/${door}`, {}))
+  const deps = { requests, feeds: new Feeds(requests, options), problem, tells: new Map<string, Promise<number>>() }
+  return lazyRecord(door => remote(deps, `/${door}`, {}))
 }
 
-/** What the actors of a client share. */
-interface Parts {
+/** The objects that all remotes of one client share. */
+interface ClientDeps {
   readonly requests: Requests
   readonly feeds: Feeds
   readonly problem: (error: Error) => void
-  /** By actor: when the last of what it was told has arrived, it gives the time of the last progress. */
-  readonly told: Map<string, Promise<number>>
+  /** By actor path: a promise that resolves when the last queued tell has ended, with the time of the last progress. */
+  readonly tells: Map<string, Promise<number>>
 }
 
-/** Equal for all remotes of one actor from one client, each of which is a new object. The React hooks compare it. */
+/** Identifies an actor of one client. Each remote is a new object, so the React hooks compare this instead. */
 export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
 
-/** An actor or a group, whose doors' types say what can be called of this. */
-function remote(parts: Parts, path: string, how: CallOptions): object {
-  const { requests, feeds, told } = parts
-  // what the program throws there is its own, and stops nothing here
-  const problem = (error: Error): void => queueMicrotask(() => (how.problem ?? parts.problem)(error))
-  const tell = (name: string, body: Body): void => tellInOrder(parts, path, name, body, { ...how, problem })
+/**
+ * Creates the remote for an actor or a group. It has the members of both; the door's type decides which are visible.
+ */
+function remote(deps: ClientDeps, path: string, options: CallOptions): object {
+  const { requests, feeds, tells } = deps
+  // a microtask, so that an error in the application's callback cannot break the client
+  const problem = (error: Error): void => queueMicrotask(() => (options.problem ?? deps.problem)(error))
+  const tell = (name: string, body: Body): void => tellInOrder(deps, path, name, body, { ...options, problem })
   const ask = async (name: string, body: Body): Promise<unknown> => {
-    const called = performance.now()
-    await told.get(path)
-    return call(requests, `${path}/${name}`, body, how, called)
+    const calledAt = performance.now()
+    await tells.get(path)
+    return call(requests, `${path}/${name}`, body, options, calledAt)
   }
   const state: CallOptions['state'] = (...args) => {
     try {
-      how.state?.(...args)
+      options.state?.(...args)
     } catch (error) {
       problem(error as Error)
     }
   }
-  const follow = (of: string, hear: (data: unknown) => void, missed: () => void): Stop =>
-    feeds.follow(`${path}/${of}`, { hear, missed, problem, state }, how.signal)
+  const follow = (of: string, onData: (data: unknown) => void, missed: () => void): Stop =>
+    feeds.follow(`${path}/${of}`, { onData, missed, problem, state }, options.signal)
   return {
     '~target': [requests, path] satisfies Target,
-    at: (key: string) => remote(parts, `${path}/${segmentOf(key)}`, how),
-    with: (more: CallOptions) => remote(parts, path, { ...how, ...more }),
-    ask: named(
+    at: (key: string) => remote(deps, `${path}/${encodeKey(key)}`, options),
+    with: (more: CallOptions) => remote(deps, path, { ...options, ...more }),
+    ask: lazyRecord(
       name =>
         async (...args: unknown[]) =>
-          ask(name, bodyOf(args)),
+          ask(name, encodeArguments(args)),
     ),
-    tell: named(
+    tell: lazyRecord(
       name =>
         (...args: unknown[]) =>
-          tell(name, bodyOf(args)),
+          tell(name, encodeArguments(args)),
     ),
     live: (read: string, listener: (answer: unknown) => void, ...args: unknown[]) =>
       follow(args.length === 0 ? read : `${read}?${queryOf(args)}`, listener, () => {}),
@@ -93,27 +95,27 @@ function remote(parts: Parts, path: string, how: CallOptions): object {
   }
 }
 
-/** Sends it when the earlier tells to this actor have arrived. */
-function tellInOrder({ requests, told }: Parts, path: string, name: string, body: Body, how: CallOptions): void {
-  const called = performance.now()
-  const before = told.get(path) ?? Promise.resolve(called)
+/** Sends a tell after the earlier tells to the same actor have ended. */
+function tellInOrder({ requests, tells }: ClientDeps, path: string, name: string, body: Body, options: CallOptions): void {
+  const calledAt = performance.now()
+  const before = tells.get(path) ?? Promise.resolve(calledAt)
   const arrived = before.then(async progress => {
     try {
-      await call(requests, `${path}/${name}?tell`, body, how, Math.max(called, progress))
+      await call(requests, `${path}/${name}?tell`, body, options, Math.max(calledAt, progress))
       return performance.now()
     } catch (error) {
-      how.problem!(error as Error)
+      options.problem!(error as Error)
       return progress
     }
   })
-  told.set(path, arrived)
-  void arrived.then(() => told.get(path) === arrived && told.delete(path))
+  tells.set(path, arrived)
+  void arrived.then(() => tells.get(path) === arrived && tells.delete(path))
 }
 
-/** Has whatever it is asked for, but for the names that JavaScript and its tools look for on every object. */
-function named(make: (name: string) => unknown): object {
+/** Returns a proxy that creates any property on access, except those that JavaScript and tools probe on all objects. */
+function lazyRecord(make: (name: string) => unknown): object {
   const get = (_: object, name: string | symbol): unknown =>
-    typeof name === 'symbol' || NO_NAMES.test(name) ? undefined : make(name)
+    typeof name === 'symbol' || RESERVED_NAMES.test(name) ? undefined : make(name)
   return new Proxy({}, { get })
 }
-const NO_NAMES = /^(then|constructor|__proto__|toJSON|asymmetricMatch|nodeType|\$\$typeof)$/
+const RESERVED_NAMES = /^(then|constructor|__proto__|toJSON|asymmetricMatch|nodeType|\$\$typeof)$/

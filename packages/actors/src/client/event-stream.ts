@@ -1,60 +1,62 @@
-// Reads event streams, as the HTML Standard defines them (9.2.6), from chunks of bytes that may be cut anywhere.
+// Parses event streams (HTML Standard, 9.2.6) from chunks of bytes that may be split anywhere.
 //
 // Invariants:
-// - An event is given when the empty line behind it has come. What is cut off before that was never said.
-// - Comments give nothing: they only show that the connection lives. One that is silent for too long is dead, and ends.
+// - An event is emitted when its closing empty line arrives. An event that is cut off before that line is dropped.
+// - Comments produce no event. They only keep the connection alive. A connection that is idle for too long is closed.
 
-/** The fields of one event. One with an `id` alone says from where to go on. */
+/** The fields of one server-sent event. An event with only an `id` sets the position from which to resume. */
 export interface StreamEvent {
   id?: string
   event?: string
   data?: string
 }
 
-/** Takes the chunks of one stream, in order; gives the events that each of them completes. */
+/**
+ * Returns a parser for one stream. Call it with each chunk in order; it returns the events that the chunk completes.
+ */
 export function eventReader(): (chunk: Uint8Array) => StreamEvent[] {
   const decoder = new TextDecoder()
-  let rest = ''
-  let open: Record<string, string> = {}
+  let partialLine = ''
+  let fields: Record<string, string> = {}
   return chunk => {
-    // a return at the end may be the first half of a line's end
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split(/\r\n|\n|\r(?!$)/)
-    rest = lines.pop()!
+    // a trailing CR may be the first half of a CRLF
+    const lines = (partialLine + decoder.decode(chunk, { stream: true })).split(/\r\n|\n|\r(?!$)/)
+    partialLine = lines.pop()!
     const events: StreamEvent[] = []
     for (const line of lines) {
       const [, name, value = ''] = /^([^:]*)(?:: ?(.*))?$/s.exec(line)!
-      if (name) open[name] = name === 'data' && 'data' in open ? `${open['data']}\n${value}` : value
+      if (name) fields[name] = name === 'data' && 'data' in fields ? `${fields['data']}\n${value}` : value
       else if (line === '') {
-        if (Object.keys(open).length > 0) events.push(open)
-        open = {}
+        if (Object.keys(fields).length > 0) events.push(fields)
+        fields = {}
       }
     }
     return events
   }
 }
 
-/** ms without a sign of life after which a connection is dead: a gateway gives one every 15 s. */
-export const SILENCE = 40_000
+/** A connection that receives nothing for this long counts as dead. A gateway sends a heartbeat every 15 s. */
+export const IDLE_TIMEOUT_MS = 40_000
 
-const CUT = { value: undefined }
+const END_OF_STREAM = { value: undefined }
 
 /**
- * The events of an answer, as they come and no faster than they are taken. Ends with it, also where it is cut off or
- * silent for too long.
+ * Yields the events of a response, and reads no faster than the consumer takes them. Ends without an error when the
+ * response ends, is cut off, or is idle for IDLE_TIMEOUT_MS.
  */
 export async function* eventsOf({ body }: Response): AsyncGenerator<StreamEvent, void, undefined> {
   const read = eventReader()
   const reader = body!.getReader()
-  const leave = (): void => void reader.cancel().catch(() => {}) // it may have failed already
+  const cancel = (): void => void reader.cancel().catch(() => {}) // the stream may have failed already
   try {
     for (;;) {
-      const late = setTimeout(leave, SILENCE)
-      const { value } = await reader.read().catch(() => CUT)
-      clearTimeout(late)
+      const idleTimer = setTimeout(cancel, IDLE_TIMEOUT_MS)
+      const { value } = await reader.read().catch(() => END_OF_STREAM)
+      clearTimeout(idleTimer)
       if (value === undefined) return
       yield* read(value)
     }
   } finally {
-    leave()
+    cancel()
   }
 }

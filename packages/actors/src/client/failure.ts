@@ -1,12 +1,12 @@
-// What went wrong with a call or a feed, as an error: the gateway's problem document, or one of the client's own where
-// there is none.
+// Builds the error of a failed call or feed, from the gateway's problem document or, without one, from the client's.
 //
-// Invariants: what a handler has refused arrives as the Refusal that it threw. Every error says by `ran` whether the
-// handler ran; a `status` of 0 means that there was no answer.
+// Invariants:
+// - A handler's refusal arrives as the Refusal that the handler threw.
+// - Every error's `ran` tells whether the handler ran. A `status` of 0 means that there was no response.
 import type { Problem } from './door-types.ts'
 import { type Ran, Refusal, TroupeError } from './refusal.ts'
 
-/** What a client's calls reject with, and `problem` gets. docs/errors.md lists the codes. */
+/** The error that a client's calls reject with, and that `problem` receives. docs/errors.md lists the codes. */
 export type CallError = TroupeError & Pick<Problem, 'status' | 'issues' | 'retryAfter'>
 
 export function failureOf({ status, code, detail, ran, refused, data, issues, retryAfter }: Problem): CallError {

@@ -1,18 +1,18 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { failure } from './failure.ts'
-import { type Feed, interrupted } from './feed.ts'
+import { type Feed, scheduleRetry } from './feed.ts'
 
 const nobody = (): void => {}
 const feed = (): Feed => ({
   of: 1,
   path: '/room/lobby/said',
-  hear: nobody,
+  onData: nobody,
   missed: nobody,
   problem: nobody,
-  asked: 0,
+  askedAt: 0,
   from: Number.POSITIVE_INFINITY,
-  pauses: 0,
+  retries: 0,
 })
 const answered = (status: number) => failure('forbidden', 'no', 'no', status)
 
@@ -21,14 +21,14 @@ test('it is asked for again soon, then ever later, at least once in 15 s; after 
   let now = 0
   const latest: number[] = []
   for (let n = 0; n < 8; n++) {
-    one.asked = now
-    expect(interrupted(one, now, 1)).toBe(true)
+    one.askedAt = now
+    expect(scheduleRetry(one, now, 1)).toBe(true)
     latest.push(one.from - now)
     now = one.from
   }
   expect(latest).toEqual([500, 750, 1_250, 2_250, 4_250, 8_250, 15_000, 15_000])
-  one.asked = now
-  interrupted(one, now + 60_000, 0)
+  one.askedAt = now
+  scheduleRetry(one, now + 60_000, 0)
   expect(one.from - now - 60_000).toBe(250)
 })
 
@@ -36,7 +36,7 @@ test('pages that have lost the same server come at random, each within the same 
   fc.assert(
     fc.property(fc.double({ min: 0, max: 1, noNaN: true }), fc.nat(20), (chance, pauses) => {
       const one = { ...feed(), pauses }
-      interrupted(one, 7, chance)
+      scheduleRetry(one, 7, chance)
       expect(one.from).toBeGreaterThanOrEqual(257)
       expect(one.from).toBeLessThanOrEqual(15_007)
     }),
@@ -51,16 +51,16 @@ test.for([
   [500, true],
   [503, true],
 ] as const)('answered with %i it is asked for again: %s', ([status, again]) => {
-  expect(interrupted(feed(), 0, 0, answered(status))).toBe(again)
+  expect(scheduleRetry(feed(), 0, 0, answered(status))).toBe(again)
 })
 
 test('where its headers are refused it asks for fresh ones, once', () => {
   const one = feed()
-  expect([interrupted(one, 0, 0, answered(401)), interrupted(one, 0, 0, answered(401))]).toEqual([true, false])
+  expect([scheduleRetry(one, 0, 0, answered(401)), scheduleRetry(one, 0, 0, answered(401))]).toEqual([true, false])
 })
 
 test('a gateway that is asked too much says when to come again', () => {
   const one = feed()
-  interrupted(one, 1_000, 0, Object.assign(answered(429), { retryAfter: 20 }))
+  scheduleRetry(one, 1_000, 0, Object.assign(answered(429), { retryAfter: 20 }))
   expect(one.from).toBe(21_000)
 })

@@ -1,47 +1,50 @@
-// One feed: where it goes on after an interruption, and when. Pure: time and chance are given.
+// The state of one feed (a subscription), and its reconnect policy. Pure: the caller passes time and randomness.
 //
 // Invariants:
-// - A feed ends for good only where its gateway refuses it. Anything else that happens to it passes, and it is asked
-//   for again: soon at first, then ever later, and at random, as all pages lose a server at the same moment.
-// - What goes wrong after a while of quiet begins again with the first pause.
+// - A feed ends permanently only if the gateway refuses it. After any other failure, it is requested again.
+// - Retries use exponential backoff with jitter, because all pages lose a server at the same moment.
+// - The backoff is reset once a feed has been stable for STABLE_AFTER_MS.
 import type { CallOptions } from './door-types.ts'
 import type { CallError } from './failure.ts'
 
 export interface Feed {
-  /** Its number in messages. */
+  /** The number that identifies this feed in messages. */
   readonly of: number
   readonly path: string
-  readonly hear: (data: unknown) => void
+  readonly onData: (data: unknown) => void
   readonly missed: () => void
   readonly problem: (error: Error) => void
   readonly state?: CallOptions['state']
-  /** Whether a message has come since it was last interrupted. */
+  /** True if a message has arrived since the feed was last interrupted. */
   isLive?: boolean
-  /** The id of the last event that was heard: it goes on behind that one. */
+  /** The id of the last received event. The feed resumes after that event. */
   last?: string | undefined
-  /** Its last message. An answer may come twice, and is given once. */
-  said?: string
-  /** When it was asked for last, in ms. */
-  asked: number
-  /** From when on it is to be asked for; never while it is open. */
+  /** The text of the last message. The gateway may send an answer twice, and the listener gets it once. */
+  lastText?: string
+  /** When the feed was last requested, by `performance.now()`. */
+  askedAt: number
+  /** When to request the feed next, by `performance.now()`. Infinity while the feed is open. */
   from: number
-  /** Pauses since it last went well. */
-  pauses: number
+  /** The number of retries since the feed was last stable. */
+  retries: number
 }
 
-/** ms. */
-const [SOONEST, LATEST] = [250, 15_000]
-/** ms after which a feed has gone well. */
-const WELL = 30_000
+/** The shortest delay before a feed is requested again. */
+const MIN_RETRY_DELAY_MS = 250
+/** The longest delay of the backoff. */
+const MAX_RETRY_DELAY_MS = 15_000
+/** A feed that lasts this long counts as stable, which resets its backoff. */
+const STABLE_AFTER_MS = 30_000
 
 /**
- * Says when a feed is asked for again that was interrupted. False: it is refused, and is not. `chance` is from 0 to 1.
+ * Sets the time at which an interrupted feed is requested again. Returns false if the error is a permanent refusal, so
+ * the feed must not be retried. `jitter` is from 0 to 1.
  */
-export function interrupted(feed: Feed, now: number, chance: number, error?: CallError): boolean {
+export function scheduleRetry(feed: Feed, now: number, jitter: number, error?: CallError): boolean {
   const { status = 0, retryAfter = 0 } = error ?? {}
-  if (now - feed.asked > WELL) feed.pauses = 0
-  const mayPass = status < 400 || status > 499 || status === 429 || (status === 401 && feed.pauses === 0)
-  const spread = Math.min(LATEST - SOONEST, SOONEST * 2 ** feed.pauses++)
-  feed.from = now + Math.max(SOONEST, retryAfter * 1_000) + chance * spread
-  return mayPass
+  if (now - feed.askedAt > STABLE_AFTER_MS) feed.retries = 0
+  const isTransient = status < 400 || status > 499 || status === 429 || (status === 401 && feed.retries === 0)
+  const spread = Math.min(MAX_RETRY_DELAY_MS - MIN_RETRY_DELAY_MS, MIN_RETRY_DELAY_MS * 2 ** feed.retries++)
+  feed.from = now + Math.max(MIN_RETRY_DELAY_MS, retryAfter * 1_000) + jitter * spread
+  return isTransient
 }

@@ -17,7 +17,7 @@ test('while the server is down, the pauses between probes grow', async () => {
   await vi.advanceTimersByTimeAsync(60_000)
   const ignore = (): void => {}
   const feeds = new Feeds(new Requests('/api', {}), {})
-  const stop = feeds.follow('/likes/value', { hear: ignore, missed: ignore, problem: ignore })
+  const stop = feeds.follow('/likes/value', { onData: ignore, missed: ignore, problem: ignore })
   await vi.advanceTimersByTimeAsync(600_000)
   stop()
   expect(new Set(urls)).toEqual(new Set(['/api/all.feeds']))

@@ -1,22 +1,26 @@
-// All feeds of a client. They share one line to the gateway: a WebSocket if the gateway takes them, else an event stream.
+// All feeds of a client. They share one connection: a WebSocket if the gateway accepts one, else an event stream.
 //
 // Invariants:
-// - There is one line at most, and only what comes by it counts. A stream cannot be asked for more, or for less:
-//   another one takes its place, and each feed goes on behind the last event that was heard.
-// - `from` says for each feed when it has to be asked for, and one timer waits for the first of them.
-// - A line that has been silent for too long is dead, whatever the socket says.
-// - A WebSocket has the cookies of the moment at which it opened, and a page cannot see them change. So a feed is asked
-//   for on an open one only after a probe has shown that the caller is still the same.
+// - There is at most one connection, and messages from a replaced one are ignored.
+// - An event stream has a fixed set of feeds. To change the set, a new stream replaces it, and each feed resumes after
+//   its last received event.
+// - Each feed's `from` is the time to request it, and one timer waits for the earliest.
+// - A connection that is idle for too long counts as dead, whatever state its socket reports.
+// - A WebSocket keeps the cookies that it opened with, and a page cannot see cookies change. So a feed is requested on
+//   an open WebSocket only after a probe has shown that the caller is still the same.
 import { newId } from './call.ts'
 import type { FeedState, Problem, Stop } from './door-types.ts'
-import { eventsOf, SILENCE } from './event-stream.ts'
+import { eventsOf, IDLE_TIMEOUT_MS } from './event-stream.ts'
 import { type CallError, failureOf } from './failure.ts'
-import { type Feed, interrupted } from './feed.ts'
+import { type Feed, scheduleRetry } from './feed.ts'
 import { ALL_FEEDS, type ClientOptions, type Requests } from './requests.ts'
 import { fromJson } from './value.ts'
 
-/** What the gateway says of the feed of that number, or of all. */
-interface Message {
+/**
+ * A message from the gateway about feed number `of`, or about all feeds if `of` is absent. The names are fixed. `again`
+ * asks the client to resubscribe, and `offer` is the hash of the gateway's OpenAPI document.
+ */
+interface FeedMessageWire {
   readonly of?: number
   readonly id?: string
   readonly event?: 'missed' | 'again' | 'problem' | 'end'
@@ -24,17 +28,17 @@ interface Message {
   readonly offer?: string
 }
 
-interface Line {
-  /** Aborted when another line takes its place, or nothing is followed any more. */
+interface Connection {
+  /** Aborted when another connection replaces this one, or no feed is left. */
   readonly ending: AbortController
-  /** Of a WebSocket. Until that is open nothing goes out, and then all that is wanted. */
-  say?: ((message: object) => void) | undefined
+  /** Sends a message; only set for a WebSocket. Does nothing until the socket opens, when all feeds are requested. */
+  send?: ((message: object) => void) | undefined
 }
 
-/** ms in which changes are gathered before another stream takes the place of the last one. */
-const GATHER = 20
-/** WebSockets that may fail before one does without them: something on the way may not let them through. */
-const TRIES = 2
+/** How long changes to the set of feeds are batched before a new event stream replaces the current one. */
+const BATCH_DELAY_MS = 20
+/** After this many WebSockets fail to open, the client uses event streams. A proxy may be blocking WebSockets. */
+const MAX_SOCKET_FAILURES = 2
 /** A proxy may hold an upgrade without answering it. */
 const HANDSHAKE_TIMEOUT_MS = 5_000
 
@@ -42,16 +46,16 @@ export class Feeds {
   readonly #requests: Requests
   readonly #options: ClientOptions
   readonly #feeds = new Map<number, Feed>()
-  /** By which the gateway knows that one stream takes the place of another. */
-  readonly #name = newId()
+  /** Sent as `troupe-line`, so that the gateway knows which stream a new one replaces. */
+  readonly #connectionId = newId()
   #count = 0
-  #line: Line | undefined
-  /** The line is a stream that has more than is wanted. */
+  #connection: Connection | undefined
+  /** True if the connection is an event stream that still carries a stopped feed. */
   #stale = false
   #timer: ReturnType<typeof setTimeout> | undefined
   #state = ''
-  /** WebSockets that could not be opened, in a row. */
-  #shut = 0
+  /** The number of consecutive WebSockets that failed to open. */
+  #socketFailures = 0
   #isProbing = false
 
   constructor(requests: Requests, options: ClientOptions) {
@@ -60,189 +64,189 @@ export class Feeds {
     requests.onCallerChange = () => {
       this.#close()
       for (const feed of this.#all(isOpen)) feed.from = 0
-      this.#plan()
+      this.#schedule()
     }
   }
 
-  follow(path: string, heard: Pick<Feed, 'hear' | 'missed' | 'problem' | 'state'>, signal?: AbortSignal): Stop {
+  follow(path: string, callbacks: Pick<Feed, 'onData' | 'missed' | 'problem' | 'state'>, signal?: AbortSignal): Stop {
     const of = ++this.#count
     const stop = (): void => {
       signal?.removeEventListener('abort', stop)
       if (!this.#feeds.delete(of)) return
-      if (this.#line?.say) this.#line.say({ of })
+      if (this.#connection?.send) this.#connection.send({ of })
       else this.#stale = true
-      this.#plan()
+      this.#schedule()
     }
     if (signal?.aborted) return stop
-    if (this.#state === 'refused') this.#state = '' // this one may not be
+    if (this.#state === 'refused') this.#state = '' // the new feed may be accepted
     signal?.addEventListener('abort', stop)
-    this.#feeds.set(of, { ...heard, of, path, asked: 0, from: 0, pauses: 0 })
-    this.#plan()
+    this.#feeds.set(of, { ...callbacks, of, path, askedAt: 0, from: 0, retries: 0 })
+    this.#schedule()
     return stop
   }
 
-  /** Waits until something has to be asked for. */
-  #plan(): void {
+  /** Sets the timer for the next feed that is due. Closes the connection if no feed is left. */
+  #schedule(): void {
     clearTimeout(this.#timer)
-    const line = this.#line
+    const connection = this.#connection
     if (this.#feeds.size === 0) return this.#close()
-    const first = line && this.#stale ? 0 : Math.min(...this.#all(() => true).map(({ from }) => from))
-    const wait = Math.max(first - performance.now(), line && !line.say ? GATHER : 0)
-    if (wait < OPEN && !this.#isProbing) this.#timer = setTimeout(() => void this.#ask(), wait)
+    const first = connection && this.#stale ? 0 : Math.min(...this.#all(() => true).map(({ from }) => from))
+    const wait = Math.max(first - performance.now(), connection && !connection.send ? BATCH_DELAY_MS : 0)
+    if (wait < OPEN && !this.#isProbing) this.#timer = setTimeout(() => void this.#requestDueFeeds(), wait)
   }
   #all(which: (feed: Feed) => boolean): Feed[] {
     return [...this.#feeds.values()].filter(which)
   }
 
   #close(): void {
-    // the gateway frees their places at once, and not only when the connection has closed
-    for (const of of this.#feeds.keys()) this.#line?.say?.({ of })
-    this.#line?.ending.abort()
-    this.#line = undefined
+    // unsubscribe first, so that the gateway frees the feeds' slots before the connection has closed
+    for (const of of this.#feeds.keys()) this.#connection?.send?.({ of })
+    this.#connection?.ending.abort()
+    this.#connection = undefined
   }
 
-  async #ask(): Promise<void> {
+  async #requestDueFeeds(): Promise<void> {
     const now = performance.now()
-    const newest = this.#count // the probe says nothing about a feed that is added while it is under way
-    const isDue = ({ of, from }: Feed): boolean => (from <= now && of <= newest) || (from === OPEN && !this.#line?.say)
+    const newest = this.#count // the probe does not cover a feed that is added while it is in flight
+    const isDue = ({ of, from }: Feed): boolean => (from <= now && of <= newest) || (from === OPEN && !this.#connection?.send)
     try {
       this.#isProbing = this.#wantsSocket
-      if (this.#isProbing && !(await this.#requests.probe(AbortSignal.timeout(SILENCE)))) this.#close()
+      if (this.#isProbing && !(await this.#requests.probe(AbortSignal.timeout(IDLE_TIMEOUT_MS)))) this.#close()
     } catch (error) {
       this.#close()
       this.#isProbing = false
       const feeds = this.#all(isDue)
-      for (const feed of feeds) if (!isOpen(feed)) feed.asked = now // this try counts, or the pauses would not grow
+      for (const feed of feeds) if (!isOpen(feed)) feed.askedAt = now // or the backoff would not grow
       return this.#interrupt(feeds, error as CallError)
     }
     this.#isProbing = false
     if (!this.#wantsSocket) this.#close()
-    const line = this.#line
+    const connection = this.#connection
     const feeds = this.#all(isDue)
-    for (const feed of feeds) Object.assign(feed, { asked: now, from: OPEN })
-    if (line?.say) this.#follow(line, feeds)
+    for (const feed of feeds) Object.assign(feed, { askedAt: now, from: OPEN })
+    if (connection?.send) this.#subscribe(connection, feeds)
     else this.#open()
-    this.#plan()
+    this.#schedule()
   }
   get #wantsSocket(): boolean {
-    return this.#requests.sockets && this.#shut < TRIES
+    return this.#requests.sockets && this.#socketFailures < MAX_SOCKET_FAILURES
   }
 
-  /** Replaces the line by one that has all open feeds. */
+  /** Replaces the connection by a new one that carries all open feeds. */
   #open(): void {
     this.#close()
     if (this.#all(isOpen).length === 0) return
-    const line: Line = (this.#line = { ending: new AbortController() })
+    const connection: Connection = (this.#connection = { ending: new AbortController() })
     const cut = (error?: CallError): void => {
-      if (this.#line !== line) return // another one has taken its place
+      if (this.#connection !== connection) return // another connection has replaced this one
       this.#close()
       this.#requests.isDown = true
       this.#interrupt(this.#all(isOpen), error)
     }
     const fallBack = (): Promise<void> | void => {
-      if (this.#line !== line) return
-      this.#shut++
-      return this.#byStream(line, cut)
+      if (this.#connection !== connection) return
+      this.#socketFailures++
+      return this.#runStream(connection, cut)
     }
     this.#stale = false
-    const over = this.#wantsSocket ? this.#bySocket(line).catch(fallBack) : this.#byStream(line, cut)
-    over.then(() => cut(), cut)
+    const closed = this.#wantsSocket ? this.#runSocket(connection).catch(fallBack) : this.#runStream(connection, cut)
+    closed.then(() => cut(), cut)
   }
 
-  async #byStream(line: Line, onTimeout: () => void): Promise<void> {
-    line.say = undefined
-    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', 'troupe-line': this.#name }
-    const body = JSON.stringify(this.#all(isOpen).map(feed => wishOf(feed)))
-    const late = setTimeout(onTimeout, SILENCE)
+  async #runStream(connection: Connection, onTimeout: () => void): Promise<void> {
+    connection.send = undefined
+    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', 'troupe-line': this.#connectionId }
+    const body = JSON.stringify(this.#all(isOpen).map(feed => subscriptionOf(feed)))
+    const timer = setTimeout(onTimeout, IDLE_TIMEOUT_MS)
     const response = await this.#requests
-      .send(ALL_FEEDS, { method: 'POST', headers, body, signal: line.ending.signal })
-      .finally(() => clearTimeout(late))
-    for await (const { data } of eventsOf(response)) if (data !== undefined && this.#line === line) this.#hear(data)
+      .send(ALL_FEEDS, { method: 'POST', headers, body, signal: connection.ending.signal })
+      .finally(() => clearTimeout(timer))
+    for await (const { data } of eventsOf(response)) if (data !== undefined && this.#connection === connection) this.#receive(data)
   }
 
   /** Resolves when the WebSocket ends. Rejects if it never carried a message. */
-  #bySocket(line: Line): Promise<void> {
-    line.say = () => {}
+  #runSocket(connection: Connection): Promise<void> {
+    connection.send = () => {}
     return new Promise((resolve, reject) => {
       const socket = new WebSocket(this.#requests.socketUrl, 'troupe')
       let settle: () => void = reject
       const close = (): void => {
-        clearTimeout(late)
+        clearTimeout(timer)
         socket.onopen = socket.onclose = socket.onerror = socket.onmessage = null
         socket.close()
         settle()
       }
-      let late = setTimeout(close, HANDSHAKE_TIMEOUT_MS)
-      line.ending.signal.addEventListener('abort', close)
+      let timer = setTimeout(close, HANDSHAKE_TIMEOUT_MS)
+      connection.ending.signal.addEventListener('abort', close)
       socket.onclose = socket.onerror = close
       socket.onopen = () => {
-        line.say = message => socket.readyState === socket.OPEN && socket.send(JSON.stringify(message))
-        this.#follow(line, this.#all(isOpen))
+        connection.send = message => socket.readyState === socket.OPEN && socket.send(JSON.stringify(message))
+        this.#subscribe(connection, this.#all(isOpen))
       }
       socket.onmessage = ({ data }) => {
         settle = resolve
-        this.#shut = 0
-        clearTimeout(late)
-        late = setTimeout(close, SILENCE)
-        this.#hear(String(data))
+        this.#socketFailures = 0
+        clearTimeout(timer)
+        timer = setTimeout(close, IDLE_TIMEOUT_MS)
+        this.#receive(String(data))
       }
     })
   }
-  #follow({ say }: Line, feeds: readonly Feed[]): void {
-    // by the `say` of now: once a socket is open, all are asked for there
-    const ask = (own: Record<string, string>): void => {
-      for (const feed of feeds) if (this.#feeds.has(feed.of)) say!(wishOf(feed, own))
+  #subscribe({ send }: Connection, feeds: readonly Feed[]): void {
+    // uses the `send` captured now: a socket that opens later requests all feeds itself
+    const ask = (headers: Record<string, string>): void => {
+      for (const feed of feeds) if (this.#feeds.has(feed.of)) send!(subscriptionOf(feed, headers))
     }
     this.#requests.headers().then(ask, (error: CallError) => this.#interrupt(feeds, error))
   }
 
-  #hear(text: string): void {
-    const message = fromJson(text) as Message
+  #receive(text: string): void {
+    const message = fromJson(text) as FeedMessageWire
     const { of, id, event, data, offer } = message
     if (offer !== undefined) this.#requests.offered(offer)
     const feeds = this.#all(feed => of === undefined || feed.of === of)
     if (event === 'again') {
       const from = performance.now() + Math.random() * Number(data)
       for (const feed of feeds) feed.from = Math.min(feed.from, from)
-      return this.#plan()
+      return this.#schedule()
     }
     const [feed] = feeds
     if (of === undefined || feed === undefined) return
     if (event === 'problem') return this.#interrupt(feeds, failureOf(data as Problem))
     if (!feed.isLive) feed.state?.('open')
     feed.isLive = true
-    if (this.#state !== 'refused' && this.#all(isOpen).length === this.#feeds.size) this.#tell('open')
+    if (this.#state !== 'refused' && this.#all(isOpen).length === this.#feeds.size) this.#reportState('open')
     feed.last = id ?? feed.last
     if (event === 'end') {
       this.#feeds.delete(of)
-      return this.#plan()
+      return this.#schedule()
     }
-    if (text === feed.said) return
-    feed.said = text
+    if (text === feed.lastText) return
+    feed.lastText = text
     try {
       if (event === 'missed') feed.missed()
-      else if ('data' in message) feed.hear(data)
+      else if ('data' in message) feed.onData(data)
     } catch (error) {
-      feed.problem(error as Error) // the listener's own: the feed goes on
+      feed.problem(error as Error) // the listener has thrown; the feed continues
     }
   }
 
   #interrupt(feeds: readonly Feed[], error?: CallError): void {
     const now = performance.now()
-    const chance = Math.random()
+    const jitter = Math.random()
     for (const feed of feeds) {
-      const isRefused = !interrupted(feed, now, chance, error)
+      const isRefused = !scheduleRetry(feed, now, jitter, error)
       if (isRefused) this.#feeds.delete(feed.of)
       const state = isRefused ? 'refused' : 'waiting'
       feed.isLive = false
       feed.state?.(state, error)
-      this.#tell(state)
-      // what has no status was thrown by the program's `headers`, and would be thrown for ever
+      this.#reportState(state)
+      // an error without a status comes from the application's `headers`; report it, as it may recur for ever
       if (isRefused || (error && error.status === undefined)) feed.problem(error!)
     }
-    this.#plan()
+    this.#schedule()
   }
-  #tell(state: FeedState): void {
+  #reportState(state: FeedState): void {
     if (this.#state !== state) this.#options.state?.((this.#state = state))
   }
 }
@@ -251,7 +255,7 @@ export class Feeds {
 const OPEN = Number.POSITIVE_INFINITY
 const isOpen = ({ from }: Feed): boolean => from === OPEN
 
-const wishOf = ({ of, path, last }: Feed, headers: Record<string, string> = {}): object => ({
+const subscriptionOf = ({ of, path, last }: Feed, headers: Record<string, string> = {}): object => ({
   of,
   path,
   headers: last === undefined ? headers : { ...headers, 'last-event-id': last },

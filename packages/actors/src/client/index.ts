@@ -1,5 +1,5 @@
-// The public names of @troupe/actors/client: how browsers and other programs call the actors behind a gateway's doors.
-// It loads anywhere, and imports nothing. Modules that pages share with actors take `refusal` from here.
+// The public names of @troupe/actors/client, with which browsers and other programs call actors through a gateway. This
+// entry loads in any runtime and has no dependencies. Modules that pages share with actors import `refusal` from here.
 export { client } from './client.ts'
 export type { NeedsItsType } from './client.ts'
 export type { CallOptions, Client, FeedState, FollowOptions, Remote, Remotes, Stop } from './door-types.ts'

@@ -1,11 +1,11 @@
-// The errors that both sides of a door know: TroupeError, which all others extend (core/errors.ts), and refusals, by
-// which a handler says no. An application's own kinds of refusals stand in modules that pages import as well, so this
-// one loads anywhere.
+// The errors that clients and servers share: TroupeError, the base class of all others (core/errors.ts), and Refusal,
+// with which a handler rejects a call. Pages import the modules that declare refusals, so this file loads anywhere.
 //
-// Invariants: whoever calls gets the same class with the same `code`, `data` and `ran`, wherever the actor is. A kind
-// of refusal is known by its code alone.
+// Invariants:
+// - The caller gets the same class with the same `code`, `data` and `ran`, wherever the actor is.
+// - A kind of refusal is identified by its code alone.
 
-/** Names one actor for ever: `name#home.birth.serial`. */
+/** The permanent, unique id of an actor: `name#home.birth.serial`. */
 export type ActorId = string & { readonly '~actor': true }
 
 /**
@@ -21,7 +21,7 @@ export interface ErrorAbout {
   cause?: unknown
 }
 
-const NOBODY = '' as ActorId
+const NO_ACTOR = '' as ActorId
 
 /** The base class of all errors that Troupe raises. docs/errors.md says what each one means. */
 export class TroupeError extends Error {
@@ -38,7 +38,7 @@ export class TroupeError extends Error {
   constructor(code: string, message: string, about: ErrorAbout = {}) {
     super(message, about.cause === undefined ? undefined : { cause: about.cause })
     this.code = code
-    this.actor = about.actor ?? NOBODY
+    this.actor = about.actor ?? NO_ACTOR
     this.method = about.method ?? ''
     this.ran = about.ran ?? 'no'
   }
@@ -48,10 +48,11 @@ export class TroupeError extends Error {
 }
 
 /**
- * A handler throws it to say no. The ask is rejected with it, and the actor continues. `data` must be able to travel.
+ * The error that a handler throws to reject a call. The ask fails with it, and the actor continues. `data` must be
+ * sendable.
  */
 export class Refusal<Data = unknown> extends TroupeError {
-  /** What the handler says about it. */
+  /** The details that the handler has attached to the refusal. */
   readonly data: Data
   constructor(code: string, data?: Data, about: ErrorAbout & { message?: string } = {}) {
     super(code, about.message ?? `refused: ${code}`, { ran: 'yes', ...about })
@@ -69,14 +70,14 @@ export interface RefusalKind<Data> {
   readonly code: string
 }
 /**
- * Declares a kind of refusal, which all threads and nodes know by its `code`. `message` is a string, or a function that
- * makes one from the data.
+ * Declares a kind of refusal, which all threads and nodes recognize by its `code`. `message` is a string, or a function
+ * that makes one from the data.
  * @default `refused: <code>`
  */
 export function refusal<Data = void>(code: string, message?: string | ((data: Data) => string)): RefusalKind<Data> {
   const make = (data: Data): Refusal<Data> => {
-    const words = typeof message === 'function' ? message(data) : message
-    return new Refusal<Data>(code, data, words === undefined ? {} : { message: words })
+    const text = typeof message === 'function' ? message(data) : message
+    return new Refusal<Data>(code, data, text === undefined ? {} : { message: text })
   }
   const is = (error: unknown): error is Refusal<Data> => error instanceof Refusal && error.code === code
   return Object.assign(make, { is, code })

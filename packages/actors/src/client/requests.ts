@@ -1,9 +1,12 @@
-// What a client sends, and to whom: over the network by fetch, or straight to a gateway of the same process.
+// Sends a client's requests: over the network with `fetch`, or directly to a gateway in the same process.
 //
-// Invariants: each request asks for its headers again, so that a token can be a fresh one. What no gateway has answered
-// is an error, also where its status is 200: a page of a proxy, say. Every answer tells what the gateway offers by now.
-// Of an actor with several copies it also tells what has been seen, and the next request to that actor says so: then no
-// answer shows less. Answers may overtake each other, so one takes the place only of what its own request had said.
+// Invariants:
+// - The `headers` option is called for each request, so that a token can be renewed.
+// - A response that no gateway has sent, such as a proxy's page, is an error even if its status is 200.
+// - Every response carries the hash of the gateway's current API.
+// - A response from an available actor carries a session token. The next request to that actor sends it back, so that
+//   no later response shows older state.
+// - Responses may arrive out of order, so a new token replaces only the token that its own request sent.
 import type { FeedState, Problem } from './door-types.ts'
 import { type CallError, failure, failureOf } from './failure.ts'
 import { fromJson } from './value.ts'
@@ -19,26 +22,26 @@ export interface ClientOptions {
    */
   fetch?: (url: string, init: RequestInit) => Promise<Response>
   /**
-   * Called when the state of the feeds changes: `'waiting'` while one is interrupted, `'open'` when all go on, and
-   * `'refused'` when one will not be tried again.
-   * @default nobody is told
+   * Called when the state of the feeds changes: `'waiting'` while one is interrupted, `'open'` when all are running,
+   * and `'refused'` when one will not be tried again.
+   * @default none
    */
   state?: (state: FeedState) => void
-  /** Called when the doors of the server have changed: ask the user to reload the page. @default nobody is told */
+  /** Called when the doors of the server have changed: ask the user to reload the page. @default none */
   changed?: () => void
-  /** Gets the error of a `tell` or a feed that has failed, and what a listener has thrown. @default `console.error` */
+  /** Receives the error of a failed `tell` or feed, and errors that a listener throws. @default `console.error` */
   problem?: (error: Error) => void
 }
 
-/** A gateway, as a program has it that needs no network to reach it. */
-export interface Local {
+/** A gateway in the same process, which the client calls without a network. */
+export interface LocalGateway {
   fetch(request: Request, more?: unknown): Promise<Response>
-  /** Where it is mounted. */
+  /** The path at which the gateway is mounted. */
   readonly '~base': string
 }
 
-/** A request whose headers are plain. */
-export interface Sent extends RequestInit {
+/** Request options whose headers are a plain object. */
+export interface PlainRequestInit extends RequestInit {
   headers: Record<string, string>
 }
 
@@ -51,32 +54,34 @@ const CODES: Record<number, string> = {
   413: 'content-too-large',
   429: 'too-many-requests',
 }
-const SESSION = 'troupe-session'
-/** Of so many actors it is remembered what was seen; and in so many characters, as servers take no endless headers. */
-const [ACTORS, LONGEST] = [1_000, 4_096]
+const SESSION_HEADER = 'troupe-session'
+/** The number of actors whose session tokens are remembered. */
+const MAX_SESSIONS = 1_000
+/** The characters kept of the tokens of one actor. Servers limit the size of headers. */
+const MAX_SESSION_LENGTH = 4_096
 
-/** How a client asks a gateway. */
+/** The HTTP layer of a client: adds headers, tracks session tokens, and turns failures into CallErrors. */
 export class Requests {
   readonly url: string
   readonly #options: ClientOptions
   readonly #fetch: (url: string, init: RequestInit) => Promise<Response>
-  /** Whether requests go by the global `fetch`, whose cookies a WebSocket has as well. */
+  /** True if requests use the global `fetch`, which sends the same cookies as a WebSocket. */
   readonly #usesGlobalFetch: boolean
-  #offer: string | undefined
-  /** A hash of who calls, from the last response that had one. */
+  #apiHash: string | undefined
+  /** A hash of the caller's identity, from the last response that had one. */
   #caller: string | undefined
-  /** What was seen, as answers have told it; by the path of an actor. */
-  readonly #seen = new Map<string, string>()
-  /** Whether nobody has answered of late, or only to say that it cannot be done now. */
+  /** The session tokens from responses, by the path of the actor. */
+  readonly #sessions = new Map<string, string>()
+  /** True if the last request got no response, or a 503. */
   isDown = false
-  /** Whether this client can use a WebSocket, and the gateway has not shown that it takes none. */
+  /** True if this client can use a WebSocket, and no response has shown that the gateway accepts none. */
   sockets: boolean
-  /** Called when a response shows another caller than the one before: after a login or a logout. */
+  /** Called when a response shows that the caller's identity has changed, as after a login or a logout. */
   onCallerChange = (): void => {}
-  /** Called in the same case. The React hooks then try refused feeds again. */
+  /** Called when the caller's identity has changed and was not refused. The React hooks then retry refused feeds. */
   onLogin?: () => void
 
-  constructor(to: string | URL | Local, options: ClientOptions) {
+  constructor(to: string | URL | LocalGateway, options: ClientOptions) {
     const local = typeof to === 'object' && 'fetch' in to ? to : undefined
     this.url = local ? `http://localhost${local['~base']}` : (to as string | URL).toString().replace(/\/$/, '')
     this.#options = options
@@ -86,36 +91,36 @@ export class Requests {
       : (options.fetch ?? ((url, init) => fetch(url, init)))
   }
 
-  /** Of the WebSocket for all feeds. */
+  /** The URL of the WebSocket that carries all feeds. */
   get socketUrl(): string {
     const page = (globalThis as { location?: { href: string } }).location?.href
     return new URL(this.url + ALL_FEEDS, page).href.replace(/^http/, 'ws')
   }
 
-  /** The program's own headers, by names in lower case. */
+  /** Returns the headers from the `headers` option, with names in lower case. */
   async headers(): Promise<Record<string, string>> {
     return Object.fromEntries(new Headers(await this.#options.headers?.()))
   }
 
   /**
-   * Gives what a gateway answers with 2xx. Rejects with a CallError for anything else; once the signal is aborted, with
-   * its reason.
+   * Sends a request, and resolves with a gateway's 2xx response. Rejects with a CallError for any other outcome, or
+   * with the signal's reason once it is aborted.
    */
-  async send(path: string, init: Sent): Promise<Response> {
-    const own = await this.headers()
+  async send(path: string, init: PlainRequestInit): Promise<Response> {
+    const customHeaders = await this.headers()
     const actor = path.slice(0, path.lastIndexOf('/'))
-    const known = this.#seen.get(actor) ?? ''
-    const all = { ...init.headers, ...(known && { [SESSION]: known }), ...own }
+    const sentToken = this.#sessions.get(actor) ?? ''
+    const all = { ...init.headers, ...(sentToken && { [SESSION_HEADER]: sentToken }), ...customHeaders }
     const response = await this.#fetch(this.url + path, { ...init, headers: all }).catch(() => {
       init.signal?.throwIfAborted()
       this.isDown = true
       throw failure('unreachable', `there is no answer from ${this.url}`)
     })
-    init.signal?.throwIfAborted() // fetch sees to that, a gateway of this process may not
+    init.signal?.throwIfAborted() // `fetch` checks the signal, but a local gateway may not
     const { headers, status } = response
     const before = this.#caller
     this.#caller = headers.get('troupe-caller') ?? (status === 401 ? 'refused' : before)
-    const isNewStream = path === ALL_FEEDS && init.body // it belongs to the new caller already
+    const isNewStream = path === ALL_FEEDS && init.body // a new stream already belongs to the new caller
     if (before && before !== this.#caller) {
       if (!isNewStream) this.onCallerChange()
       if (status !== 401) this.onLogin?.()
@@ -129,18 +134,18 @@ export class Requests {
     }
     this.isDown = status === 503
     this.offered(offer)
-    const isPlain = Object.keys(own).every(name => name === 'authorization')
+    const isPlain = Object.keys(customHeaders).every(name => name === 'authorization')
     this.sockets = isPlain && this.#usesGlobalFetch && headers.get('troupe-feeds') === 'websocket'
-    const seen = headers.get(SESSION)
-    if (seen !== null) {
-      const all = [seen, this.#seen.get(actor)?.replace(known, '')]
-      this.#seen.delete(actor) // who was not called for longest is forgotten first
-      this.#seen.set(actor, all.join().slice(0, LONGEST)) // half of one is none
-      if (this.#seen.size > ACTORS) this.#seen.delete(this.#seen.keys().next().value!)
+    const token = headers.get(SESSION_HEADER)
+    if (token !== null) {
+      const all = [token, this.#sessions.get(actor)?.replace(sentToken, '')]
+      this.#sessions.delete(actor) // reinsert, so that the least recently used actor is evicted first
+      this.#sessions.set(actor, all.join().slice(0, MAX_SESSION_LENGTH)) // the gateway ignores a truncated token
+      if (this.#sessions.size > MAX_SESSIONS) this.#sessions.delete(this.#sessions.keys().next().value!)
     }
     if (response.ok) return response
     const text = await response.text()
-    // anything else is what `identify` of the program refuses with
+    // any other body is a Response with which the application's `identify` has refused the caller
     const isProblem = headers.get('content-type') === 'application/problem+json'
     throw isProblem
       ? failureOf(fromJson(text) as Problem)
@@ -153,8 +158,8 @@ export class Requests {
   }
 
   /**
-   * Sends a request that changes nothing. Resolves when anybody answers, with whether a gateway has checked who
-   * calls. Rejects when nobody answers.
+   * Sends a request without side effects. Resolves with true if a gateway has identified the caller, and with false on
+   * an error status. Rejects if the server is unreachable.
    */
   async probe(signal: AbortSignal): Promise<boolean> {
     try {
@@ -169,20 +174,20 @@ export class Requests {
   /** The error for a response that no gateway has sent. */
   #proxyError({ status, headers }: Response): CallError {
     const detail = `${this.url} was answered with ${status}, but not by a gateway`
-    // a proxy answers these, too, while it has no route to the server
+    // a proxy also sends 404, 405 and 408 while it has no route to the server
     const isRefusal = status >= 400 && status < 500 && ![404, 405, 408].includes(status)
     if (isRefusal) {
       const retryAfter = Number(headers.get('retry-after')) || 0
       return failureOf({ status, code: CODES[status] ?? 'bad-request', detail, ran: 'no', retryAfter })
     }
-    return this.#offer === undefined && status < 500
+    return this.#apiHash === undefined && status < 500
       ? failure('not-troupe', detail, 'no', 404)
       : failure('unreachable', detail)
   }
 
-  /** The gateway says what it offers, as one text. */
+  /** Records the hash of the gateway's API, and calls the `changed` option if it differs from the last one. */
   offered(offer: string): void {
-    if (this.#offer !== undefined && this.#offer !== offer) this.#options.changed?.()
-    this.#offer = offer
+    if (this.#apiHash !== undefined && this.#apiHash !== offer) this.#options.changed?.()
+    this.#apiHash = offer
   }
 }

@@ -1,7 +1,7 @@
 // What `toJson` says, `fromJson` understands: any value that has a form in JSON comes back equal.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { DEEPEST, fromJson, toJson } from './value.ts'
+import { MAX_DEPTH, fromJson, toJson } from './value.ts'
 
 const { tree } = fc.letrec<{ tree: unknown }>(tie => ({
   tree: fc.oneof(
@@ -61,8 +61,8 @@ test.each([
 
 test('refuses what is nested too deep, both ways', () => {
   const deep = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)
-  expect(fromJson(deep(DEEPEST), DEEPEST)).toHaveLength(1)
-  expect(() => fromJson(deep(DEEPEST + 1), DEEPEST)).toThrow(RangeError)
+  expect(fromJson(deep(MAX_DEPTH), MAX_DEPTH)).toHaveLength(1)
+  expect(() => fromJson(deep(MAX_DEPTH + 1), MAX_DEPTH)).toThrow(RangeError)
   const cycle: unknown[] = []
   cycle.push(cycle)
   expect(() => toJson(cycle)).toThrow(/nested/)

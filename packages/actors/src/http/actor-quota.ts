@@ -1,8 +1,9 @@
 // Bounds the actors that callers create in a group by naming keys.
 //
-// Invariants: no actor is ended for this. A group that is full refuses new keys, and serves those that it has. The
-// group counts its actors itself, so actors that have ended make room, and those of other gateways count. A group that
-// cannot count is bounded by the keys that this gateway has seen in the last hour.
+// Invariants:
+// - No actor is stopped to make room. A full group refuses new keys, and serves its existing actors.
+// - The group counts its actors itself, so stopped actors make room, and those of other gateways count.
+// - A group that cannot count is bounded by the keys that this gateway has seen in the last hour.
 import type { KeyedGroup, RoutedRef } from '../core/actors/keyed-ref.ts'
 import { countActors, hasActor, hasCensus } from '../hosting/census.ts'
 import { shortKey } from './limits.ts'
@@ -41,12 +42,12 @@ export class ActorQuota {
     const admitted = this.#groups.get(ref.group)?.admitted
     const key = shortKey(ref.key)
     if (admitted?.has(key) !== true) return false
-    // where the group cannot say which keys it has, a key that is in use must not expire
+    // if the group cannot list its keys, a key that is in use must not expire
     if (!hasCensus(ref) && admitted.delete(key)) admitted.set(key, ref.group.core.platform.now())
     return true
   }
 
-  /** For a key that `knows` does not know. Rejects with Denied if the key has no actor and the group is full. */
+  /** Admits a key for which `knows` is false. Rejects with Denied if the key has no actor and the group is full. */
   async admit(ref: RoutedRef): Promise<void> {
     if (this.#max === Infinity) return
     let tally = this.#groups.get(ref.group)
@@ -67,7 +68,7 @@ export class ActorQuota {
     admitted.set(shortKey(ref.key), now)
   }
 
-  /** Takes the room if there is any, so that keys which arrive together do not all get the last place. */
+  /** Reserves room for one actor if there is any, so that concurrent keys do not all get the last slot. */
   async #hasRoom(ref: RoutedRef, tally: Tally, max: number, now: number): Promise<boolean> {
     if (tally.count === undefined || now - tally.count.at > COUNT_MAX_AGE_MS) {
       // the actors of keys that were just admitted may not have started yet

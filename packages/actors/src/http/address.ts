@@ -9,8 +9,9 @@ const PRIVATE =
   /^(127\.|10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|169\.254\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|::1$|f[cd][\da-f]{2}:|fe80:)/
 
 /**
- * `proxies` is the number of proxies in front of the server. By default, every hop with a private address is taken for
- * a proxy. So is a peer without an address: a Unix socket, or a framework such as Next.js that only sets the header.
+ * Returns the caller's address. `proxies` is the number of proxies in front of the server. By default, every hop with a
+ * private address counts as a proxy. So does a peer without an address: a Unix socket, or a framework such as Next.js
+ * that only sets the header.
  */
 export function callerAddress(incoming: Incoming, proxies: number | undefined): string | undefined {
   const peer = incoming.address?.replace(IPV4_MAPPED, '')
@@ -18,7 +19,7 @@ export function callerAddress(incoming: Incoming, proxies: number | undefined): 
   const hops = reportedHops(incoming)
   if (hops === undefined) return peer
   if (proxies !== undefined) return hops.at(-Math.min(proxies, hops.length)) ?? peer
-  // a hop that is no address ends the search: what stands before it is the caller's own text
+  // a hop that is not an address ends the search: the caller may have written the entries before it
   const last = hops.findLastIndex(hop => hop === undefined || !PRIVATE.test(hop))
   return hops[last] ?? hops[last + 1] ?? peer
 }
@@ -33,7 +34,7 @@ function reportedHops(incoming: Incoming): readonly (string | undefined)[] | und
 
 /** A parameter of one element of the `Forwarded` header (RFC 7239). */
 export function forwardedParameter(element: string, name: string): string | undefined {
-  const pair = element.split(';').find(one => one.trimStart().toLowerCase().startsWith(`${name}=`))
+  const pair = element.split(';').find(part => part.trimStart().toLowerCase().startsWith(`${name}=`))
   return pair
     ?.slice(pair.indexOf('=') + 1)
     .replaceAll('"', '')
@@ -42,7 +43,7 @@ export function forwardedParameter(element: string, name: string): string | unde
 
 const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
 
-/** Some proxies add the port, which differs for each connection. */
+/** Parses an IP address and drops its port, which some proxies add and which differs for each connection. */
 function parseAddress(entry: string): string | undefined {
   const text = entry.trim().toLowerCase()
   const [, bracketed, withPort] = /^\[(.*)\](?::\d+)?$|^([\d.]+):\d+$/.exec(text) ?? []
@@ -50,7 +51,7 @@ function parseAddress(entry: string): string | undefined {
   return isIP(address) === 0 ? undefined : address
 }
 
-/** What the limits count as one caller. A public IPv6 caller can choose any address of its /64 network. */
+/** Returns the network that the limits count as one caller. A public IPv6 caller can choose any address of its /64. */
 export function networkOf(address: string): string {
   if (!address.includes(':') || isIP(address) !== 6 || PRIVATE.test(address)) return address
   const [head = [], tail = []] = address.split('::').map(half => (half === '' ? [] : half.split(':')))

@@ -1,8 +1,8 @@
-// What goes back to a caller, and how it is written: to Node.js' own server, or as the Response of a framework.
+// The gateway's response, and its two writers: to a node:http response, or as the Response of a framework.
 //
-// Invariants: a stream is read no faster than the caller takes it, and ends with the caller.
+// Invariant: a stream is read no faster than the caller takes it, and ends when the caller disconnects.
 import type { ServerResponse } from 'node:http'
-import { STALL_TIMEOUT_MS } from './outlet.ts'
+import { STALL_TIMEOUT_MS } from './event-sink.ts'
 import { closeIfBodyPending, discardHttp2Body } from './unread-body.ts'
 
 interface Stream extends AsyncIterable<string | Uint8Array> {
@@ -10,108 +10,109 @@ interface Stream extends AsyncIterable<string | Uint8Array> {
   onCut?: (() => void) | undefined
 }
 
-export interface Answer {
+export interface HttpAnswer {
   readonly status: number
   readonly headers: Record<string, string>
   /** The values of `set-cookie`, which cannot be joined into one header. */
   readonly cookies?: readonly string[]
-  /** What comes in pieces is a stream. */
+  /** The complete body, or a stream of chunks. */
   readonly body?: string | Uint8Array | Stream | undefined
-  /** The code of the problem, where it tells of one. */
+  /** The problem's code, if this response reports a failure. */
   readonly problem?: string
 }
 
-export const isStream = (body: Answer['body']): body is Stream =>
+export const isStream = (body: HttpAnswer['body']): body is Stream =>
   typeof body === 'object' && Symbol.asyncIterator in body
 
-/** Does not throw. If the answer cannot be written, the connection closes. */
-export function write(answer: Answer, to: ServerResponse): void {
+/** Writes a response. Never throws: if writing fails, the connection is closed. */
+export function writeAnswer(answer: HttpAnswer, to: ServerResponse): void {
   try {
     writeOrThrow(answer, to)
   } catch {
-    // a header that Node.js refuses, or a response that other middleware has begun
-    if (isStream(answer.body)) end(answer.body)
+    // Node.js has refused a header, or other middleware has started the response
+    if (isStream(answer.body)) cancelStream(answer.body)
     to.destroy()
   }
 }
-function writeOrThrow(answer: Answer, to: ServerResponse): void {
+function writeOrThrow(answer: HttpAnswer, to: ServerResponse): void {
   const { status, headers, cookies, body } = answer
   const { req } = to
-  if (to.destroyed) return void (isStream(body) && end(body))
+  if (to.destroyed) return void (isStream(body) && cancelStream(body))
   if (req.httpVersionMajor === 1) closeIfBodyPending(req, req.socket ?? to.socket, answer)
   else if (!req.complete) to.once('finish', () => discardHttp2Body(req))
   for (const cookie of cookies ?? []) to.appendHeader('set-cookie', cookie)
   if (isStream(body) && req.method === 'HEAD') {
-    end(body)
+    cancelStream(body)
     return void to.writeHead(status, headers).end()
   }
   if (isStream(body)) {
     to.writeHead(status, headers)
     to.flushHeaders()
-    return void flow(body, to)
+    return void pipeStream(body, to)
   }
   if (body !== undefined) headers['content-length'] = String(Buffer.byteLength(body))
   to.writeHead(status, headers)
   to.end(req.method === 'HEAD' ? undefined : body)
 }
-async function flow(body: Stream, to: ServerResponse): Promise<void> {
-  const pieces = body[Symbol.asyncIterator]()
+async function pipeStream(body: Stream, to: ServerResponse): Promise<void> {
+  const chunks = body[Symbol.asyncIterator]()
   let resume: (() => void) | undefined
-  // one listener for all: compression middleware passes `on` to its own stream, where `once` would never be removed
+  // one listener for all waits: compression middleware passes `on` to its own stream, where a `once` would leak
   to.on('drain', () => resume?.())
   to.once('close', () => {
     resume?.()
-    void pieces.return?.()
+    void chunks.return?.()
   })
   body.onCut = () => to.destroy()
   try {
     for (;;) {
-      const { done, value } = await pieces.next()
+      const { done, value } = await chunks.next()
       if (done === true || to.destroyed) break
       if (!to.write(value)) await new Promise<void>(resolve => (resume = resolve))
     }
     to.end()
-    setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref() // it may never read what is left
+    // the client may never read the rest
+    setTimeout(() => to.writableFinished || to.destroy(), STALL_TIMEOUT_MS).unref()
   } catch {
-    to.destroy() // whoever reads it sees that it is not whole
+    to.destroy() // so the client can tell that the body is incomplete
   }
 }
-function end(body: Stream): void {
+function cancelStream(body: Stream): void {
   void body[Symbol.asyncIterator]().return?.()
 }
 
-/** `gone`: aborted when the caller does not want the answer any more. */
-export function responseOf({ status, headers, cookies, body }: Answer, gone: AbortSignal): Response {
-  const response = new Response(isStream(body) ? readable(body, gone) : (body as string | undefined), {
+/** Converts an answer into a Response. `disconnected` is aborted when the caller has left. */
+export function responseOf({ status, headers, cookies, body }: HttpAnswer, disconnected: AbortSignal): Response {
+  const response = new Response(isStream(body) ? readable(body, disconnected) : (body as string | undefined), {
     status,
     headers,
   })
   for (const cookie of cookies ?? []) response.headers.append('set-cookie', cookie)
   return response
 }
-function readable(body: Stream, gone: AbortSignal): ReadableStream<Uint8Array> {
-  const pieces = body[Symbol.asyncIterator]()
+function readable(body: Stream, disconnected: AbortSignal): ReadableStream<Uint8Array> {
+  const chunks = body[Symbol.asyncIterator]()
   const encoder = new TextEncoder()
   return new ReadableStream(
     {
       start(to) {
-        // where there is no network between the two, nothing else ends it
+        // without a network between client and gateway, only the signal ends the stream
         const leave = (): void => {
-          void pieces.return?.()
-          to.error(gone.reason)
+          void chunks.return?.()
+          to.error(disconnected.reason)
         }
         body.onCut = () => to.error(new Error('the stream was cut off'))
-        if (gone.aborted) leave()
-        else gone.addEventListener('abort', leave)
+        if (disconnected.aborted) leave()
+        else disconnected.addEventListener('abort', leave)
       },
       async pull(to) {
-        const { done, value } = await pieces.next()
-        if (gone.aborted) return
+        const { done, value } = await chunks.next()
+        if (disconnected.aborted) return
         if (done === true) to.close()
         else to.enqueue(typeof value === 'string' ? encoder.encode(value) : value)
       },
       async cancel() {
-        await pieces.return?.()
+        await chunks.return?.()
       },
     },
     { highWaterMark: 1 },

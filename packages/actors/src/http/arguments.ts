@@ -1,15 +1,14 @@
-// What comes in with a call, as the arguments of a handler: read within its limit, decoded, and checked by the
-// handler's schemas.
+// Turns a request into the arguments of a handler: reads it within its limit, decodes it, and validates it.
 //
-// Invariant: nothing reaches an actor that its schemas have not let in.
+// Invariant: no argument reaches an actor unless the handler's schemas have accepted it.
 import { isUtf8 } from 'node:buffer'
 import { createHash, hash } from 'node:crypto'
 import type { Problem } from '../client/door-types.ts'
-import { DEEPEST, fromJson } from '../client/value.ts'
+import { MAX_DEPTH, fromJson } from '../client/value.ts'
 import type { Issue, Schema } from '../api/takes.ts'
 import { rawIn } from '../api/takes.ts'
 import type { System } from '../system/system.ts'
-import { bounded, joined, steady, unsupportedType } from './body.ts'
+import { withSizeLimit, concatChunks, withIdleTimeout, unsupportedType } from './body.ts'
 import { type Form, readForm } from './form.ts'
 import type { Incoming } from './incoming.ts'
 import { fromMsgpack } from './msgpack.ts'
@@ -18,14 +17,14 @@ import { Upload } from './upload.ts'
 
 const FORM = 'multipart/form-data'
 const BYTES = 'application/octet-stream'
-/** In characters of base64: 96 bits. */
+/** The length of a body's digest in base64 characters: 96 bits. */
 const DIGEST_LENGTH = 16
 
 /** The body of a call, read as far as it can be before the call runs. */
-export interface Input {
-  /** A hash of what the caller has sent, if that was asked for. A file in pieces has one once it is complete. */
+export interface CallInput {
+  /** A hash of the body, if one was requested. For a streamed upload, it is set once the file is complete. */
   readonly digest: { value: string | undefined }
-  /** Checks the arguments, and starts a file in pieces on its way. Rejects with Denied. */
+  /** Validates the arguments, and starts a streamed upload. Rejects with Denied. */
   arguments(system: System): Promise<Arguments>
   /** For a call that does not run: reads the rest, so that `digest` is known. Rejects with Denied. */
   skip(): Promise<void>
@@ -40,19 +39,19 @@ export async function queryArguments(
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
 ): Promise<readonly unknown[]> {
-  return await checked(inQuery(query), schemas)
+  return await validateArguments(parseQuery(query), schemas)
 }
 
-/** `maxBytes` limits a body for which the schemas have no limit of their own. Rejects with Denied. */
+/** Reads the input of a call. `maxBytes` limits a body for which the schemas set no limit. Rejects with Denied. */
 export async function readInput(
   incoming: Incoming,
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
   maxBytes: number,
   needsDigest: boolean,
-): Promise<Input> {
+): Promise<CallInput> {
   const { method } = incoming
-  if (method === 'GET' || method === 'HEAD') return completeInput(inQuery(query), schemas, undefined)
+  if (method === 'GET' || method === 'HEAD') return completeInput(parseQuery(query), schemas, undefined)
   const type = mediaTypeOf(incoming)
   // the body is the file, and the query has the other arguments
   const others = type === BYTES ? (query?.get('args') ?? undefined) : undefined
@@ -66,26 +65,26 @@ export async function readInput(
     const isEncoded = raw === undefined || /json|msgpack/.test(type)
     const body = await incoming.read(isEncoded ? maxBytes + base64Length(raw?.max ?? 0) : raw.max)
     const digest = needsDigest ? hash('sha256', body, 'base64url').slice(0, DIGEST_LENGTH) : undefined
-    return completeInput(decoded(type, body, raw !== undefined), schemas, digest)
+    return completeInput(decodeBody(type, body, raw !== undefined), schemas, digest)
   }
-  const given = others === undefined ? [] : inQuery(query)
+  const queryArgs = others === undefined ? [] : parseQuery(query)
   const { file, fields }: Form =
     type === FORM
       ? await readForm(incoming, raw.max, maxBytes)
-      : { file: bounded(steady(incoming.body), raw.max), fields: others === undefined ? {} : { others } }
-  const digest: Input['digest'] = { value: undefined }
-  const pieces = needsDigest ? hashed(file, fields, digest) : file
+      : { file: withSizeLimit(withIdleTimeout(incoming.body), raw.max), fields: others === undefined ? {} : { others } }
+  const digest: CallInput['digest'] = { value: undefined }
+  const pieces = needsDigest ? withDigest(file, fields, digest) : file
   // the fields of a form are the second argument, if the handler takes one
-  const rest = (): readonly unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : given)
+  const rest = (): readonly unknown[] => (type === FORM && schemas!.length > 1 ? [{ ...fields }] : queryArgs)
   if (raw['~raw'] === 'chunks') return streamedInput(pieces, rest().toSpliced(fileAt, 0, pieces), schemas!, digest)
-  const bytes = new Uint8Array(await joined(pieces))
+  const bytes = new Uint8Array(await concatChunks(pieces))
   return completeInput(rest().toSpliced(fileAt, 0, bytes), schemas, digest.value)
 }
 const base64Length = (bytes: number): number => 4 * Math.ceil(bytes / 3)
 
 /**
- * Such a form sends only the name of its file. `curl --data-binary @file` has the same type by default, but none of
- * the headers that browsers and `fetch` add.
+ * Returns true for an HTML form that lacks the multipart encoding, and so sends only the name of its file. `curl
+ * --data-binary @file` has the same type by default, but none of the headers that browsers and `fetch` add.
  */
 function isFormWithoutFile(incoming: Incoming, type: string): boolean {
   const mode = incoming.header('sec-fetch-mode')
@@ -100,24 +99,24 @@ function completeInput(
   args: readonly unknown[],
   schemas: readonly Schema[] | undefined,
   digest: string | undefined,
-): Input {
+): CallInput {
   return {
     digest: { value: digest },
-    arguments: () => checked(args, schemas).then(values => ({ args: values, upload: undefined })),
+    arguments: () => validateArguments(args, schemas).then(values => ({ args: values, upload: undefined })),
     skip: async () => {},
   }
 }
-/** `pieces` is one of `args`. */
+/** The input of a call with a streamed upload. `pieces` is one of `args`, and is replaced by a channel's receiver. */
 function streamedInput(
   pieces: AsyncIterable<Uint8Array>,
   args: readonly unknown[],
   schemas: readonly Schema[],
-  digest: Input['digest'],
-): Input {
+  digest: CallInput['digest'],
+): CallInput {
   return {
     digest,
     async arguments(system) {
-      const values = await checked(args, schemas)
+      const values = await validateArguments(args, schemas)
       const upload = new Upload(system, pieces)
       return { args: values.map(value => (value === pieces ? upload.receiver : value)), upload }
     },
@@ -126,11 +125,11 @@ function streamedInput(
     },
   }
 }
-/** The envelope of a form differs from try to try, so only the file and the fields count. */
-async function* hashed(
+/** Passes the chunks on, and hashes the file and the fields. The multipart envelope differs between attempts. */
+async function* withDigest(
   file: AsyncIterable<Uint8Array>,
   fields: Form['fields'],
-  digest: Input['digest'],
+  digest: CallInput['digest'],
 ): AsyncGenerator<Uint8Array> {
   const sum = createHash('sha256')
   for await (const piece of file) {
@@ -139,10 +138,10 @@ async function* hashed(
   }
   digest.value = sum.update(JSON.stringify(fields)).digest('base64url').slice(0, DIGEST_LENGTH)
 }
-function inQuery(query: URLSearchParams | undefined): readonly unknown[] {
+function parseQuery(query: URLSearchParams | undefined): readonly unknown[] {
   if (query === undefined) return []
   const args = query.get('args')
-  if (args !== null) return listed(read(() => fromJson(args, DEEPEST)))
+  if (args !== null) return asList(decodeOrDeny(() => fromJson(args, MAX_DEPTH)))
   const fields = [...query].filter(([name]) => name !== 'tell')
   return fields.length === 0 ? [] : [Object.fromEntries(fields)]
 }
@@ -150,14 +149,14 @@ function mediaTypeOf(incoming: Incoming): string {
   const header = incoming.header('content-type') ?? ''
   return header === 'application/json' ? header : header.split(';')[0]!.trim().toLowerCase()
 }
-function decoded(type: string, body: Buffer, isRaw: boolean): readonly unknown[] {
+function decodeBody(type: string, body: Buffer, isRaw: boolean): readonly unknown[] {
   switch (type) {
     case 'application/json':
-      return body.length === 0 ? [] : listed(read(() => fromJson(textOf(body), DEEPEST)))
+      return body.length === 0 ? [] : asList(decodeOrDeny(() => fromJson(textOf(body), MAX_DEPTH)))
     case 'application/msgpack':
-      return body.length === 0 ? [] : listed(read(() => fromMsgpack(body)))
+      return body.length === 0 ? [] : asList(decodeOrDeny(() => fromMsgpack(body)))
     case BYTES:
-      return [new Uint8Array(body)] // a Buffer is another kind of value to actors
+      return [new Uint8Array(body)] // actors treat a Buffer as a different type than a Uint8Array
     default:
       if (body.length === 0 && !isRaw) return []
       if (isRaw) return [new Uint8Array(body)]
@@ -168,8 +167,8 @@ function textOf(body: Buffer): string {
   if (isUtf8(body)) return body.toString()
   throw new TypeError('it is not UTF-8')
 }
-const listed = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [value])
-function read(decode: () => unknown): unknown {
+const asList = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [value])
+function decodeOrDeny(decode: () => unknown): unknown {
   try {
     return decode()
   } catch (error) {
@@ -179,8 +178,8 @@ function read(decode: () => unknown): unknown {
 
 // ── schemas ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** The arguments as the schemas make them. Throws Denied. */
-async function checked(args: readonly unknown[], schemas: readonly Schema[] | undefined): Promise<readonly unknown[]> {
+/** Validates the arguments, and returns the outputs of their schemas. Throws Denied. */
+async function validateArguments(args: readonly unknown[], schemas: readonly Schema[] | undefined): Promise<readonly unknown[]> {
   if (schemas === undefined) return args
   if (args.length > schemas.length)
     throw new Denied(422, 'invalid-arguments', `this handler takes ${schemas.length} arguments, and not ${args.length}`)
@@ -189,9 +188,9 @@ async function checked(args: readonly unknown[], schemas: readonly Schema[] | un
   for (const [at, schema] of schemas.entries()) {
     try {
       const validated = schema['~standard'].validate(args[at])
-      const said = validated instanceof Promise ? await validated : validated
-      if (said.issues === undefined) values.push(said.value)
-      else for (const issue of said.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })
+      const result = validated instanceof Promise ? await validated : validated
+      if (result.issues === undefined) values.push(result.value)
+      else for (const issue of result.issues) issues.push({ message: issue.message, path: pathOf(at, issue) })
     } catch (error) {
       throw notRun(error)
     }
@@ -201,7 +200,7 @@ async function checked(args: readonly unknown[], schemas: readonly Schema[] | un
     throw new Denied(422, 'invalid-arguments', `${first.path.replace(/^\d+/, 'args[$&]')}: ${first.message}`, {
       issues,
     })
-  while (values.length > 0 && values.at(-1) === undefined) values.pop() // as if it had been left out
+  while (values.length > 0 && values.at(-1) === undefined) values.pop() // a trailing undefined counts as omitted
   return values
 }
 const pathOf = (at: number, { path = [] }: Issue): string =>

@@ -1,12 +1,12 @@
 import { PassThrough } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { steady } from './body.ts'
+import { withIdleTimeout } from './body.ts'
 
 test('only the silence of the sender counts, and not the pauses of the reader', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   const sender = new PassThrough()
-  const pieces = steady(sender)
+  const pieces = withIdleTimeout(sender)
   sender.write('a')
   expect(String((await pieces.next()).value)).toBe('a')
   await vi.advanceTimersByTimeAsync(60_000)

@@ -1,18 +1,21 @@
-// The client as pages without a build step get it, at /client.js of a gateway.
+// Provides the client at /client.js of a gateway, for pages without a build step.
 //
-// Invariants: what is published has it as one small file (build.ts). Source that Node.js runs as it is has nothing that
-// bundles: there the client's files are modules of their own, by the names of their parts, with their types taken away.
-// Only files of the client are served.
+// Invariants:
+// - The published package serves one small bundle (build.ts).
+// - When Node.js runs the sources, each file of the client is served as a module of its own, with its types stripped.
+// - Only files of the client are served.
 import { readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 
 const isSource = import.meta.url.endsWith('.ts')
 const scripts = new Map<string, string>()
 
-/** The script; or one that it imports, by the name that it has there. Undefined where there is none. */
+/**
+ * Returns the client's entry script, or the module named `part` that it imports. Undefined if there is no such module.
+ */
 export function clientScript(part: string = 'index'): string | undefined {
-  const known = scripts.get(part)
-  if (known !== undefined || (part !== 'index' && !(isSource && /^[a-z][a-z-]*$/.test(part)))) return known
+  const cached = scripts.get(part)
+  if (cached !== undefined || (part !== 'index' && !(isSource && /^[a-z][a-z-]*$/.test(part)))) return cached
   const script = read(part)
   if (script !== undefined) scripts.set(part, script)
   return script
@@ -30,7 +33,7 @@ function read(part: string): string | undefined {
 }
 function withoutTypes(source: string): string {
   const { emitWarning } = process
-  process.emitWarning = () => {} // it would say that this is experimental
+  process.emitWarning = () => {} // suppresses the warning that this API is experimental
   try {
     return stripTypeScriptTypes(source)
   } finally {

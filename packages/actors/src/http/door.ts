@@ -1,8 +1,9 @@
-// `door(ref, { … })`: what of an actor can be reached from outside, and by whom.
+// `door(ref, { … })`: declares which handlers and events of an actor can be reached from outside, and by whom.
 //
-// Invariants: nothing is reachable that no door names, and no door opens without `allow`. A door's type has plain
-// functions of plain data alone (client/door-types.ts), so that a page's compiler reads no server code. What can never
-// work is refused here, before anybody calls.
+// Invariants:
+// - Only what a door names is reachable, and every door needs `allow`.
+// - A door's type has only functions of plain data (client/door-types.ts), so a page's compiler reads no server code.
+// - An invalid door is refused when it is created, before any call.
 import type { AnyDoor, Door } from '../client/door-types.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
@@ -37,8 +38,8 @@ type Named<H, M, Unchecked> = Unchecked extends true
 type TakesNothing<H> = { [M in keyof H]: H[M] extends (ctx: any) => unknown ? M : never }[keyof H]
 type BehaviorOf<T> = T extends Keyed<infer B> ? B : T extends Ref<infer B> ? B : never
 /**
- * What it can be asked, as handlers, also where it is known by an interface: that says nothing of schemas, so its doors
- * are `unchecked`.
+ * The handlers of a ref or a group. For a ref that is typed by an interface, they are derived from its methods. An
+ * interface has no schemas, so its doors must be `unchecked`.
  */
 type HandlersIn<T> =
   BehaviorOf<T> extends Behavior<any, any, infer H>
@@ -48,14 +49,14 @@ type HandlersIn<T> =
           ? (ctx: any, ...args: A) => R
           : never
       }
-type Sent<F> = F extends (ctx: any, ...args: infer A) => unknown
+type ClientArguments<F> = F extends (ctx: any, ...args: infer A) => unknown
   ? F extends { readonly '~takes': infer S }
     ? Inputs<S, A>
     : A
   : never
-/** What its schemas let in, for each of the parameters A. */
+/** The input types of the schemas S, one for each of the parameters A. */
 type Inputs<S, A> = Trailing<{ [I in keyof A]: InputOf<S extends readonly unknown[] ? S[I & keyof S] : S> }>
-/** What a schema fills in may be left out at the end. */
+/** Makes trailing parameters optional if their schemas accept undefined. */
 type Trailing<A> = A extends [...infer First, infer Last]
   ? undefined extends Last
     ? A extends [...First, ...infer Named]
@@ -63,20 +64,21 @@ type Trailing<A> = A extends [...infer First, infer Last]
       : never
     : A
   : A
-/** A reply as it arrives: a channel's receiver is a stream by then. */
-type Leaving<T> = T extends Receiver<infer V> ? AsyncIterable<V> : T extends AnyRef ? StaysInside<T> : T
-type Given<F> = F extends { readonly '~gives': Schema<any, infer G> }
+/** A reply's type as the client receives it: a channel's receiver becomes a stream, and a ref is refused. */
+type ReceivedReply<T> = T extends Receiver<infer V> ? AsyncIterable<V> : T extends AnyRef ? StaysInside<T> : T
+type ClientReply<F> = F extends { readonly '~gives': Schema<any, infer G> }
   ? G
   : F extends (...args: any[]) => infer R
-    ? Leaving<ReplyOf<R>>
+    ? ReceivedReply<ReplyOf<R>>
     : never
 
-/** Whom a door lets in: `anyone`, a kind of identity, or `user.if(…)`. */
+/** A rule for the callers that a door admits: `anyone`, a kind of identity, or `user.if(…)`. */
 export type Allowed = Rule | IdentityKind<any>
 /** The options of `door`. */
 export interface DoorOptions<H, R, C, E, K, U> {
   /**
-   * Who may use it: `anyone`, a kind of identity, `user.if(…)`, or a list of these, of which one is enough.
+   * The callers that may use the door: `anyone`, a kind of identity, `user.if(…)`, or a list of these, of which one is
+   * enough.
    * @default required
    */
   allow: Allowed | readonly Allowed[]
@@ -101,13 +103,13 @@ export interface DoorOptions<H, R, C, E, K, U> {
   unchecked?: U
 }
 
-/** Lets everybody in. */
+/** The rule that admits every caller, including anonymous ones. */
 export const anyone: Rule = () => true
 
 /**
- * Says which handlers and events of an actor, or of all keys of a group, can be used from outside, and by whom:
+ * Declares which handlers and events of an actor, or of all keys of a group, can be used from outside, and by whom:
  * `door(shop, { reads: ['list'], calls: ['order'], allow: user })`. One actor can have several doors. Throws
- * InvalidCall if one can never work.
+ * InvalidCall if the door can never work.
  */
 export function door<
   T extends Ref<any> | Keyed<any>,
@@ -121,7 +123,7 @@ export function door<
   to: T,
   options: DoorOptions<H, R, C, E, K, U>,
 ): Door<
-  { readonly [M in keyof Pick<H, R | C>]: (...args: Sent<H[M]>) => Given<H[M]> },
+  { readonly [M in keyof Pick<H, R | C>]: (...args: ClientArguments<H[M]>) => ClientReply<H[M]> },
   R,
   { readonly [N in keyof E]: E[N] extends EventKind<infer D> ? D : never },
   T extends Keyed<any> ? (K extends KeyRule ? 'one' : 'keyed') : 'one'
@@ -140,18 +142,18 @@ type Options = DoorOptions<
   boolean
 >
 
-/** A handler as a door shows it. */
-export interface Shown {
+/** A handler that a door exposes to callers. */
+export interface ExposedHandler {
   readonly name: string
   readonly isRead: boolean
-  /** One for each argument; undefined where nothing is checked. */
+  /** One schema for each argument. Undefined if the arguments are unchecked. */
   readonly schemas: readonly Schema[] | undefined
   readonly gives: Schema | undefined
-  /** ms for which the handler may run, where it says so. */
-  readonly limit: number | undefined
+  /** The handler's deadline in ms, if its behavior sets one. */
+  readonly deadlineMs: number | undefined
 }
 
-const PARTS = new Set(['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked'])
+const OPTION_NAMES = new Set(['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked'])
 
 export class OpenDoor {
   readonly #to: ActorRef | KeyedRefs
@@ -161,15 +163,15 @@ export class OpenDoor {
   readonly key: KeyRule | undefined
   readonly enter: string | undefined
   #behavior: BehaviorValue | undefined
-  #shown: ReadonlyMap<string, Shown> = new Map()
+  #exposed: ReadonlyMap<string, ExposedHandler> = new Map()
 
   constructor(to: unknown, options: Options) {
     if (!(to instanceof ActorRef || to instanceof KeyedRefs))
       throw new InvalidCall(
         `door: the first argument must be a ref, or what sharded() has given, and not ${inWords(to)}`,
       )
-    const strange = Object.keys(options ?? {}).find(part => !PARTS.has(part))
-    if (strange !== undefined) throw wrong(to, `there is no option '${strange}'; there are ${[...PARTS].join(', ')}`)
+    const unknownOption = Object.keys(options ?? {}).find(part => !OPTION_NAMES.has(part))
+    if (unknownOption !== undefined) throw invalidDoor(to, `there is no option '${unknownOption}'; there are ${[...OPTION_NAMES].join(', ')}`)
     const { allow, events = {}, key, enter } = options ?? {}
     this.#to = to
     this.#options = options
@@ -178,34 +180,34 @@ export class OpenDoor {
     this.key = key
     this.enter = enter as string | undefined
     if (this.allow.length === 0 || this.allow.some(rule => typeof rule !== 'function'))
-      throw wrong(to, 'allow says who may use it: anyone, a kind of identity, user.if(…), or a list of these')
-    if (key !== undefined && to instanceof ActorRef) throw wrong(to, 'key is for a group; this is one actor')
-    const { handlers } = this // says what is wrong with them
+      throw invalidDoor(to, 'allow says who may use it: anyone, a kind of identity, user.if(…), or a list of these')
+    if (key !== undefined && to instanceof ActorRef) throw invalidDoor(to, 'key is for a group; this is one actor')
+    const { handlers } = this // the getter throws if a handler is invalid
     const clash = [...this.events.keys()].find(name => handlers.has(name))
-    if (clash !== undefined) throw wrong(to, `'${clash}' is both an event and a handler: give the event another name`)
+    if (clash !== undefined) throw invalidDoor(to, `'${clash}' is both an event and a handler: give the event another name`)
   }
 
-  /** Whether callers name a key. */
+  /** True if callers name the actor's key in the path. */
   get isKeyed(): boolean {
     return this.#to instanceof KeyedRefs && this.key === undefined
   }
-  /** The actor of a key, or the only one. Throws InvalidCall where no actor can have that key. */
+  /** Returns the actor of a key, or the door's only actor. Throws InvalidCall if no actor can have that key. */
   ref(key: string | undefined): ActorRef {
     return this.#to instanceof ActorRef ? this.#to : this.#to.at(key!)
   }
-  /** Those that can be called, as the actor's code has them by now: an upgrade may have brought others. */
-  get handlers(): ReadonlyMap<string, Shown> {
+  /** The exposed handlers, from the newest version of the behavior. A hot upgrade can change them. */
+  get handlers(): ReadonlyMap<string, ExposedHandler> {
     const to = this.#to
     const protocol = protocolOf(to)
     const { core } = protocol
     const known = core.behaviors.valueOf(protocol)
-    if (known === undefined) throw wrong(to, 'its behavior is not known here: import the module that defines it')
+    if (known === undefined) throw invalidDoor(to, 'its behavior is not known here: import the module that defines it')
     const behavior = core.upgrades.newest(known)
     if (behavior !== this.#behavior) {
-      this.#shown = shownOf(to, behavior, this.#options)
+      this.#exposed = exposedHandlersOf(to, behavior, this.#options)
       this.#behavior = behavior
     }
-    return this.#shown
+    return this.#exposed
   }
 }
 
@@ -213,34 +215,34 @@ const protocolOf = (to: ActorRef | KeyedRefs): Protocol => {
   if (to instanceof KeyedRefs) return to.protocol
   return (to as ActorRef & { readonly protocol?: Protocol }).protocol ?? to.address.protocol
 }
-const wrong = (to: ActorRef | KeyedRefs, why: string): InvalidCall =>
+const invalidDoor = (to: ActorRef | KeyedRefs, why: string): InvalidCall =>
   new InvalidCall(`door of '${protocolOf(to).name}': ${why}`)
 
-function shownOf(
+function exposedHandlersOf(
   to: ActorRef | KeyedRefs,
   { handlers, options: rules }: BehaviorValue,
   { reads = [], calls = [], enter, unchecked = false }: Options,
-): ReadonlyMap<string, Shown> {
+): ReadonlyMap<string, ExposedHandler> {
   const named = enter === undefined ? [] : [enter as string]
   const missing = [...reads, ...calls, ...named].find(name => !Object.hasOwn(handlers, name))
-  if (missing !== undefined) throw wrong(to, `there is no handler '${missing}'`)
-  const all = [...new Set([...reads, ...calls])].map((name): [string, Shown] => {
+  if (missing !== undefined) throw invalidDoor(to, `there is no handler '${missing}'`)
+  const all = [...new Set([...reads, ...calls])].map((name): [string, ExposedHandler] => {
     const handler = handlers[name]!
     const { takes, gives } = described(handler)
     const isRead = reads.includes(name)
     if (isRead && rules?.[name]?.readonly !== true)
-      throw wrong(to, `'${name}' is not readonly: say so in the options of its behavior, or list it in calls`)
-    // (a wrapper's own closure has any number of parameters)
+      throw invalidDoor(to, `'${name}' is not readonly: say so in the options of its behavior, or list it in calls`)
+    // a wrapper's closure can have any number of parameters
     if (takes === undefined && !unchecked && handler.length > 1)
-      throw wrong(to, `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`)
+      throw invalidDoor(to, `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`)
     const schemas = takes ?? (unchecked ? undefined : [])
-    return [name, { name, isRead, schemas, gives, limit: rules?.[name]?.deadline }]
+    return [name, { name, isRead, schemas, gives, deadlineMs: rules?.[name]?.deadline }]
   })
   return new Map(all)
 }
 
-/** What a program has given as a door. Throws InvalidCall. */
-export function openDoor(name: string, given: AnyDoor): OpenDoor {
-  if ((given as unknown) instanceof OpenDoor) return given as unknown as OpenDoor
-  throw new InvalidCall(`gateway: '${name}' is ${inWords(given)}, which is not a door; write door(ref, { … })`)
+/** Checks that a value from the application was made by `door`, and returns it. Throws InvalidCall otherwise. */
+export function openDoor(name: string, value: AnyDoor): OpenDoor {
+  if ((value as unknown) instanceof OpenDoor) return value as unknown as OpenDoor
+  throw new InvalidCall(`gateway: '${name}' is ${inWords(value)}, which is not a door; write door(ref, { … })`)
 }

@@ -7,34 +7,34 @@ import { fromJson, toJson } from '../client/value.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { Admission, IdentifiedCaller } from './admission.ts'
-import type { Answer } from './answer.ts'
+import type { HttpAnswer } from './answer.ts'
 import { queryArguments } from './arguments.ts'
-import type { Visit } from './entrance.ts'
-import { GatewayFeeds, Streamed } from './gateway-feeds.ts'
+import type { AuthorizedRequest } from './access-control.ts'
+import { GatewayFeeds, ReplyIsStream } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
-import type { Counts } from './limits.ts'
-import { eventText, HEARTBEAT, isLast, type Message, numberedText, Outlet } from './outlet.ts'
+import type { Limiter } from './limits.ts'
+import { eventText, HEARTBEAT, isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
 import { Denied } from './problem.ts'
 import { Sockets } from './sockets.ts'
-import { abandonStream, STREAM, streamedReply, Values } from './streamed-reply.ts'
-import { type Wish, wishesIn } from './wishes.ts'
+import { abandonStream, STREAM_HEADERS, streamedReply, ReplyStream } from './streamed-reply.ts'
+import { type RequestMessageWire, parseSubscriptions } from './request-messages.ts'
 
 /** The path of the stream, or the WebSocket, that carries several feeds. */
 export const ALL_FEEDS = 'all.feeds'
 
-/** What feeds need from their gateway. */
+/** The services that the feed routes need from their gateway. */
 export interface FeedDeps {
   readonly admission: Admission
-  readonly counts: Counts
+  readonly limiter: Limiter
   readonly feeds: Feeds
   /** The path at which the gateway is mounted. */
   readonly base: string
   readonly feedLifetimeMs: number | undefined
   /** The hash of the OpenAPI document. */
   offer(): string
-  /** Admits and answers a call, as if it were a request of its own. Rejects only with Turned. */
-  answer(incoming: Incoming): Promise<Answer>
-  /** What a caller may see of an error. Logs the rest. */
+  /** Admits and answers a call, as if it were a request of its own. Rejects only with IdentifyRefusal. */
+  answer(incoming: Incoming): Promise<HttpAnswer>
+  /** Converts an error into the document that a caller may see, and logs the hidden details. */
   problem(error: unknown): Problem
   /** Reports a finished request to the metrics. `startedAt` is from `performance.now()`. */
   observe(incoming: Incoming, startedAt: number, problemCode: string | undefined): void
@@ -48,78 +48,78 @@ export class FeedRoutes {
 
   constructor(deps: FeedDeps) {
     this.#deps = deps
-    this.#feeds = new GatewayFeeds(deps.feeds, deps.counts, this.#problemJson, deps.feedLifetimeMs)
+    this.#feeds = new GatewayFeeds(deps.feeds, deps.limiter, this.#problemJson, deps.feedLifetimeMs)
     this.#sockets = new Sockets(deps, this, this.#feeds)
   }
 
-  /** One feed in an event stream. */
-  async single(incoming: Incoming, visit: Visit): Promise<Answer> {
-    const outlet = new Outlet(HEARTBEAT)
-    const send = (message: Message): void => {
-      outlet.push(eventText(message))
-      if (isLast(message)) outlet.end()
+  /** Serves one feed as an event stream. */
+  async single(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
+    const sink = new EventSink(HEARTBEAT)
+    const send = (message: FeedMessage): void => {
+      sink.push(eventText(message))
+      if (isLast(message)) sink.end()
     }
     try {
-      await this.#follow(incoming, visit, outlet, send)
+      await this.#follow(incoming, request, sink, send)
     } catch (error) {
-      outlet.cut()
-      if (error instanceof Streamed) return streamedReply(error.values, this.#problemJson)
+      sink.cut()
+      if (error instanceof ReplyIsStream) return streamedReply(error.values, this.#problemJson)
       throw error
     }
-    this.#feeds.keep(outlet)
-    return { status: 200, headers: { ...STREAM }, body: outlet }
+    this.#feeds.addSink(sink)
+    return { status: 200, headers: { ...STREAM_HEADERS }, body: sink }
   }
 
-  /** Several feeds in one event stream. */
-  async multiplexed(incoming: Incoming): Promise<Answer> {
+  /** Serves several feeds in one event stream. */
+  async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.#identify(incoming)
-    const wishes = wishesIn(parseBody(await incoming.read(this.#deps.counts.limits.body)))
-    const outlet = new Outlet(HEARTBEAT)
-    this.#feeds.keep(outlet, incoming.header('troupe-line'))
+    const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
+    const sink = new EventSink(HEARTBEAT)
+    this.#feeds.addSink(sink, incoming.header('troupe-line'))
     const closed = new AbortController()
-    outlet.onEnd(() => closed.abort())
-    // a stream without feeds is counted by no limit and renewed by nothing, so it must not stay open
-    let open = wishes.length
-    if (open === 0) outlet.end()
-    for (const wish of wishes) {
-      const send = (message: Message): void => {
-        outlet.push(`data: ${numberedText(wish.of, message)}\n\n`)
-        if (isLast(message) && --open === 0) outlet.end()
+    sink.onEnd(() => closed.abort())
+    // no limit counts a stream without feeds, and no lifetime ends it, so it must not stay open
+    let open = subscriptions.length
+    if (open === 0) sink.end()
+    for (const subscription of subscriptions) {
+      const send = (message: FeedMessage): void => {
+        sink.push(`data: ${numberedText(subscription.of, message)}\n\n`)
+        if (isLast(message) && --open === 0) sink.end()
       }
-      void this.subscribe(incoming, wish, outlet, closed.signal, send, caller)
+      void this.subscribe(incoming, subscription, sink, closed.signal, send, caller)
     }
-    return { status: 200, headers: { ...STREAM }, body: outlet }
+    return { status: 200, headers: { ...STREAM_HEADERS }, body: sink }
   }
 
-  /** Feeds and calls over a WebSocket. `incoming` is its upgrade request. */
+  /** Serves feeds and calls over a WebSocket. `incoming` is its upgrade request. */
   socket(link: WebSocket, incoming: Incoming): void {
     this.#sockets.serve(link, incoming)
   }
 
   /**
    * Starts one of the feeds that share a connection, and returns the function that stops it. A failure is sent as a
-   * message. Without `caller`, the feed is identified by itself.
+   * message. Without `caller`, `identify` runs for this feed.
    */
   async subscribe(
     outer: Incoming,
-    { path, headers }: Wish,
-    outlet: Outlet,
+    { path, headers }: RequestMessageWire,
+    sink: EventSink,
     closed: AbortSignal,
-    send: (message: Message) => void,
+    send: (message: FeedMessage) => void,
     caller?: IdentifiedCaller,
   ): Promise<(() => void) | undefined> {
     const { admission, base } = this.#deps
     const startedAt = performance.now()
     const inner = new InnerIncoming(outer, `${base}${path}`, { ...headers, accept: 'text/event-stream' }, closed)
     try {
-      const visit = await admission.admit(inner, caller ?? (await this.#identify(inner)))
-      const stop = await this.#follow(inner, visit, outlet, send)
+      const request = await admission.admit(inner, caller ?? (await this.#identify(inner)))
+      const stop = await this.#follow(inner, request, sink, send)
       this.#deps.observe(inner, startedAt, undefined)
       return stop
     } catch (error) {
-      if (error instanceof Streamed) abandonStream(error.values)
+      if (error instanceof ReplyIsStream) abandonStream(error.values)
       const problem = this.#deps.problem(
-        error instanceof Streamed ? new Denied(405, 'method-not-allowed', error.message) : error,
+        error instanceof ReplyIsStream ? new Denied(405, 'method-not-allowed', error.message) : error,
       )
       this.#deps.observe(inner, startedAt, problem.code)
       send({ event: 'problem', data: toJson(problem) })
@@ -127,7 +127,10 @@ export class FeedRoutes {
     }
   }
 
-  /** Clients give a feed up after a 401. If `identify` has thrown, its database may be back in a moment. */
+  /**
+   * Identifies the caller of a feed. If `identify` throws, the status is 503, because clients give a feed up after a
+   * 401, and the failure may be a short outage of a database.
+   */
   async #identify(incoming: Incoming): Promise<IdentifiedCaller> {
     try {
       return await this.#deps.admission.identify(incoming)
@@ -139,17 +142,17 @@ export class FeedRoutes {
 
   async #follow(
     incoming: Incoming,
-    visit: Visit,
-    outlet: Outlet,
-    send: (message: Message) => void,
+    request: AuthorizedRequest,
+    sink: EventSink,
+    send: (message: FeedMessage) => void,
   ): Promise<() => void> {
-    const args = visit.event === undefined ? await queryArguments(visit.query, visit.shown?.schemas) : []
-    return await this.#feeds.follow(visit, incoming, args, outlet, send)
+    const args = request.event === undefined ? await queryArguments(request.query, request.handler?.schemas) : []
+    return await this.#feeds.follow(request, incoming, args, sink, send)
   }
 
   /** If the answer is a streamed reply, counts it and watches its reader. Throws Denied. */
-  track({ body }: Answer, incoming: Incoming, visit: Visit): void {
-    if (body instanceof Values) this.#feeds.keepReply(body, visit, incoming.isLocal === true)
+  track({ body }: HttpAnswer, incoming: Incoming, request: AuthorizedRequest): void {
+    if (body instanceof ReplyStream) this.#feeds.addReply(body, request, incoming.isLocal === true)
   }
   /** Ends the feeds and streamed replies of these callers. */
   dismiss(test: (who: Identity) => boolean): void {

@@ -1,18 +1,17 @@
-// An actor that some callers follow, as one gateway has it: it follows the actor once for all of them.
+// A gateway's subscription to one actor, shared by all callers that follow the actor. It passes events to each event
+// feed, and change notices to live-answers.ts, which asks the actor again. pages.ts reports presence to the actor.
 //
-//   actor ── events, and notices of change ──▶ this ──▶ each feed of events
-//     ▲                                         └─▶ live-answers.ts: asks again ──▶ each live answer
-//     └── who is here: pages.ts
-//
-// Invariants: it follows for as long as a feed holds it, also one that is still starting, or a page is here. An event
-// is turned into JSON once. An event that a feed does not get is reported to it as `missed`.
+// Invariants:
+// - The subscription lasts while a feed holds it, even one that is still starting, or a page is present.
+// - An event is encoded as JSON once.
+// - An event that a feed does not get is reported to it as `missed`.
 import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { InvalidCall, words } from '../core/errors.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { Following, Heard } from '../core/feeds/following.ts'
 import { type After, KEPT, type Said } from '../core/feeds/history.ts'
-import { LiveAnswers, type Send } from './live-answers.ts'
+import { LiveAnswers, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 
 /** A feed gets a newer id after so many events of other names, so that its id is still known when it reconnects. */
@@ -20,27 +19,29 @@ const MAX_SKIPPED_EVENTS = KEPT / 4
 
 interface Listener {
   readonly name: string
-  readonly send: Send
-  /** Events of other names since the last id that it got. */
+  readonly send: SendMessage
+  /** The number of events of other names since the last id that this listener got. */
   skipped: number
 }
 
 export class FollowedActor {
   readonly live: LiveAnswers
   readonly pages: Pages
-  /** How often the actor has called `dismiss`. A caller that was let in before the last time must ask again. */
+  /**
+   * How often the actor has called `dismiss`. A caller that was admitted before the last time must be checked again.
+   */
   dismissals = 0
   readonly #id: string
   readonly #feeds: Feeds
   readonly #following: Following
   readonly #problem: (error: unknown) => string
   readonly #onClose: () => void
-  /** All feeds, from before they start. */
-  readonly #holders = new Set<Send>()
+  /** The senders of all feeds, including those that are still starting. */
+  readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
   readonly #texts = new WeakMap<Said, string | undefined>()
   readonly #ready = Promise.withResolvers<void>()
-  #born = ''
+  #historyId = ''
   #isClosed = false
 
   /** `problem` logs an error, and turns it into the JSON that callers may see. */
@@ -52,12 +53,12 @@ export class FollowedActor {
     this.#following = feeds.follow(
       ref,
       KEPT,
-      heard => this.#hear(heard),
+      update => this.#receive(update),
       error => this.#fail(error),
     )
     this.live = new LiveAnswers(() => this.#following.arm(), problem)
     this.pages = new Pages(this.#following, () => this.#closeIfUnused())
-    this.#ready.promise.catch(() => {}) // whoever waits is told
+    this.#ready.promise.catch(() => {}) // feeds that await `ready` still get the error
     void this.#following.begin()
   }
 
@@ -65,8 +66,8 @@ export class FollowedActor {
   get ready(): Promise<void> {
     return this.#ready.promise
   }
-  /** Keeps it following until the returned function is called. `send` gets the problem if the actor is lost. */
-  hold(send: Send): () => void {
+  /** Keeps the subscription until the returned function is called. `send` gets the problem if the actor is lost. */
+  hold(send: SendMessage): () => void {
     this.#holders.add(send)
     return () => {
       this.#holders.delete(send)
@@ -79,7 +80,7 @@ export class FollowedActor {
   #fail(error: Error): void {
     this.#ready.reject(error)
     // before the first answer, each feed gets the error from `ready`
-    const data = this.#born === '' ? undefined : this.#problem(error)
+    const data = this.#historyId === '' ? undefined : this.#problem(error)
     if (data !== undefined) for (const send of [...this.#holders]) send({ event: 'problem', data })
     this.close()
   }
@@ -94,10 +95,10 @@ export class FollowedActor {
 
   // ── events ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends the events of that name from `after` on, until the returned function is called. It must be `ready`. */
-  events(name: string, after: After, send: Send): () => void {
+  /** Sends the events of that name from `after` on, until the returned function is called. Await `ready` first. */
+  events(name: string, after: After, send: SendMessage): () => void {
     const history = this.#following.history!
-    const { number, missed } = history.since(typeof after === 'number' ? this.#reach(name, after) : after)
+    const { number, missed } = history.since(typeof after === 'number' ? this.#distanceTo(name, after) : after)
     const id = history.idOf(number)
     const listener = { name, send, skipped: 0 }
     send(missed ? { event: 'missed', id, data: 'true' } : { id })
@@ -105,21 +106,23 @@ export class FollowedActor {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
-  /** How many events back are so many of that name. */
-  #reach(name: string, count: number): number {
+  /** Returns how far to go back in the history, in events of any name, to include `count` events of this name. */
+  #distanceTo(name: string, count: number): number {
     const { kept } = this.#following.history!
     let at = kept.length
     for (let left = count; left > 0 && at > 0; at--) if (kept[at - 1]![0] === name) left--
     return kept.length - at
   }
-  /** `events` are the newest ones of the history. */
+  /**
+   * Sends the listener its events. `events` must be the newest ones of the history, because their ids follow from that.
+   */
   #deliver(listener: Listener, events: readonly Said[]): void {
     const history = this.#following.history!
-    for (const [at, said] of events.entries()) {
+    for (const [at, event] of events.entries()) {
       listener.skipped++
-      if (said[0] !== listener.name) continue
+      if (event[0] !== listener.name) continue
       const id = history.idOf(history.last - events.length + at + 1)
-      const data = this.#textOf(said)
+      const data = this.#textOf(event)
       listener.skipped = 0
       listener.send(data === undefined ? { event: 'missed', id, data: 'true' } : { id, data })
     }
@@ -127,23 +130,23 @@ export class FollowedActor {
     listener.skipped = 0
     listener.send({ id: history.id })
   }
-  /** Undefined for an event that has no form in JSON. The log has the reason, once. */
-  #textOf(said: Said): string | undefined {
-    if (this.#texts.has(said)) return this.#texts.get(said)
+  /** Returns the JSON of an event, or undefined if it cannot be encoded. The reason is logged once. */
+  #textOf(event: Said): string | undefined {
+    if (this.#texts.has(event)) return this.#texts.get(event)
     let text: string | undefined
     try {
-      text = toJson(said[1])
+      text = toJson(event[1])
     } catch (error) {
-      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${said[0]}': ${words(error)}`))
+      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${event[0]}': ${words(error)}`))
     }
-    this.#texts.set(said, text)
+    this.#texts.set(event, text)
     return text
   }
 
-  #hear({ events, missed, changed, out, testedUpTo }: Heard): void {
+  #receive({ events, missed, changed, out, testedUpTo }: Heard): void {
     const history = this.#following.history!
-    const isSuccessor = history.born !== this.#born
-    this.#born = history.born
+    const isSuccessor = history.born !== this.#historyId
+    this.#historyId = history.born
     this.#ready.resolve()
     const id = history.idOf(history.last - events.length)
     for (const listener of this.#listeners) {

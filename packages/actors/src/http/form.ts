@@ -1,10 +1,11 @@
 // Reads an upload from an HTML form (multipart/form-data). The package @fastify/busboy parses the envelope.
 //
-// Invariants: the file is read no faster than it is wanted. Its last piece is followed by the end only if the whole
-// envelope is valid, so a form that is cut off is never taken for a complete file.
+// Invariants:
+// - The file is read no faster than it is consumed.
+// - The file ends without an error only if the whole envelope is valid. So a truncated form never passes as complete.
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { bounded, steady } from './body.ts'
+import { withSizeLimit, withIdleTimeout } from './body.ts'
 import type { Incoming } from './incoming.ts'
 import { Denied } from './problem.ts'
 
@@ -48,7 +49,7 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
   })
   parser.on('partsLimit', () => fail(`the form has more than ${MAX_PARTS} parts`))
 
-  const envelope = Readable.from(bounded(steady(incoming.body), maxFileBytes + maxOtherBytes), { highWaterMark: 1 })
+  const envelope = Readable.from(withSizeLimit(withIdleTimeout(incoming.body), maxFileBytes + maxOtherBytes), { highWaterMark: 1 })
   const parsed = pipeline(envelope, parser).catch((error: unknown) => {
     const denied = error instanceof Denied ? error : unreadable()
     file?.destroy(denied)
@@ -58,7 +59,7 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
 
   async function* pieces(stream: Readable): AsyncGenerator<Uint8Array> {
     try {
-      yield* bounded(stream as AsyncIterable<Uint8Array>, maxFileBytes)
+      yield* withSizeLimit(stream as AsyncIterable<Uint8Array>, maxFileBytes)
       await parsed
     } catch (error) {
       throw error instanceof Denied ? error : unreadable()

@@ -1,32 +1,34 @@
-// All feeds of a gateway: who follows what, by which connection.
+// Tracks all feeds of a gateway: their callers, their actors and their connections.
 //
-// Invariants: a feed begins with an answer, so a refusal has its status. Each ends after a while, so that whoever
-// follows is asked again who it is, and whether it may. When the gateway closes, all are told to come again. Nobody is
-// beaten for by a timer of his own.
+// Invariants:
+// - A feed starts before its response is sent, so a refusal gets its own HTTP status.
+// - Each feed has a limited lifetime, so that its caller is authenticated and authorized again.
+// - When the gateway closes, all clients are asked to reconnect.
+// - One timer sends the heartbeats of all connections.
 import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
 import type { After } from '../core/feeds/history.ts'
-import { asked } from './call.ts'
-import type { Visit } from './entrance.ts'
+import { askHandler } from './call.ts'
+import type { AuthorizedRequest } from './access-control.ts'
 import { FollowedActor } from './followed-actor.ts'
 import type { Incoming } from './incoming.ts'
-import type { Counts } from './limits.ts'
-import type { Send, Start } from './live-answers.ts'
-import { HEARTBEAT_INTERVAL_MS, isLast, type Outlet } from './outlet.ts'
+import type { Limiter } from './limits.ts'
+import type { SendMessage, StartFeed } from './live-answers.ts'
+import { HEARTBEAT_INTERVAL_MS, isLast, type EventSink } from './event-sink.ts'
 import { Denied } from './problem.ts'
-import { abandonStream, isReceiver, type Values } from './streamed-reply.ts'
+import { abandonStream, isReceiver, type ReplyStream } from './streamed-reply.ts'
 import type { Receiver } from '../api/channel.ts'
 
 const DEFAULT_FEED_LIFETIME_MS = 300_000
-/** ms within which all come again that were told to by a gateway that closes. */
-const AGAIN = 1_000
+/** The clients of a closing gateway reconnect at a random time within this window. */
+const RECONNECT_WINDOW_MS = 1_000
 /** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
 const CLOSE_TIMEOUT_MS = 10_000
 
-/** A read whose reply is a stream: it is no live answer, and goes out as it is. */
-export class Streamed extends Error {
+/** Thrown when a read that is followed replies with a stream. The stream is sent as it is, not as a live answer. */
+export class ReplyIsStream extends Error {
   readonly values: Receiver<unknown>
   constructor(values: Receiver<unknown>) {
     super('the reply of this handler is a stream')
@@ -34,61 +36,61 @@ export class Streamed extends Error {
   }
 }
 
-interface Open {
+interface OpenFeed {
   readonly door: string
   readonly who: Identity | undefined
-  /** ms, when it ends. */
+  /** When the feed's lifetime ends, by `performance.now()`. */
   readonly until: number
-  readonly say: Send
+  readonly send: SendMessage
 }
 
 export class GatewayFeeds {
   readonly #feeds: Feeds
-  readonly #counts: Counts
+  readonly #limiter: Limiter
   readonly #problem: (error: unknown) => string
   readonly #actors = new Map<string, FollowedActor>()
-  readonly #outlets = new Set<Outlet>()
+  readonly #sinks = new Set<EventSink>()
   /** Streamed replies, with their callers. */
-  readonly #replies = new Map<Values, Identity | undefined>()
-  readonly #lines = new Map<string, Outlet>()
-  readonly #open = new Set<Open>()
+  readonly #replies = new Map<ReplyStream, Identity | undefined>()
+  readonly #sinksById = new Map<string, EventSink>()
+  readonly #open = new Set<OpenFeed>()
   readonly #lifetimeMs: number
   #dismissedAt = -Infinity
   #timer: NodeJS.Timeout | undefined
 
   constructor(
     feeds: Feeds,
-    counts: Counts,
+    limiter: Limiter,
     problem: (error: unknown) => string,
     lifetimeMs: number = DEFAULT_FEED_LIFETIME_MS,
   ) {
     this.#lifetimeMs = lifetimeMs
     this.#feeds = feeds
-    this.#counts = counts
+    this.#limiter = limiter
     this.#problem = problem
   }
 
   /**
-   * Sees to the signs of life of a connection, as long as it lasts. `line` is what the client calls it: a newer one of
-   * that name takes its place, so that nobody is counted twice.
+   * Sends heartbeats on a connection until it ends. `connectionId` is the client's id for it. A newer connection with
+   * the same id replaces the older one, so that the client's feeds are not counted twice.
    */
-  keep(outlet: Outlet, line?: string): void {
-    this.#outlets.add(outlet)
-    outlet.onEnd(() => this.#outlets.delete(outlet))
-    if (line !== undefined) {
-      this.#lines.get(line)?.cut()
-      this.#lines.set(line, outlet)
-      outlet.onEnd(() => this.#lines.get(line) === outlet && this.#lines.delete(line))
+  addSink(sink: EventSink, connectionId?: string): void {
+    this.#sinks.add(sink)
+    sink.onEnd(() => this.#sinks.delete(sink))
+    if (connectionId !== undefined) {
+      this.#sinksById.get(connectionId)?.cut()
+      this.#sinksById.set(connectionId, sink)
+      sink.onEnd(() => this.#sinksById.get(connectionId) === sink && this.#sinksById.delete(connectionId))
     }
-    this.#timer ??= setInterval(() => this.#beat(), this.#beatIntervalMs).unref()
+    this.#timer ??= setInterval(() => this.#sendHeartbeats(), this.#beatIntervalMs).unref()
   }
   get #beatIntervalMs(): number {
     return Math.min(HEARTBEAT_INTERVAL_MS, this.#lifetimeMs / 10)
   }
-  /** Counts a streamed reply, and lets `close` and `dismiss` end it. Over a limit, it ends the reply and throws Denied. */
-  keepReply(reply: Values, { who, counted }: Visit, isLocal: boolean): void {
+  /** Counts a streamed reply, and lets `close` and `dismiss` end it. Over a limit, ends it and throws Denied. */
+  addReply(reply: ReplyStream, { who, limitKey }: AuthorizedRequest, isLocal: boolean): void {
     try {
-      const release = isLocal ? undefined : this.#counts.streams(counted)
+      const release = isLocal ? undefined : this.#limiter.countStream(limitKey)
       reply.onEnd = () => {
         release?.()
         this.#replies.delete(reply)
@@ -103,14 +105,14 @@ export class GatewayFeeds {
   /** Tells the feeds of these callers to reconnect, and cuts off their streamed replies. */
   dismiss(test: (who: Identity) => boolean): void {
     this.#dismissedAt = performance.now()
-    for (const { who, say } of [...this.#open]) if (who !== undefined && test(who)) say({ event: 'again', data: '0' })
+    for (const { who, send } of [...this.#open]) if (who !== undefined && test(who)) send({ event: 'again', data: '0' })
     for (const [reply, who] of [...this.#replies]) if (who !== undefined && test(who)) reply.cut()
   }
-  #beat(): void {
+  #sendHeartbeats(): void {
     const now = performance.now()
-    for (const outlet of this.#outlets) outlet.beat()
-    for (const open of this.#open) if (open.until < now) open.say({ event: 'again', data: '0' })
-    if (this.#outlets.size > 0) return
+    for (const sink of this.#sinks) sink.sendHeartbeat()
+    for (const open of this.#open) if (open.until < now) open.send({ event: 'again', data: '0' })
+    if (this.#sinks.size > 0) return
     clearInterval(this.#timer)
     this.#timer = undefined
   }
@@ -121,110 +123,110 @@ export class GatewayFeeds {
   }
 
   /**
-   * Says what is followed to `say`, until that is ended by a message or by what this gives. Rejects with Denied,
-   * Streamed, or why the actor does not let the caller follow.
+   * Starts a feed that passes its messages to `to`, until a final message or a call of the returned function. Rejects
+   * with Denied, with ReplyIsStream, or with the error with which the actor refuses the caller.
    */
   async follow(
-    visit: Visit,
+    request: AuthorizedRequest,
     incoming: Incoming,
     args: readonly unknown[],
-    outlet: Outlet,
-    to: Send,
+    sink: EventSink,
+    to: SendMessage,
   ): Promise<() => void> {
-    const { ref, who, shown, event } = visit
-    if (event === undefined && shown?.isRead !== true)
+    const { ref, who, handler, event } = request
+    if (event === undefined && handler?.isRead !== true)
       throw new Denied(405, 'method-not-allowed', 'this can be called, but not followed: only the reads of a door can')
-    const ends = [this.#counts.follows(visit.counted)]
+    const cleanups = [this.#limiter.countFeed(request.limitKey)]
     let isStopped = false
     const stop = (): void => {
       isStopped = true
-      for (const end of ends.splice(0).reverse()) end()
+      for (const end of cleanups.splice(0).reverse()) end()
     }
-    const say: Send = message => {
+    const send: SendMessage = message => {
       if (isStopped) return
       if (isLast(message)) stop()
       to(message)
     }
     try {
-      const actor = this.#of(ref)
-      // spread, so that feeds that began together do not reconnect together; and ended by the last beat before their time
+      const actor = this.#followedActorOf(ref)
+      // add jitter, so that feeds do not reconnect together; subtract one heartbeat, at which the expiry is noticed
       const lifetimeMs = this.#lifetimeMs * (1 - Math.random() / 10) - this.#beatIntervalMs
-      const open: Open = { door: visit.name, who, until: performance.now() + lifetimeMs, say }
+      const open: OpenFeed = { door: request.name, who, until: performance.now() + lifetimeMs, send }
       this.#open.add(open)
-      ends.push(actor.hold(say), () => this.#open.delete(open))
-      ends.push(outlet.onEnd(stop))
+      cleanups.push(actor.hold(send), () => this.#open.delete(open))
+      cleanups.push(sink.onEnd(stop))
       // `identify` may have read a session that has been revoked since
-      if (who !== undefined && visit.identifiedAt < this.#dismissedAt) say({ event: 'again', data: '0' })
+      if (who !== undefined && request.identifiedAt < this.#dismissedAt) send({ event: 'again', data: '0' })
       await actor.ready
       const { dismissals } = actor
-      const start = isStopped ? undefined : await this.#prepare(actor, visit, incoming, args)
+      const start = isStopped ? undefined : await this.#prepare(actor, request, incoming, args)
       if (!isStopped && who !== undefined) {
-        ends.push(actor.pages.add(outlet, who, () => say({ event: 'again', data: '0' })))
+        cleanups.push(actor.pages.add(sink, who, () => send({ event: 'again', data: '0' })))
         // the actor did not know this page yet, so a dismissal since `enter` has not tested it
-        if (actor.dismissals !== dismissals) await enter(visit)
+        if (actor.dismissals !== dismissals) await enter(request)
       }
-      if (!isStopped) ends.push(start!(say))
+      if (!isStopped) cleanups.push(start!(send))
     } catch (error) {
       const hasEnded = isStopped
       stop()
-      if (!hasEnded || error instanceof Streamed) throw error
+      if (!hasEnded || error instanceof ReplyIsStream) throw error
     }
-    if (isStopped) stop() // what it has begun since then
+    if (isStopped) stop() // release what was registered after the first stop
     return stop
   }
-  /** Asks the door's `enter`, and gets the first answer of a read. */
-  async #prepare(actor: FollowedActor, visit: Visit, incoming: Incoming, args: readonly unknown[]): Promise<Start> {
-    const { ref, who, shown, event } = visit
-    await enter(visit)
+  /** Calls the door's `enter`, and gets the first answer of a read. Returns the function that starts the feed. */
+  async #prepare(actor: FollowedActor, request: AuthorizedRequest, incoming: Incoming, args: readonly unknown[]): Promise<StartFeed> {
+    const { ref, who, handler, event } = request
+    await enter(request)
     if (event !== undefined) {
-      const after = afterOf(visit, incoming)
+      const after = startPositionOf(request, incoming)
       return send => actor.events(event, after, send)
     }
     let isFirst = true
     const ask = async (caller: Identity | undefined): Promise<string> => {
-      const reply = await asked(ref, shown!, args, { caller })
+      const reply = await askHandler(ref, handler!, args, { caller })
       if (!isReceiver(reply)) return toJson(reply)
       if (!isFirst) abandonStream(reply)
-      throw new Streamed(reply)
+      throw new ReplyIsStream(reply)
     }
-    const start = await actor.live.prepare(`${shown!.name} ${toJson(args)}`, ask, who)
+    const start = await actor.live.prepare(`${handler!.name} ${toJson(args)}`, ask, who)
     isFirst = false
     return start
   }
 
-  #of(ref: ActorRef): FollowedActor {
+  #followedActorOf(ref: ActorRef): FollowedActor {
     const { id } = ref
     let actor = this.#actors.get(id)
     if (actor === undefined) {
-      const over = (): void => {
+      const onClose = (): void => {
         if (this.#actors.get(id) === actor) this.#actors.delete(id)
       }
-      actor = new FollowedActor(this.#feeds, ref, this.#problem, over)
+      actor = new FollowedActor(this.#feeds, ref, this.#problem, onClose)
       this.#actors.set(id, actor)
     }
     return actor
   }
 
-  /** All are told to come again, which another gateway may answer. It takes new feeds afterwards. */
+  /** Asks all clients to reconnect, possibly to another gateway. New feeds are still accepted afterwards. */
   close(): void {
-    for (const { say } of [...this.#open]) say({ event: 'again', data: String(AGAIN) })
-    for (const outlet of this.#outlets) outlet.end()
+    for (const { send } of [...this.#open]) send({ event: 'again', data: String(RECONNECT_WINDOW_MS) })
+    for (const sink of this.#sinks) sink.end()
     for (const actor of this.#actors.values()) actor.close()
-    const [outlets, replies] = [[...this.#outlets], [...this.#replies.keys()]]
+    const [sinks, replies] = [[...this.#sinks], [...this.#replies.keys()]]
     const cutOff = (): void => {
-      for (const outlet of outlets) if (!outlet.isOver) outlet.cut()
+      for (const sink of sinks) if (!sink.hasEnded) sink.cut()
       for (const reply of replies) if (this.#replies.has(reply)) reply.cut()
     }
-    if (outlets.length + replies.length > 0) setTimeout(cutOff, CLOSE_TIMEOUT_MS).unref()
+    if (sinks.length + replies.length > 0) setTimeout(cutOff, CLOSE_TIMEOUT_MS).unref()
   }
 }
 
-async function enter({ door: { enter: name }, ref, who: caller }: Visit): Promise<void> {
+async function enter({ door: { enter: name }, ref, who: caller }: AuthorizedRequest): Promise<void> {
   if (name === undefined) return
-  const shown = { name, isRead: false, schemas: [], gives: undefined, limit: undefined }
-  await asked(ref, shown, [], { caller })
+  const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined }
+  await askHandler(ref, handler, [], { caller })
 }
-function afterOf({ query }: Visit, incoming: Incoming): After {
+function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): After {
   const last = incoming.header('last-event-id')
   if (last !== undefined && last !== '') return last
   const past = Number(query?.get('past') ?? 0)

@@ -6,7 +6,7 @@ import { InvalidCall, inWords } from '../core/errors.ts'
 import type { Limits } from './limits.ts'
 import { isOrigin } from './origins.ts'
 
-/** What `identify` learns about a caller besides the request. */
+/** The facts about a caller that `identify` receives besides the request. */
 export interface CallerInfo {
   /**
    * The IP address of the caller, also behind proxies; `cluster/node` for another cluster. Undefined if the framework
@@ -18,9 +18,10 @@ export interface CallerInfo {
 /** The options of `gateway`. */
 export interface GatewayOptions {
   /**
-   * Finds out who calls, `(request, { address }) => user(…)`, and returns nothing for an anonymous caller. To refuse
-   * the request, return a Response. It is called for each request, and again when a feed reconnects. If it throws, a
-   * call gets a 401. When its database is down, return a Response with the status 503: then clients try again.
+   * Authenticates the caller, `(request, { address }) => user(…)`, and returns nothing for an anonymous caller. To
+   * refuse the request, return a Response. It is called for each request, and again when a feed reconnects. If it
+   * throws, a call gets a 401. When its database is down, return a Response with the status 503: then clients try
+   * again.
    * @default all callers are anonymous
    */
   identify?: (
@@ -28,16 +29,19 @@ export interface GatewayOptions {
     caller: CallerInfo,
   ) => Identity | Response | undefined | Promise<Identity | Response | undefined>
   /**
-   * How long a feed lasts, in ms. Then its client reconnects, and `identify`, `allow` and `enter` decide again. At least
-   * 1,000.
+   * How long a feed lasts, in ms. Then its client reconnects, and `identify`, `allow` and `enter` decide again.
+   * At least 1,000.
    * @default 300,000
    */
   feedLifetime?: number
-  /** The path at which it is mounted, if the framework leaves that path in the URL: `'/api'`. @default the root */
+  /**
+   * The path at which the gateway is mounted, if the framework leaves that path in the URL: `'/api'`.
+   * @default the root
+   */
   base?: string
   /** Other origins whose pages may call: `['https://app.example']`. @default none */
   origins?: readonly string[]
-  /** How much callers may ask for. @default those of `Limits` */
+  /** The limits on rates, sizes and open feeds. @default those of `Limits` */
   limits?: Limits
   /**
    * How many proxies are in front of the server, each of which adds an address to `X-Forwarded-For`. With 0, the header
@@ -55,23 +59,23 @@ export interface GatewayOptions {
 const MIN_FEED_LIFETIME_MS = 1_000
 const OPTIONS = new Set(['identify', 'feedLifetime', 'base', 'origins', 'limits', 'proxies', 'address'])
 
-/** Throws InvalidCall. */
+/** Throws InvalidCall if an option or the name of a door is invalid. */
 export function checkOptions(options: GatewayOptions, doorNames: readonly string[]): void {
   const { base = '', origins = [], proxies = 0, feedLifetime = MIN_FEED_LIFETIME_MS } = options
   const unknown = Object.keys(options).find(name => !OPTIONS.has(name))
-  if (unknown !== undefined) throw wrong(`there is no option '${unknown}'; there are ${[...OPTIONS].join(', ')}`)
+  if (unknown !== undefined) throw invalidOption(`there is no option '${unknown}'; there are ${[...OPTIONS].join(', ')}`)
   if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
-    throw wrong(`base is ${inWords(base)}; it is a path such as '/api', without a slash at its end`)
+    throw invalidOption(`base is ${inWords(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {
-    if (!isOrigin(origin)) throw wrong(`'${origin}' is not an origin; write 'https://app.example'`)
+    if (!isOrigin(origin)) throw invalidOption(`'${origin}' is not an origin; write 'https://app.example'`)
   }
   if (!Number.isInteger(proxies) || proxies < 0)
-    throw wrong(`proxies is ${inWords(proxies)}; it is the number of proxies in front of the server`)
+    throw invalidOption(`proxies is ${inWords(proxies)}; it is the number of proxies in front of the server`)
   if (typeof feedLifetime !== 'number' || !(feedLifetime >= MIN_FEED_LIFETIME_MS))
-    throw wrong(`feedLifetime is ${inWords(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`)
-  const name = doorNames.find(one => !/^[\w-]+$/.test(one))
+    throw invalidOption(`feedLifetime is ${inWords(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`)
+  const name = doorNames.find(doorName => !/^[\w-]+$/.test(doorName))
   if (name !== undefined)
-    throw wrong(`a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`)
+    throw invalidOption(`a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`)
 }
 
-const wrong = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)
+const invalidOption = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)

@@ -1,10 +1,10 @@
-// `gateway(system, doors, options)`: the doors of a system as a standard Request → Response handler.
+// `gateway(system, doors, options)`: the doors of a system as a standard Request → Response handler. A request passes
+// admission.ts, and then calls.ts (a call) or feed-routes.ts (a feed).
 //
-//   request ─▶ admission.ts ─▶ calls.ts ─▶ the actor ─▶ answer
-//                         └─▶ feed-routes.ts ─▶ stream
-//
-// Invariants: all ways in (`fetch`, `node`, WebSockets, NATS) pass the same admission. Every answer says
-// what the gateway offers. Whatever goes wrong is an answer with a status, and nothing that a caller sends can be more.
+// Invariants:
+// - All transports (`fetch`, `node`, WebSockets, NATS) pass the same admission.
+// - Every response carries the hash of the gateway's API (`troupe-offer`).
+// - Every failure becomes a response with a status. No input from a caller can cause more than that.
 import { createHash } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Server } from 'node:net'
@@ -19,36 +19,37 @@ import { receiver } from '../hosting/host.ts'
 import { type Gateways, gatewaysOf, type ObservedGateway } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
 import { Admission } from './admission.ts'
-import { type Answer, isStream, responseOf, write } from './answer.ts'
+import { type HttpAnswer, isStream, responseOf, writeAnswer } from './answer.ts'
 import { Calls } from './calls.ts'
 import { clientScript } from './client-script.ts'
 import { type OpenDoor, openDoor } from './door.ts'
-import { Turned, type Visit } from './entrance.ts'
+import { IdentifyRefusal, type AuthorizedRequest } from './access-control.ts'
 import { ALL_FEEDS, FeedRoutes } from './feed-routes.ts'
 import { checkOptions, type GatewayOptions } from './gateway-options.ts'
 import { type Incoming, NodeIncoming, nodeRequestIn, WebIncoming } from './incoming.ts'
-import { Counts } from './limits.ts'
+import { Limiter } from './limits.ts'
 import { MountedServers } from './mounted-servers.ts'
 import { openapi } from './openapi.ts'
 import { preflightHeaders } from './origins.ts'
-import { closingDown, Denied, nothingHere, problemAnswer, problemOf } from './problem.ts'
-import { STREAM } from './streamed-reply.ts'
+import { closingDown, Denied, notFound, problemAnswer, problemOf } from './problem.ts'
+import { STREAM_HEADERS } from './streamed-reply.ts'
 import { closeIfBodyPending, isBodyPending } from './unread-body.ts'
 import { Upgrades } from './upgrades.ts'
 
-/** What `gateway` returns. */
+/** The HTTP handler that `gateway` returns. */
 export interface Gateway<Doors> {
-  /** For Hono, Next.js, Bun, Deno and others: takes a Request and gives a Response. */
+  /** The handler for Hono, Next.js, Bun, Deno and others: takes a Request and returns a Response. */
   readonly fetch: (request: Request, more?: unknown) => Promise<Response>
-  /** For node:http, Express and Fastify. */
+  /** The handler for node:http, Express and Fastify. */
   readonly node: (request: IncomingMessage, response: ServerResponse) => void
   /**
-   * For feeds and calls over WebSockets: `server.on('upgrade', api.upgrade)`. It needs the package `ws`. Without it
-   * feeds are event streams.
+   * The handler for feeds and calls over WebSockets: `server.on('upgrade', api.upgrade)`. It needs the package `ws`.
+   * Without it, feeds are event streams.
    */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /**
-   * Describes what it offers, as `/openapi.json` does. Keep a snapshot in a test, to see changes that affect callers.
+   * Returns the OpenAPI document, as `/openapi.json` does. Keep a snapshot in a test, to see changes that affect
+   * callers.
    */
   openapi(): object
   /**
@@ -79,29 +80,31 @@ export function gateway<D extends Readonly<Record<string, AnyDoor>>>(
   return new OpenGateway(system, doors, options) as unknown as Gateway<D>
 }
 
-/** What a gateway has besides doors: names with a dot are its own. */
-const [CLIENT, OFFER] = ['client.js', 'openapi.json']
+/** The path of the client script. It cannot clash with a door, whose name has no dot. */
+const CLIENT_PATH = 'client.js'
+/** The path of the OpenAPI document. */
+const OPENAPI_PATH = 'openapi.json'
 const CLOSE_TIMEOUT_MS = 10_000
 const CLOSE_POLL_MS = 10
 
 export class OpenGateway implements ObservedGateway {
   readonly '~base': string
-  /** Those that `serve` has started for it. */
+  /** The servers that `serve` has started for this gateway. */
   readonly servers = new Set<Server>()
   readonly #observers: Gateways['listeners']
   readonly #core: FeedThread
   readonly system: System
   readonly #doors: ReadonlyMap<string, OpenDoor>
   readonly #admission: Admission
-  readonly #counts: Counts
+  readonly #limiter: Limiter
   readonly #feeds: FeedRoutes
   readonly #calls: Calls
   readonly #mounts = new MountedServers(() => this.#feeds.close())
-  /** Requests that have no answer yet. */
+  /** The number of requests that have no response yet. */
   #running = 0
   #upgrades: Upgrades | undefined
-  #offer = { text: '', hash: '' }
-  #offerAt = Number.NEGATIVE_INFINITY
+  #openapi = { text: '', hash: '' }
+  #openapiAt = Number.NEGATIVE_INFINITY
   #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(system: System, doors: Readonly<Record<string, AnyDoor>>, options: GatewayOptions) {
@@ -111,21 +114,21 @@ export class OpenGateway implements ObservedGateway {
     this.system = system
     this.#core = threadOf(receiver(system))
     this.#doors = new Map(Object.entries(doors).map(([name, door]) => [name, openDoor(name, door)]))
-    this.#counts = new Counts(options.limits ?? {})
-    this.#admission = new Admission(this.#doors, options, this.#counts, error => this.#warn(error))
-    this.#calls = new Calls(system, this.#counts, error => this.#problem(error))
+    this.#limiter = new Limiter(options.limits ?? {})
+    this.#admission = new Admission(this.#doors, options, this.#limiter, error => this.#warn(error))
+    this.#calls = new Calls(system, this.#limiter, error => this.#problem(error))
     this.#feeds = new FeedRoutes({
       admission: this.#admission,
-      counts: this.#counts,
+      limiter: this.#limiter,
       feeds: this.#core.feeds,
       base,
       feedLifetimeMs: options.feedLifetime,
       offer: () => this.offer,
       answer: incoming => this.answer(incoming),
       problem: error => this.#problem(error),
-      observe: (incoming, startedAt, problem) => this.#tell(incoming, startedAt, problem),
+      observe: (incoming, startedAt, problem) => this.#observe(incoming, startedAt, problem),
     })
-    this.#offered()
+    this.#currentOpenapi()
     const { all, ways, listeners } = gatewaysOf(system)
     all.add(this)
     ways.add({ close: async () => this.#stopAdmitting() })
@@ -137,7 +140,7 @@ export class OpenGateway implements ObservedGateway {
     const socket = nodeRequest?.socket
     const answer = await this.#respondVia(nodeRequest, incoming)
     if (socket) closeIfBodyPending(nodeRequest, socket, answer)
-    // a server skips a body that nobody has touched, but not the rest of one
+    // a server discards an unread body, but not the rest of a partly read one
     else if (incoming.isPartlyRead) answer.headers['connection'] = 'close'
     if (request.method !== 'HEAD') return responseOf(answer, request.signal)
     if (isStream(answer.body)) void answer.body[Symbol.asyncIterator]().return?.()
@@ -145,11 +148,11 @@ export class OpenGateway implements ObservedGateway {
   }
   readonly node = (request: IncomingMessage, response: ServerResponse): void => {
     this.#respondVia(request, new NodeIncoming(request, response)).then(
-      answer => write(answer, response),
+      answer => writeAnswer(answer, response),
       () => response.destroy(),
     )
   }
-  /** Of its doors. */
+  /** The names of the gateway's doors. */
   get names(): readonly string[] {
     return [...this.#doors.keys()]
   }
@@ -157,8 +160,8 @@ export class OpenGateway implements ObservedGateway {
     const upgrades = (this.#upgrades ??= new Upgrades({
       admission: this.#admission,
       feeds: this.#feeds,
-      maxMessageBytes: this.#counts.limits.body,
-      serves: path => [ALL_FEEDS, CLIENT, OFFER].includes(path) || this.#doors.has(path.split('/', 1)[0]!),
+      maxMessageBytes: this.#limiter.limits.body,
+      serves: path => [ALL_FEEDS, CLIENT_PATH, OPENAPI_PATH].includes(path) || this.#doors.has(path.split('/', 1)[0]!),
       isClosing: request => this.#isClosing(request),
     }))
     return (request, socket, head) => upgrades.handle(request, socket, head)
@@ -166,54 +169,58 @@ export class OpenGateway implements ObservedGateway {
   openapi(): object {
     return openapi(this.#doors, this['~base'])
   }
-  /** A hash of that: pages notice when it changes. */
+  /** A hash of the OpenAPI document, by which pages notice that the API has changed. */
   get offer(): string {
-    return this.#offered().hash
+    return this.#currentOpenapi().hash
   }
-  /** An upgrade of the system can change it, which is looked at now and then. */
-  #offered(): { readonly text: string; readonly hash: string } {
+  /** Returns the OpenAPI text and its hash. They are cached for only 10 s, because a hot upgrade can change them. */
+  #currentOpenapi(): { readonly text: string; readonly hash: string } {
     const now = performance.now()
-    if (now - this.#offerAt > 10_000) {
+    if (now - this.#openapiAt > 10_000) {
       const text = JSON.stringify(this.openapi())
-      this.#offerAt = now
-      this.#offer = { text, hash: createHash('sha256').update(text).digest('hex').slice(0, 12) }
+      this.#openapiAt = now
+      this.#openapi = { text, hash: createHash('sha256').update(text).digest('hex').slice(0, 12) }
     }
-    return this.#offer
+    return this.#openapi
   }
 
   // ── one request ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** For transports that cannot carry a Response of `identify`. Rejects with Turned alone. */
-  answer(incoming: Incoming): Promise<Answer> {
+  /**
+   * Answers a request from a transport that cannot carry a Response of `identify`. Rejects only with IdentifyRefusal.
+   */
+  answer(incoming: Incoming): Promise<HttpAnswer> {
     return this.#respond(incoming, false, error => Promise.reject(error))
   }
-  /** `request` shows which server of Node.js has brought it. */
-  async #respondVia(request: IncomingMessage | undefined, incoming: Incoming): Promise<Answer> {
+  /**
+   * Answers a request. `request`, if given, shows which node:http server has delivered it, and whether that is closing.
+   */
+  async #respondVia(request: IncomingMessage | undefined, incoming: Incoming): Promise<HttpAnswer> {
     if (request === undefined) return await this.#respond(incoming, false)
     const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
-    if (isBodyPending(request)) await nextTurn() // a short body is there by then, and its connection can stay
+    if (isBodyPending(request)) await nextTurn() // a short body has arrived by then, so its connection can be reused
     // a server that closes waits for each connection that is kept alive
     if (request.httpVersionMajor === 1 && this.#isClosing(request)) answer.headers['connection'] = 'close'
     return answer
   }
-  async #respond(incoming: Incoming, isServerClosing: boolean, onTurned = turnedAnswer): Promise<Answer> {
-    const began = this.#observers.size === 0 ? 0 : performance.now()
+  async #respond(incoming: Incoming, isServerClosing: boolean, onRefusal = refusalAnswer): Promise<HttpAnswer> {
+    const startedAt = this.#observers.size === 0 ? 0 : performance.now()
     let cors: Record<string, string> | undefined
-    let answer: Answer
+    let answer: HttpAnswer
     this.#running++
     try {
       const [path, query] = this.#admission.pathOf(incoming)
       cors = this.#admission.checkOrigin(incoming)
       if (isServerClosing && incoming.method !== 'OPTIONS') throw closingDown()
       answer = await this.#answer(incoming, path, query)
-      this.#tell(incoming, began, answer.problem)
+      this.#observe(incoming, startedAt, answer.problem)
     } catch (error) {
-      if (error instanceof Turned) {
-        this.#tell(incoming, began, String(error.response.status))
-        answer = await onTurned(error)
+      if (error instanceof IdentifyRefusal) {
+        this.#observe(incoming, startedAt, String(error.response.status))
+        answer = await onRefusal(error)
       } else {
         answer = problemAnswer(this.#problem(error), error instanceof Denied ? error.allow : undefined)
-        this.#tell(incoming, began, answer.problem)
+        this.#observe(incoming, startedAt, answer.problem)
       }
     } finally {
       this.#running--
@@ -227,28 +234,28 @@ export class OpenGateway implements ObservedGateway {
     if (this.#upgrades?.isReady === true) headers['troupe-feeds'] = 'websocket'
     return answer
   }
-  /** Tells those who observe the system, if there were any when it began. */
-  #tell({ method, target }: Incoming, began: number, problem: string | undefined): void {
-    if (began === 0 || method === 'OPTIONS') return
+  /** Reports a finished request to the system's observers. `startedAt` is 0 if there were none at its start. */
+  #observe({ method, target }: Incoming, startedAt: number, problem: string | undefined): void {
+    if (startedAt === 0 || method === 'OPTIONS') return
     const [name = ''] = target.slice(this['~base'].length + 1).split(/[/?]/, 1)
     const door = this.#doors.has(name) ? name : ''
-    if (name === ALL_FEEDS && method === 'GET') return // a client asks whether the gateway is there
-    if (door === '' && problem === undefined) return // a file, or a stream of feeds, which are counted by themselves
-    const answered = { door, ms: performance.now() - began, problem }
+    if (name === ALL_FEEDS && method === 'GET') return // a client's probe
+    if (door === '' && problem === undefined) return // a file, or a stream whose feeds are counted one by one
+    const answered = { door, ms: performance.now() - startedAt, problem }
     for (const listener of this.#observers) listener(answered)
   }
   #problem(error: unknown): Problem {
-    const problem = problemOf(error, (number, why) => {
+    const problem = problemOf(error, (number, cause) => {
       const text = `${number}: a call from outside has failed`
-      // an actor's fault is an event of its own already
-      if (why instanceof ActorFault) this.#log('error', `${text}: ${why.message}`, undefined)
-      else this.#log('error', text, why)
+      // an actor's fault has been emitted as an event already
+      if (cause instanceof ActorFault) this.#log('error', `${text}: ${cause.message}`, undefined)
+      else this.#log('error', text, cause)
     })
     try {
       toJson(problem.data)
       return problem
     } catch {
-      const { data: _, ...rest } = problem // a ref, say, stays inside
+      const { data: _, ...rest } = problem // data that cannot be encoded, such as a ref, is left out
       return rest
     }
   }
@@ -258,48 +265,48 @@ export class OpenGateway implements ObservedGateway {
   }
   #warn(error: unknown): void {
     const now = performance.now()
-    if (now - this.#warnedAt < 60_000) return // whoever has no valid token can do that as often as he likes
+    if (now - this.#warnedAt < 60_000) return // any caller with an invalid token could flood the log
     this.#warnedAt = now
     this.#log('warn', 'identify has thrown an error, so a caller was refused (reported once a minute)', error)
   }
 
-  async #answer(incoming: Incoming, path: string, query: string | undefined): Promise<Answer> {
+  async #answer(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
     if (incoming.method === 'OPTIONS') return { status: 204, headers: preflightHeaders(incoming) }
-    if (path.includes('.') && !path.includes('/')) return await this.#file(incoming, path, query)
-    const visit = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
-    const answer = await this.#visit(incoming, visit)
-    this.#feeds.track(answer, incoming, visit)
+    if (path.includes('.') && !path.includes('/')) return await this.#serveOwnPath(incoming, path, query)
+    const request = await this.#admission.admit(incoming, await this.#admission.identify(incoming))
+    const answer = await this.#dispatch(incoming, request)
+    this.#feeds.track(answer, incoming, request)
     return answer
   }
-  /** What the gateway serves besides its doors. */
-  async #file(incoming: Incoming, path: string, query: string | undefined): Promise<Answer> {
+  /** Serves the gateway's own paths: the feeds stream, the OpenAPI document and the client script. */
+  async #serveOwnPath(incoming: Incoming, path: string, query: string | undefined): Promise<HttpAnswer> {
     if (path === ALL_FEEDS) {
       if (incoming.method === 'POST') return await this.#feeds.multiplexed(incoming)
       await this.#admission.identify(incoming)
       return { status: 204, headers: { 'cache-control': 'no-store' } }
     }
     const headers = { 'cache-control': 'no-cache' }
-    if (path === OFFER)
-      return { status: 200, headers: { ...headers, 'content-type': 'application/json' }, body: this.#offered().text }
-    const script = path === CLIENT ? clientScript(new URLSearchParams(query).get('part') ?? undefined) : undefined
-    if (script === undefined) throw nothingHere()
+    if (path === OPENAPI_PATH)
+      return { status: 200, headers: { ...headers, 'content-type': 'application/json' }, body: this.#currentOpenapi().text }
+    const script = path === CLIENT_PATH ? clientScript(new URLSearchParams(query).get('part') ?? undefined) : undefined
+    if (script === undefined) throw notFound()
     return { status: 200, headers: { ...headers, 'content-type': 'text/javascript' }, body: script }
   }
-  #visit(incoming: Incoming, visit: Visit): Answer | Promise<Answer> {
+  #dispatch(incoming: Incoming, request: AuthorizedRequest): HttpAnswer | Promise<HttpAnswer> {
     const { method } = incoming
-    const { shown } = visit
+    const { handler } = request
     const isGet = method === 'GET' || method === 'HEAD'
-    if (isGet ? shown?.isRead === false : method !== 'POST' || shown === undefined) {
-      const allow = shown === undefined ? 'GET, HEAD' : shown.isRead ? 'GET, HEAD, POST' : 'POST'
-      throw new Denied(405, 'method-not-allowed', `use ${shown === undefined ? 'GET' : 'POST'} here`, { allow })
+    if (isGet ? handler?.isRead === false : method !== 'POST' || handler === undefined) {
+      const allow = handler === undefined ? 'GET, HEAD' : handler.isRead ? 'GET, HEAD, POST' : 'POST'
+      throw new Denied(405, 'method-not-allowed', `use ${handler === undefined ? 'GET' : 'POST'} here`, { allow })
     }
-    const isFeed = isGet && (shown === undefined || incoming.header('accept')?.includes('text/event-stream') === true)
-    if (!isFeed) return this.#calls.answer(incoming, visit)
-    return method === 'HEAD' ? { status: 200, headers: { ...STREAM } } : this.#feeds.single(incoming, visit)
+    const isFeed = isGet && (handler === undefined || incoming.header('accept')?.includes('text/event-stream') === true)
+    if (!isFeed) return this.#calls.answer(incoming, request)
+    return method === 'HEAD' ? { status: 200, headers: { ...STREAM_HEADERS } } : this.#feeds.single(incoming, request)
   }
 
   get waiting(): number {
-    return this.#counts.waiting
+    return this.#limiter.waiting
   }
   get followed(): readonly string[] {
     return this.#feeds.followed
@@ -315,7 +322,7 @@ export class OpenGateway implements ObservedGateway {
     this.#feeds.dismiss(caller => caller['~identity'] === kind['~kind'] && test(caller.who as Who))
   }
 
-  /** Takes calls, also where it has been closed before. */
+  /** Starts to accept calls, also after `close`. */
   open(): void {
     this.#admission.isClosing = false
   }
@@ -333,8 +340,8 @@ export class OpenGateway implements ObservedGateway {
   }
 }
 
-/** The Response with which the program's `identify` has refused a caller. */
-async function turnedAnswer({ response }: Turned): Promise<Answer> {
+/** Converts the Response with which the application's `identify` has refused a caller. */
+async function refusalAnswer({ response }: IdentifyRefusal): Promise<HttpAnswer> {
   const { 'set-cookie': _, ...headers } = Object.fromEntries(response.headers)
   const body = response.body === null ? undefined : await response.bytes()
   return { status: response.status, headers, cookies: response.headers.getSetCookie(), body }

@@ -1,15 +1,15 @@
-// Calls that come again under their Idempotency-Key: they do not run again, and get the first answer.
+// Deduplicates calls by Idempotency-Key: a retry does not run again, and gets the first response. An entry is kept for
+// 5 minutes. If the responses are too many or too large, some are dropped, and only their keys are kept.
 //
-//   running ─▶ answered ─ 5 minutes ─▶ forgotten
-//                 └─ too many answers, or too large: the answer is dropped, and only the key stays known
-//
-// Invariants: a key belongs to one caller, one handler and one body. A call that has not run is forgotten, so that it
-// can be made again. No key is forgotten early: when no more keys fit, new ones are refused. A repeat that is not known
-// here may have run at another gateway, or before a restart, so it is in doubt. Only replicated actors know more
-// (keys.ts).
+// Invariants:
+// - A key belongs to one caller, one handler and one body.
+// - A call that has not run is forgotten, so that it can be retried.
+// - No key is forgotten early. When no more keys fit, new ones are refused.
+// - A retry that is unknown here may have run at another gateway, or before a restart, so it is in doubt. Only
+//   replicated actors can resolve that (keys.ts).
 import { RecentKeys } from '../hosting/recent-keys.ts'
-import { type Answer, isStream } from './answer.ts'
-import type { Input } from './arguments.ts'
+import { type HttpAnswer, isStream } from './answer.ts'
+import type { CallInput } from './arguments.ts'
 import { Denied } from './problem.ts'
 
 const KEY_TTL_MS = 300_000
@@ -21,11 +21,11 @@ const MAX_ANSWER_BYTES = 32 * 2 ** 20
 /** When the bytes run out, answers above this size are dropped first. All the small ones always fit. */
 const SMALL_ANSWER_BYTES = 2_048
 
-/** A UUID, 128 bits in hex, or what the client makes. */
+/** Matches a UUID, 128 bits in hex, or a key from Troupe's client. */
 const RANDOM_KEY = /^"?([\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}|(?=.{24})\d{1,10}(-\d{1,10}){3})"?$/i
 /**
- * Nobody can guess a random key, so it stands for its anonymous caller, whose address may change between two tries.
- * Any other key of an anonymous caller counts only together with the address.
+ * Returns true if the key looks unguessable. Such a key identifies its anonymous caller, whose address may change
+ * between attempts. Any other key of an anonymous caller counts only together with the address.
  */
 export const isRandomKey = (key: string): boolean => RANDOM_KEY.test(key)
 
@@ -33,32 +33,32 @@ export const isRandomKey = (key: string): boolean => RANDOM_KEY.test(key)
 export interface KeyedCall {
   /** A hash of the caller, the handler and the key. */
   readonly id: string
-  readonly input: Input
-  /** The caller says that it has sent the call before. */
+  readonly input: CallInput
+  /** True if the caller has marked the call as a retry. */
   readonly isRepeat: boolean
-  /** `run` does no harm if the call may have run before. */
+  /** True if `run` is safe even if the call may have run before. */
   readonly isSafe: boolean
-  /** Does not reject: a failure is an answer, too. */
-  run(mayHaveRun: boolean): Promise<Outcome>
+  /** Runs the call. Never rejects: a failure becomes a response, too. */
+  run(mayHaveRun: boolean): Promise<CallOutcome>
 }
-export interface Outcome {
-  readonly answer: Answer
-  /** If not, a repeat tries again. */
+export interface CallOutcome {
+  readonly answer: HttpAnswer
+  /** True if retries get this response. If false, a retry runs the call again. */
   readonly isFinal: boolean
 }
 
 interface Entry {
   readonly at: number
-  /** Of the body. Undefined while a file arrives, and if it has not arrived completely. */
+  /** The hash of the body. Undefined while a file arrives, and if it has not arrived completely. */
   readonly digest: { readonly value: string | undefined }
-  readonly outcome: Promise<Outcome>
+  readonly outcome: Promise<CallOutcome>
   bytes: number
 }
 
 export class Idempotency {
   readonly #maxKeys: number
   readonly #now: () => number
-  /** The oldest first. */
+  /** The running and answered calls by id, the oldest first. */
   readonly #entries = new Map<string, Entry>()
   /** The ids of the entries with large answers. */
   readonly #large = new Set<string>()
@@ -72,8 +72,8 @@ export class Idempotency {
     this.#now = now
   }
 
-  /** Rejects with Denied. */
-  async once(call: KeyedCall): Promise<Answer> {
+  /** Runs the call, or replays the response to its first attempt. Rejects with Denied. */
+  async once(call: KeyedCall): Promise<HttpAnswer> {
     const now = this.#now()
     this.#expire(now)
     const known = this.#entries.get(call.id)
@@ -87,7 +87,7 @@ export class Idempotency {
     return await this.#run(call, wasDropped, now)
   }
 
-  async #replay(call: KeyedCall, known: Entry): Promise<Answer> {
+  async #replay(call: KeyedCall, known: Entry): Promise<HttpAnswer> {
     const { digest } = call.input
     const checkBody = (): void => {
       const first = known.digest.value
@@ -104,19 +104,19 @@ export class Idempotency {
     return copyOf(answer)
   }
 
-  async #run(call: KeyedCall, mayHaveRun: boolean, now: number): Promise<Answer> {
+  async #run(call: KeyedCall, mayHaveRun: boolean, now: number): Promise<HttpAnswer> {
     const { id } = call
     const entry: Entry = { at: now, digest: call.input.digest, outcome: call.run(mayHaveRun), bytes: 0 }
     this.#entries.set(id, entry)
     this.#trim()
     const { answer, isFinal } = await entry.outcome
     if (this.#entries.get(id) === entry) {
-      if (isFinal) this.#weigh(id, entry, answer)
+      if (isFinal) this.#recordSize(id, entry, answer)
       else this.#remove(id)
     }
     return copyOf(answer)
   }
-  #weigh(id: string, entry: Entry, { body }: Answer): void {
+  #recordSize(id: string, entry: Entry, { body }: HttpAnswer): void {
     if (body === undefined || isStream(body)) return
     entry.bytes = body.length
     this.#bytes += entry.bytes
@@ -152,8 +152,8 @@ export class Idempotency {
   }
 }
 
-/** The gateway adds the headers of each request to its answer. */
-const copyOf = (answer: Answer): Answer => ({ ...answer, headers: { ...answer.headers } })
+/** Copies a cached response, because the gateway adds headers to it for each request. */
+const copyOf = (answer: HttpAnswer): HttpAnswer => ({ ...answer, headers: { ...answer.headers } })
 
 export const inDoubt = (): Denied =>
   new Denied(503, 'in-doubt', 'this call is a repeat, and it is not known here what became of the first one', {

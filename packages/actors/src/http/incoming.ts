@@ -1,115 +1,115 @@
-// A request as the gateway sees it, whoever has taken it: Node.js' own server, a framework that has a Request, or a
-// WebSocket.
+// One interface for a request, whether it comes from node:http, from a framework as a Request, or over a WebSocket.
 //
-// Invariants: nothing is made that nobody asks for: a Request is, only for `identify`, and has no body. The body is
-// read by the gateway alone, piece by piece, so that its limit holds whatever the length says.
+// Invariants:
+// - Objects are created only on demand. The gateway builds a Request only for `identify`, and without a body.
+// - Only the gateway reads the body, chunk by chunk, so its limit holds whatever length the request declares.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest } from 'node:http2'
 import { Readable } from 'node:stream'
-import { consumed, gathered, parsedBodyOf, tooLarge, wholeOf } from './body.ts'
+import { consumedError, readBody, parsedBodyOf, tooLarge, readNodeBody } from './body.ts'
 import { Denied } from './problem.ts'
 
 export interface Incoming {
   readonly method: string
-  /** Path and query. */
+  /** The path and the query of the URL. */
   readonly target: string
-  /** Of the caller, where it is known: it may be a proxy's. */
+  /** The address of the peer, if it is known. The peer may be a proxy. */
   readonly address: string | undefined
-  /** Whether the client of this process calls, without a network. */
+  /** True if a client in this process calls, without a network. */
   readonly isLocal?: boolean | undefined
-  /** It has come by a WebSocket or NATS, where JSON is always the arguments, and never a file. */
+  /** True if the request came over a WebSocket or NATS. There, JSON is always the arguments, and never a file. */
   readonly isMessage?: boolean
-  /** Set once `identify` has returned: a hash of who calls, by which a client notices a login. */
+  /** A hash of the caller's identity, by which a client notices a login. Set once `identify` has returned. */
   callerTag?: string
-  /** In pieces. Throws if other code has read it. */
+  /** The body in chunks. Throws if other code has read it. */
   readonly body: AsyncIterable<Uint8Array> | undefined
-  /** The whole body. Rejects with Denied where it has more than `most` bytes, breaks off, or does not go on. */
-  read(most: number): Promise<Buffer>
-  /** By its name in lower case. */
+  /** Reads the whole body. Rejects with Denied if it exceeds `maxBytes`, is cut off, or stalls. */
+  read(maxBytes: number): Promise<Buffer>
+  /** Returns the value of a header. `name` must be in lower case. */
   header(name: string): string | undefined
-  /** Aborted when the caller has gone. */
+  /** Returns a signal that is aborted when the caller disconnects. */
   signal(): AbortSignal
-  /** For `identify`. Throws Denied if no Request can have this host, method or header. */
+  /** Builds a Request without a body, for `identify`. Throws Denied if the host, the method or a header is invalid. */
   request(): Request
 }
 
-/** Where requests are sent to that do not say it. */
-const NOWHERE = 'localhost'
+/** The host of a request that has no `Host` header. */
+const DEFAULT_HOST = 'localhost'
 
 /** A request line may name the whole URL (RFC 9112). */
 const ABSOLUTE_FORM = /^https?:\/\/[^/?#]*\/?/i
-/** With one of these, a `Host` header would change the path of the URL. */
+/** A `Host` header that matches this would change the path of the URL. */
 const NOT_IN_HOST = /[/\\?#@]|^$/
 
-/** Without it, a Request takes no stream as body. */
+/** A Request needs this option to accept a stream as body. */
 const STREAMED = { duplex: 'half' } as const
 
 export class NodeIncoming implements Incoming {
-  readonly #from: IncomingMessage
-  readonly #to: ServerResponse | undefined
+  readonly #request: IncomingMessage
+  readonly #response: ServerResponse | undefined
   readonly method: string
   readonly target: string
 
   constructor(from: IncomingMessage, to?: ServerResponse) {
-    this.#from = from
-    this.#to = to
+    this.#request = from
+    this.#response = to
     this.method = from.method ?? 'GET'
-    // Express takes away the path that it is mounted at, and keeps it there
+    // Express strips its mount path from `url`, and keeps the full URL in `originalUrl`
     const url = (from as { originalUrl?: string }).originalUrl ?? from.url ?? '/'
     this.target = url.startsWith('/') ? url : `/${url.replace(ABSOLUTE_FORM, '')}`
   }
   get address(): string | undefined {
-    return this.#from.socket.remoteAddress
+    return this.#request.socket.remoteAddress
   }
-  /** Whoever leaves it early leaves the rest to be thrown away, and the connection as it is. */
+  /** The body in chunks. Leaving the loop early keeps the connection open, and the rest is discarded later. */
   get body(): AsyncIterable<Uint8Array> {
-    if (this.#wasRead) return once(parsedBodyOf(this.#from))
-    return { [Symbol.asyncIterator]: () => this.#from.iterator({ destroyOnReturn: false }) }
+    if (this.#wasRead) return once(parsedBodyOf(this.#request))
+    return { [Symbol.asyncIterator]: () => this.#request.iterator({ destroyOnReturn: false }) }
   }
-  read(most: number): Promise<Buffer> {
-    return this.#wasRead ? this.#readParsed(most) : wholeOf(this.#from, most)
+  read(maxBytes: number): Promise<Buffer> {
+    return this.#wasRead ? this.#readParsed(maxBytes) : readNodeBody(this.#request, maxBytes)
   }
   get #wasRead(): boolean {
-    return this.#from.readableDidRead || this.#from.readableEnded
+    return this.#request.readableDidRead || this.#request.readableEnded
   }
   async #readParsed(maxBytes: number): Promise<Buffer> {
-    const body = parsedBodyOf(this.#from)
+    const body = parsedBodyOf(this.#request)
     if (body.length > maxBytes) throw tooLarge(maxBytes)
     return body
   }
   header(name: string): string | undefined {
-    const value = this.#from.headers[name]
-    if (name === 'host') return (value as string | undefined) ?? (this.#from as unknown as Http2ServerRequest).authority
+    const value = this.#request.headers[name]
+    if (name === 'host') return (value as string | undefined) ?? (this.#request as unknown as Http2ServerRequest).authority
     return Array.isArray(value) ? value.join(', ') : value
   }
   signal(): AbortSignal {
-    const gone = new AbortController()
-    const to = this.#to
-    if (to?.destroyed === true) gone.abort()
-    else to?.once('close', () => to.writableFinished || gone.abort())
-    return gone.signal
+    const disconnected = new AbortController()
+    const to = this.#response
+    if (to?.destroyed === true) disconnected.abort()
+    else to?.once('close', () => to.writableFinished || disconnected.abort())
+    return disconnected.signal
   }
   request(): Request {
-    return this.#made({})
+    return this.#buildRequest({})
   }
-  /** With its body, for whoever takes the request from here on. */
-  whole(): Request {
-    const has = this.method !== 'GET' && this.method !== 'HEAD'
-    return this.#made(has ? { body: Readable.toWeb(this.#from) as ReadableStream, ...STREAMED } : {})
+  /** Builds a Request with the body, to pass to another handler. */
+  requestWithBody(): Request {
+    const hasBody = this.method !== 'GET' && this.method !== 'HEAD'
+    return this.#buildRequest(hasBody ? { body: Readable.toWeb(this.#request) as ReadableStream, ...STREAMED } : {})
   }
-  #made(more: RequestInit): Request {
-    const scheme = 'encrypted' in this.#from.socket ? 'https' : 'http'
-    const host = this.header('host') ?? NOWHERE
+  #buildRequest(more: RequestInit): Request {
+    const scheme = 'encrypted' in this.#request.socket ? 'https' : 'http'
+    const host = this.header('host') ?? DEFAULT_HOST
     if (NOT_IN_HOST.test(host)) throw new Denied(400, 'bad-request', 'the Host header is not valid')
-    const headers = Object.entries(this.#from.headers).flatMap(([name, value = []]) =>
-      name.startsWith(':') ? [] : [value].flat().map((one): [string, string] => [name, one]),
+    const headers = Object.entries(this.#request.headers).flatMap(([name, value = []]) =>
+      name.startsWith(':') ? [] : [value].flat().map((item): [string, string] => [name, item]),
     )
     const init = { method: this.method, headers, signal: this.signal(), ...more }
     return requestOf(`${scheme}://${host}${this.target}`, init)
   }
 }
 
-/** Throws Denied. */
+/** Creates a Request. Throws Denied if the URL, the method or a header is invalid. */
 export function requestOf(url: string, init: RequestInit): Request {
   try {
     return new Request(url, init)
@@ -124,7 +124,7 @@ export class WebIncoming implements Incoming {
   readonly target: string
   readonly address: string | undefined
   readonly isLocal: boolean
-  /** Whether the gateway has begun to read the body, and has not reached its end. */
+  /** True if the gateway has started to read the body, and has not reached its end. */
   isPartlyRead = false
 
   /** `context` is what the framework passes beside the request. */
@@ -137,7 +137,7 @@ export class WebIncoming implements Incoming {
     this.isLocal = (context as FrameworkContext | undefined)?.isLocal === true
   }
   get body(): AsyncIterable<Uint8Array> | undefined {
-    if (this.#request.bodyUsed) throw consumed()
+    if (this.#request.bodyUsed) throw consumedError()
     const { body } = this.#request
     return body === null ? undefined : this.#tracked(body as AsyncIterable<Uint8Array>)
   }
@@ -146,8 +146,8 @@ export class WebIncoming implements Incoming {
     yield* body
     this.isPartlyRead = false
   }
-  read(most: number): Promise<Buffer> {
-    return gathered(this.body, most)
+  read(maxBytes: number): Promise<Buffer> {
+    return readBody(this.body, maxBytes)
   }
   header(name: string): string | undefined {
     if (name === 'host') return this.#request.headers.get('host') ?? new URL(this.#request.url).host
@@ -156,7 +156,7 @@ export class WebIncoming implements Incoming {
   signal(): AbortSignal {
     return this.#request.signal
   }
-  /** Without its body, which whoever looks at it must not take away. */
+  /** Returns a copy without the body, so that `identify` cannot consume it. */
   request(): Request {
     const { url, method, headers } = this.#request
     return new Request(url, { method, headers })
@@ -173,16 +173,16 @@ interface FrameworkContext extends BunServer {
   readonly server?: BunServer
   readonly isLocal?: boolean
 }
-/** The request of Node.js behind a Request, if the framework passes it on. */
+/** Returns the node:http request behind a Request, if the framework passes it on. */
 export const nodeRequestIn = (context: unknown): IncomingMessage | undefined =>
   (context as FrameworkContext | undefined)?.incoming
 function peerAddress(request: Request, context: unknown): string | undefined {
-  const given = Object(context) as FrameworkContext
-  const { incoming, remoteAddr, server = given } = given
+  const framework = Object(context) as FrameworkContext
+  const { incoming, remoteAddr, server = framework } = framework
   return incoming?.socket?.remoteAddress ?? remoteAddr?.hostname ?? server.requestIP?.(request)?.address
 }
 
-/** One of several that a request, or a WebSocket, carries: with the headers of that, and some of its own. */
+/** One of several requests that an HTTP request or a WebSocket carries. Its headers override those of the carrier. */
 export class InnerIncoming implements Incoming {
   readonly isMessage = true
   readonly #outer: Incoming
@@ -212,8 +212,8 @@ export class InnerIncoming implements Incoming {
   get isLocal(): boolean | undefined {
     return this.#outer.isLocal
   }
-  read(most: number): Promise<Buffer> {
-    return gathered(this.body, most)
+  read(maxBytes: number): Promise<Buffer> {
+    return readBody(this.body, maxBytes)
   }
   header(name: string): string | undefined {
     return this.#headers[name] ?? this.#outer.header(name)

@@ -1,8 +1,9 @@
 // The JSON Schemas of an OpenAPI document.
 //
-// Invariants: they come out of the schemas themselves (Standard JSON Schema: zod, arktype), or out of their maker's own
-// package (valibot). What has none is any value. Each `$ref` leads into `components.schemas`, because in a document `#`
-// is the document, and not the schema that was put into it.
+// Invariants:
+// - A JSON Schema comes from the validator itself (Standard JSON Schema: zod, arktype), or from its vendor's converter
+//   (valibot). A validator without either is described as any value.
+// - Each `$ref` points into `components.schemas`, because `#` means the whole document, not the embedded schema.
 import { createRequire } from 'node:module'
 import type { Schema } from '../api/takes.ts'
 
@@ -12,10 +13,10 @@ type Side = 'input' | 'output'
 const COMPONENTS = '#/components/schemas/'
 
 export class JsonSchemas {
-  /** Named and recursive schemas. */
+  /** The named and the recursive schemas, by their names in `components.schemas`. */
   readonly components = new Map<string, unknown>()
 
-  /** `name` is for a schema that refers to itself. */
+  /** Converts a validator into a JSON Schema. `name` is its component name if it refers to itself. */
   of(schema: Schema | undefined, side: Side, name: string): Json {
     const { $schema: _, $defs = {}, ...root } = convert(schema, side)
     const parts = new Map(Object.entries($defs as Json).map(([id, part]) => [`#/$defs/${id}`, { id, part }]))
@@ -38,7 +39,7 @@ export class JsonSchemas {
     return this.components.has(id) && JSON.stringify(this.components.get(id)) !== JSON.stringify(part)
   }
 
-  /** Whether no array fits the schema. If that is not plain to see, one may. */
+  /** Returns true if no array can match the schema. Returns false if that is not obvious. */
   excludesArrays(schema: Json, followed: readonly unknown[] = []): boolean {
     const {
       type,
@@ -66,14 +67,14 @@ function withRefs(value: unknown, resolve: (ref: string) => string): unknown {
   ])
   return Object.fromEntries(entries)
 }
-/** A JSON pointer as plain text. */
+/** Removes the percent-encoding and the `~` escapes of a JSON pointer. */
 const unescaped = (ref: string): string =>
   ref
     .replaceAll(/(%[\da-f]{2})+/gi, text => Buffer.from(text.replaceAll('%', ''), 'hex').toString())
     .replaceAll('~1', '/')
     .replaceAll('~0', '~')
 
-/** The forms that README.md gives to values which JSON does not have. */
+/** Builds the schema of a tagged value, such as `{"$date": …}`. README.md lists the tags. */
 const tagged = (tag: string, value: Json): Json => ({ type: 'object', properties: { [tag]: value }, required: [tag] })
 const TAGGED: Readonly<Record<string, Json>> = {
   date: tagged('$date', { type: 'string', format: 'date-time' }),
@@ -82,7 +83,7 @@ const TAGGED: Readonly<Record<string, Json>> = {
   set: tagged('$set', { type: 'array' }),
 }
 
-/** What zod passes to `override`. */
+/** The argument that zod passes to `override`. */
 interface ZodPart {
   readonly zodSchema: { readonly _zod: { readonly def: { readonly type: string; readonly coerce?: boolean } } }
   readonly jsonSchema: object
@@ -103,7 +104,7 @@ function convert(schema: Schema | undefined, side: Side): Json {
   const standard = schema?.['~standard'] as
     | { readonly vendor: string; readonly jsonSchema?: Record<string, (options: object) => Json> }
     | undefined
-  // what cannot be described becomes "anything", and is no error
+  // a type that cannot be described becomes "any" instead of an error
   const libraryOptions = standard?.vendor === 'zod' ? ZOD_OPTIONS : { unrepresentable: 'any' }
   try {
     const converted = standard?.jsonSchema?.[side]?.({ target: 'draft-2020-12', libraryOptions })

@@ -1,7 +1,9 @@
-// How much callers may ask for: a rate for each of them, and how much may wait for all.
+// Enforces the limits of a gateway: rates for each caller, and totals for all callers.
 //
-// Invariants: nobody is counted who has not called for a minute. A caller is known by who it is, else by its address.
-// Callers of whom neither is known share one allowance of new keys, and else only the limits for all count.
+// Invariants:
+// - A caller without feeds is forgotten after a minute without calls.
+// - A caller is counted by its identity, or else by its address.
+// - Callers with neither share one allowance of new keys. Otherwise only the totals apply to them.
 import { hash } from 'node:crypto'
 import { Denied } from './problem.ts'
 
@@ -12,13 +14,13 @@ export interface Limits {
    * @default 1 MiB
    */
   body?: number
-  /** Calls a second of one caller; twice as many may come at once. @default 100 */
+  /** Calls per second of one caller. A burst may be twice as large. @default 100 */
   rate?: number
-  /** Keys that one caller may name in a minute, as each can bring an actor to life. @default 300 */
+  /** Keys that one caller may name in a minute, as each can start an actor. @default 300 */
   keys?: number
   /**
    * Actors in one group, beyond which callers cannot start more: a key without an actor gets the status 503. No actor
-   * is ended for it.
+   * is stopped to make room.
    * @default 100,000
    */
   actors?: number
@@ -42,25 +44,25 @@ const DEFAULTS: Required<Limits> = {
   idempotencyKeys: 5_000_000,
 }
 
-interface Caller {
-  /** Calls that it may make at once. */
-  left: number
-  /** ms, when that was last counted. */
-  at: number
+interface CallerUsage {
+  /** The caller's token bucket: how many calls it may make right now. */
+  tokens: number
+  /** When the bucket was last refilled, by `performance.now()`. */
+  refilledAt: number
   keys: Set<string> | undefined
-  /** ms, since when the keys count. */
-  since: number
+  /** When the current minute for `keys` started, by `performance.now()`. */
+  keysSince: number
   feeds: number
 }
-const MINUTE = 60_000
-/** Nobody needs as many; whoever makes up callers fills no more than this. */
-const MOST = 100_000
+const MINUTE_MS = 60_000
+/** Bounds the memory that an attacker can fill with invented callers. */
+const MAX_CALLERS = 100_000
 
-export class Counts {
+export class Limiter {
   readonly limits: Required<Limits>
-  readonly #callers = new Map<string, Caller>()
-  readonly #unknown: Caller = { left: 0, at: 0, keys: undefined, since: 0, feeds: 0 }
-  /** Calls that wait for their reply. */
+  readonly #callers = new Map<string, CallerUsage>()
+  readonly #unknown: CallerUsage = { tokens: 0, refilledAt: 0, keys: undefined, keysSince: 0, feeds: 0 }
+  /** The number of calls that wait for their reply. */
   waiting = 0
   #feeds = 0
   #streams = 0
@@ -71,47 +73,47 @@ export class Counts {
     this.limits = { ...DEFAULTS, ...limits }
   }
 
-  /** Throws Denied where a caller asks for too much. */
-  call(who: string | undefined, key: string | undefined): void {
+  /** Counts a call, and the key that it names. Throws Denied if a limit is exceeded. */
+  countCall(callerKey: string | undefined, key: string | undefined): void {
     const { rate, waiting } = this.limits
     if (this.waiting >= waiting)
       throw new Denied(503, 'too-many-calls', `${waiting} calls wait for their reply already`, { retryAfter: 1 })
-    if (who === undefined || (rate === Infinity && key === undefined)) return
+    if (callerKey === undefined || (rate === Infinity && key === undefined)) return
     const now = performance.now()
-    const caller = this.#of(who, now)
-    caller.left = Math.min(2 * rate, caller.left + ((now - caller.at) / 1_000) * rate)
-    caller.at = now
-    if (caller.left < 1) throw tooMany(`${rate} calls a second are the limit`, Math.ceil(1 / rate))
-    caller.left--
+    const caller = this.#usageOf(callerKey, now)
+    caller.tokens = Math.min(2 * rate, caller.tokens + ((now - caller.refilledAt) / 1_000) * rate)
+    caller.refilledAt = now
+    if (caller.tokens < 1) throw tooMany(`${rate} calls a second are the limit`, Math.ceil(1 / rate))
+    caller.tokens--
     if (key !== undefined) this.#countKey(caller, key, now)
   }
-  /** A caller without identity or address names a key that may start an actor. Throws Denied. */
+  /** Counts a key that may start an actor, for a caller without identity or address. Throws Denied over the limit. */
   newKeyOfUnknownCaller(key: string): void {
     this.#countKey(this.#unknown, key, performance.now())
   }
-  #countKey(caller: Caller, named: string, now: number): void {
+  #countKey(caller: CallerUsage, named: string, now: number): void {
     const { keys } = this.limits
     const key = shortKey(named)
-    if (caller.keys === undefined || now - caller.since > MINUTE) {
+    if (caller.keys === undefined || now - caller.keysSince > MINUTE_MS) {
       caller.keys = new Set()
-      caller.since = now
+      caller.keysSince = now
     }
     if (caller.keys.has(key)) return
     if (caller.keys.size >= keys)
-      throw tooMany(`${keys} keys a minute are the limit`, Math.ceil((caller.since + MINUTE - now) / 1_000))
+      throw tooMany(`${keys} keys a minute are the limit`, Math.ceil((caller.keysSince + MINUTE_MS - now) / 1_000))
     caller.keys.add(key)
   }
-  /** A call waits, until what this gives is called. */
-  waits(): () => void {
+  /** Counts a call as waiting until the returned function is called. */
+  countWaiting(): () => void {
     this.waiting++
     return () => void this.waiting--
   }
 
-  /** Somebody follows, until what this gives is called. Throws Denied. */
-  follows(who: string | undefined): () => void {
+  /** Counts an open feed until the returned function is called. Throws Denied over a limit. */
+  countFeed(callerKey: string | undefined): () => void {
     const [each, all] = this.limits.feeds
     if (this.#feeds >= all) throw new Denied(503, 'too-many-feeds', `${all} feeds are open already`, { retryAfter: 5 })
-    const caller = who === undefined ? undefined : this.#of(who, performance.now())
+    const caller = callerKey === undefined ? undefined : this.#usageOf(callerKey, performance.now())
     if (caller !== undefined && caller.feeds >= each) throw tooMany(`${each} feeds are the limit`, 5)
     this.#feeds++
     if (caller !== undefined) caller.feeds++
@@ -122,38 +124,38 @@ export class Counts {
   }
 
   /** Counts a streamed reply until the returned function is called. Its handler has run already. Throws Denied. */
-  streams(who: string | undefined): () => void {
+  countStream(callerKey: string | undefined): () => void {
     const [each, all] = this.limits.streams
     const byCaller = this.#streamsByCaller
     const more = { retryAfter: 5, ran: 'yes' } as const
     if (this.#streams >= all) throw new Denied(503, 'too-many-streams', `${all} streams are open already`, more)
-    if (who !== undefined && (byCaller.get(who) ?? 0) >= each)
+    if (callerKey !== undefined && (byCaller.get(callerKey) ?? 0) >= each)
       throw new Denied(429, 'too-many-requests', `${each} streams are the limit`, more)
     const change = (by: number): void => {
-      const count = (byCaller.get(who) ?? 0) + by
+      const count = (byCaller.get(callerKey) ?? 0) + by
       this.#streams += by
-      if (count === 0) byCaller.delete(who)
-      else byCaller.set(who, count)
+      if (count === 0) byCaller.delete(callerKey)
+      else byCaller.set(callerKey, count)
     }
     change(1)
     return () => change(-1)
   }
 
-  #of(who: string, now: number): Caller {
-    if (now - this.#sweptAt > MINUTE || this.#callers.size >= MOST) this.#sweep(now)
-    let caller = this.#callers.get(who)
+  #usageOf(callerKey: string, now: number): CallerUsage {
+    if (now - this.#sweptAt > MINUTE_MS || this.#callers.size >= MAX_CALLERS) this.#sweep(now)
+    let caller = this.#callers.get(callerKey)
     if (caller === undefined) {
-      caller = { left: 2 * this.limits.rate, at: now, keys: undefined, since: 0, feeds: 0 }
-      this.#callers.set(who, caller)
+      caller = { tokens: 2 * this.limits.rate, refilledAt: now, keys: undefined, keysSince: 0, feeds: 0 }
+      this.#callers.set(callerKey, caller)
     }
     return caller
   }
   #sweep(now: number): void {
     this.#sweptAt = now
-    // a full table makes room for many, or each new caller would cost a sweep
-    const keep = this.#callers.size >= MOST ? 0.9 * MOST : MOST
-    for (const [who, { at, feeds }] of this.#callers) {
-      if (feeds === 0 && (now - at > MINUTE || this.#callers.size > keep)) this.#callers.delete(who)
+    // a full table evicts a tenth of its entries, or each new caller would cost a sweep
+    const keep = this.#callers.size >= MAX_CALLERS ? 0.9 * MAX_CALLERS : MAX_CALLERS
+    for (const [callerKey, { refilledAt: at, feeds }] of this.#callers) {
+      if (feeds === 0 && (now - at > MINUTE_MS || this.#callers.size > keep)) this.#callers.delete(callerKey)
     }
   }
 }
@@ -161,6 +163,6 @@ const tooMany = (detail: string, retryAfter: number): Denied =>
   new Denied(429, 'too-many-requests', detail, { retryAfter })
 
 const MAX_PLAIN_KEY_LENGTH = 64
-/** What is remembered of a key. */
+/** Returns the key, or its hash if it is long, so that remembering it takes bounded memory. */
 export const shortKey = (key: string): string =>
   key.length > MAX_PLAIN_KEY_LENGTH ? hash('sha256', key, 'base64url') : key

@@ -1,38 +1,38 @@
-// The live answers of one actor at one gateway.
+// The live answers of one actor at one gateway. A live answer is the reply of a read, sent again when it changes.
 //
 // Invariants:
-// - The actor is armed before each question, and a change that is reported while a question is open causes another one.
-//   So the last answer is never older than the last change.
-// - Callers share an answer unless its handler has looked at who calls.
-// - Each answer is asked for by itself, at most once in MIN_INTERVAL_MS, so a slow read does not delay the others.
+// - A change notice is requested before each read, and a notice that arrives during a read causes another read. So the
+//   last answer is never older than the last change.
+// - Callers share an answer unless its handler has accessed the caller's identity.
+// - Each answer is refreshed by itself, at most once in MIN_INTERVAL_MS, so a slow read does not delay the others.
 import { toJson } from '../client/value.ts'
 import { ANYBODY, hasLooked, type Identity } from '../core/actors/caller.ts'
-import type { Message } from './outlet.ts'
+import type { FeedMessage } from './event-sink.ts'
 
 const MIN_INTERVAL_MS = 50
 
 /** Sends a message of one feed to its caller. */
-export type Send = (message: Message) => void
-/** Asks for a live answer in somebody's name, and returns it as JSON. */
-export type Ask = (caller: Identity | undefined) => Promise<string>
+export type SendMessage = (message: FeedMessage) => void
+/** Calls a read on behalf of a caller, and returns the reply as JSON. */
+export type ReadAsCaller = (caller: Identity | undefined) => Promise<string>
 /** Starts a feed that has been prepared, and returns the function that stops it. */
-export type Start = (send: Send) => () => void
+export type StartFeed = (send: SendMessage) => () => void
 
-interface Live {
+interface LiveAnswer {
   readonly key: string
   readonly ask: () => Promise<string>
-  readonly subscribers: Set<Send>
+  readonly subscribers: Set<SendMessage>
   answer: string
-  /** The number of changes that had been reported when the answer was asked for. */
+  /** The number of changes that had been reported when the read for this answer started. */
   version: number
   askedAt: number
-  /** Set from when a question is planned until it is answered. */
+  /** The refresh timer. It stays set from when a read is scheduled until the read has replied. */
   timer: NodeJS.Timeout | undefined
 }
 
 export class LiveAnswers {
-  /** Only those that have subscribers. */
-  readonly #all = new Map<string, Live>()
+  /** The live answers that have subscribers, by key. */
+  readonly #all = new Map<string, LiveAnswer>()
   readonly #arm: () => void
   readonly #problem: (error: unknown) => string
   #version = 0
@@ -43,49 +43,50 @@ export class LiveAnswers {
     this.#problem = problem
   }
 
-  /** Gets the first answer to a question. Rejects with the error of the read. */
-  async prepare(question: string, ask: Ask, who: Identity | undefined): Promise<Start> {
+  /** Gets the first answer of a read, and returns the function that starts its feed. Rejects with the read's error. */
+  async prepare(question: string, ask: ReadAsCaller, who: Identity | undefined): Promise<StartFeed> {
     const personal = `${question} ${who === undefined ? '' : toJson(who)}`
     const live =
       this.#all.get(question) ??
       this.#all.get(personal) ??
-      (await this.#first(question, () => ask(ANYBODY)).catch((error: unknown) => {
+      (await this.#firstAnswer(question, () => ask(ANYBODY)).catch((error: unknown) => {
         if (!hasLooked(error)) throw error
-        return this.#first(personal, () => ask(who))
+        return this.#firstAnswer(personal, () => ask(who))
       }))
     return send => this.#subscribe(live, send)
   }
-  async #first(key: string, ask: () => Promise<string>): Promise<Live> {
+  async #firstAnswer(key: string, ask: () => Promise<string>): Promise<LiveAnswer> {
     const version = this.#version
     const askedAt = performance.now()
     this.#arm()
     return { key, ask, subscribers: new Set(), answer: await ask(), version, askedAt, timer: undefined }
   }
-  #subscribe(prepared: Live, send: Send): () => void {
-    const live = this.#all.get(prepared.key) ?? prepared // somebody may have asked the same meanwhile
+  #subscribe(prepared: LiveAnswer, send: SendMessage): () => void {
+    // another caller may have subscribed to the same read meanwhile
+    const live = this.#all.get(prepared.key) ?? prepared
     this.#all.set(live.key, live)
     live.subscribers.add(send)
     send({ data: live.answer })
-    this.#plan(live)
+    this.#scheduleRefresh(live)
     return () => {
       if (live.subscribers.delete(send) && live.subscribers.size === 0) this.#remove(live)
     }
   }
-  #remove(live: Live): void {
+  #remove(live: LiveAnswer): void {
     if (this.#all.get(live.key) === live) this.#all.delete(live.key)
   }
 
-  /** The actor has reported that something may have changed. */
+  /** Schedules a refresh of all answers. Call it when the actor reports that its state may have changed. */
   changed(): void {
     this.#version++
-    for (const live of this.#all.values()) this.#plan(live)
+    for (const live of this.#all.values()) this.#scheduleRefresh(live)
   }
-  #plan(live: Live): void {
+  #scheduleRefresh(live: LiveAnswer): void {
     if (live.timer !== undefined || live.version === this.#version) return
     const wait = Math.max(0, live.askedAt + MIN_INTERVAL_MS - performance.now())
     live.timer = setTimeout(() => void this.#refresh(live), wait).unref()
   }
-  async #refresh(live: Live): Promise<void> {
+  async #refresh(live: LiveAnswer): Promise<void> {
     try {
       if (live.subscribers.size === 0) return
       const version = this.#version
@@ -98,14 +99,14 @@ export class LiveAnswers {
       for (const send of live.subscribers) send({ data: answer })
     } catch (error) {
       this.#remove(live)
-      // an answer that was shared depends on the caller by now: each one asks again for itself
-      const last: Message = hasLooked(error)
+      // if a shared answer has come to depend on the caller, each client must resubscribe for its own
+      const last: FeedMessage = hasLooked(error)
         ? { event: 'again', data: '0' }
         : { event: 'problem', data: this.#problem(error) }
       for (const send of [...live.subscribers]) send(last)
     } finally {
       live.timer = undefined
-      if (live.subscribers.size > 0) this.#plan(live)
+      if (live.subscribers.size > 0) this.#scheduleRefresh(live)
     }
   }
 }

@@ -1,7 +1,7 @@
-// Notices when a server of the program's own, in which a gateway is mounted, stops listening.
+// Detects when the application's own server, in which a gateway is mounted, stops listening.
 //
 // `server.close()` waits for all connections, and a feed never ends by itself. Node.js has no event for the start of a
-// close, so the servers that have brought requests are polled.
+// close, so the servers that have delivered requests are polled.
 import type { IncomingMessage } from 'node:http'
 import type { Server } from 'node:net'
 
@@ -10,7 +10,7 @@ const POLL_INTERVAL_MS = 500
 export class MountedServers {
   readonly #onStopped: () => void
   readonly #listening = new Set<Server>()
-  /** A server that gets its connections from elsewhere never listens, and is not closing for that. */
+  /** Servers that were seen listening. A server that is handed its connections never listens, and is not closing. */
   readonly #hasListened = new WeakSet<Server>()
   #timer: NodeJS.Timeout | undefined
 
@@ -18,7 +18,7 @@ export class MountedServers {
     this.#onStopped = onStopped
   }
 
-  /** Whether the request has come through a server that is closing. Watches that server from now on. */
+  /** Returns true if the request came through a server that is closing. Watches that server from now on. */
   isClosing(request: IncomingMessage): boolean {
     const server = (request.socket as { server?: Server } | undefined)?.server
     if (server === undefined) return false

@@ -1,44 +1,47 @@
-// Values as msgpack, for callers in other languages: bytes, dates and NaN are msgpack's own; what it lacks has the
-// words of JSON here, such as {"$set": [1, 2]}.
+// Encodes values as msgpack, for callers in other languages. Bytes, dates and NaN use msgpack's native types. Other
+// values use the tags of the JSON encoding, such as {"$set": [1, 2]}.
 //
-// Invariants: of extension types only the timestamp is read. Before anything is decoded, its nesting and lengths have
-// been looked at, as the decoder takes whatever it is given. Nothing is shared between two messages.
+// Invariants:
+// - The only accepted extension type is the timestamp.
+// - Nesting and lengths are validated before decoding, because the decoder has no limits.
+// - Two messages share no state.
 import { Packr, Unpackr } from 'msgpackr/pack'
-import { DEEPEST, fromJson, toJson } from '../client/value.ts'
+import { MAX_DEPTH, fromJson, toJson } from '../client/value.ts'
 
 const TIMESTAMP = -1
-// no records and no reference graphs: each message stands by itself
+// no records and no reference graphs: each message is self-contained
 const packr = new Packr({ useRecords: false, structuredClone: false, useTimestamp32: false })
 const unpackr = new Unpackr({ useRecords: false, structuredClone: false, int64AsType: 'auto', mapsAsObjects: true })
 
-/** Throws TypeError where a part of the value has no form. */
+/** Encodes a value. Throws TypeError if a part of it cannot be encoded. */
 export function toMsgpack(value: unknown): Uint8Array {
-  return new Uint8Array(packr.pack(told(value, 0)))
+  return new Uint8Array(packr.pack(encodeTree(value, 0)))
 }
-/** Throws where this is none, or something of it is not taken. */
+/** Decodes a value. Throws if the bytes are not valid msgpack, or use a feature that is not accepted. */
 export function fromMsgpack(bytes: Uint8Array): unknown {
-  scan(bytes)
-  return meant(unpackr.unpack(bytes))
+  validate(bytes)
+  return decodeTree(unpackr.unpack(bytes))
 }
 
-/** Containers one by one; what is no container and not msgpack's own gets its words from JSON. */
-function told(value: unknown, depth: number): unknown {
-  if (depth > DEEPEST) throw new TypeError(`a value nested more than ${DEEPEST} levels deep cannot be sent`)
+/** Walks the containers, and replaces each value that msgpack cannot express by its JSON tag. */
+function encodeTree(value: unknown, depth: number): unknown {
+  if (depth > MAX_DEPTH) throw new TypeError(`a value nested more than ${MAX_DEPTH} levels deep cannot be sent`)
   if (typeof value === 'number' || value instanceof Uint8Array || value instanceof Date) return value
-  if (Array.isArray(value)) return value.map(item => told(item, depth + 1))
-  if (value instanceof Map) return { $map: [...value].map(pair => told(pair, depth + 1)) }
-  if (value instanceof Set) return { $set: [...value].map(item => told(item, depth + 1)) }
+  if (Array.isArray(value)) return value.map(item => encodeTree(item, depth + 1))
+  if (value instanceof Map) return { $map: [...value].map(pair => encodeTree(pair, depth + 1)) }
+  if (value instanceof Set) return { $set: [...value].map(item => encodeTree(item, depth + 1)) }
   if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype)
     return JSON.parse(toJson(value)) as unknown
   const entries = Object.entries(value).filter(([, item]) => item !== undefined)
-  const isOwn = entries.length === 1 && entries[0]![0].startsWith('$')
-  return Object.fromEntries(entries.map(([key, item]) => [isOwn ? `$${key}` : key, told(item, depth + 1)]))
+  const needsEscape = entries.length === 1 && entries[0]![0].startsWith('$')
+  return Object.fromEntries(entries.map(([key, item]) => [needsEscape ? `$${key}` : key, encodeTree(item, depth + 1)]))
 }
-function meant(value: unknown): unknown {
+function decodeTree(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || value instanceof Date) return value
-  if (value instanceof Uint8Array) return new Uint8Array(value) // a Buffer is another kind of value to actors
-  if (Array.isArray(value)) return value.map(meant)
-  const entries = Object.entries(value).map(([key, item]): [string, unknown] => [key, meant(item)])
+  // actors treat a Buffer as a different type than a Uint8Array
+  if (value instanceof Uint8Array) return new Uint8Array(value)
+  if (Array.isArray(value)) return value.map(decodeTree)
+  const entries = Object.entries(value).map(([key, item]): [string, unknown] => [key, decodeTree(item)])
   const [only] = entries
   if (entries.length !== 1 || !only![0].startsWith('$')) return Object.fromEntries(entries)
   const [key, item] = only!
@@ -48,13 +51,13 @@ function meant(value: unknown): unknown {
   return { [key.startsWith('$$') ? key.slice(1) : key]: item }
 }
 
-/** How many bytes stand behind the first one, and how many items in it, by that byte; of 0xc4 to 0xdf. */
+/** The variable-length types, by first byte (0xc4 to 0xdf): the kind, and the width of the length field. */
 const SIZES: Readonly<Record<number, readonly [kind: 'bytes' | 'ext' | 'list' | 'map', lengthBytes: number]>> = {
   ...{ 0xc4: ['bytes', 1], 0xc5: ['bytes', 2], 0xc6: ['bytes', 4], 0xd9: ['bytes', 1], 0xda: ['bytes', 2] },
   ...{ 0xdb: ['bytes', 4], 0xc7: ['ext', 1], 0xc8: ['ext', 2], 0xc9: ['ext', 4], 0xdc: ['list', 2], 0xdd: ['list', 4] },
   ...{ 0xde: ['map', 2], 0xdf: ['map', 4] },
 }
-const FIXED: Readonly<Record<number, number>> = {
+const FIXED_SIZES: Readonly<Record<number, number>> = {
   ...{
     0xc0: 0,
     0xc2: 0,
@@ -72,22 +75,22 @@ const FIXED: Readonly<Record<number, number>> = {
   },
 }
 
-/** Throws where the bytes are not one value, nested at most DEEPEST levels deep. */
-function scan(bytes: Uint8Array): void {
+/** Throws unless the bytes are exactly one value, nested at most MAX_DEPTH levels deep. */
+function validate(bytes: Uint8Array): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const need = (end: number): number => {
     if (end > bytes.length) throw new RangeError('it is incomplete')
     return end
   }
-  /** How many items are still to come, level by level. */
-  const left = [1]
+  /** The number of items still to read, for each level of nesting. */
+  const remaining = [1]
   let at = 0
-  while (left.length > 0) {
-    if (left.at(-1) === 0) {
-      left.pop()
+  while (remaining.length > 0) {
+    if (remaining.at(-1) === 0) {
+      remaining.pop()
       continue
     }
-    left[left.length - 1]!--
+    remaining[remaining.length - 1]!--
     need(at + 1)
     const first = bytes[at++]!
     let items = -1
@@ -95,24 +98,24 @@ function scan(bytes: Uint8Array): void {
     if (first < 0x90) items = (first & 15) * 2
     else if (first < 0xa0) items = first & 15
     else if (first < 0xc0) at += first & 31
-    else if (FIXED[first] !== undefined) at += FIXED[first]
-    else if (first >= 0xd4 && first <= 0xd8) at = stamp(view, need(at + 1) - 1, 2 ** (first - 0xd4))
+    else if (FIXED_SIZES[first] !== undefined) at += FIXED_SIZES[first]
+    else if (first >= 0xd4 && first <= 0xd8) at = skipTimestamp(view, need(at + 1) - 1, 2 ** (first - 0xd4))
     else {
       const [kind, width] = SIZES[first] ?? refuse('an invalid byte')
       need(at + width)
       const length = width === 1 ? view.getUint8(at) : width === 2 ? view.getUint16(at) : view.getUint32(at)
       at += width
       if (kind === 'bytes') at += length
-      else if (kind === 'ext') at = stamp(view, need(at + 1) - 1, length)
+      else if (kind === 'ext') at = skipTimestamp(view, need(at + 1) - 1, length)
       else items = kind === 'map' ? length * 2 : length
     }
-    need(at + Math.max(0, items)) // each has a byte at least
-    if (items >= 0) left.push(items)
-    if (left.length > DEEPEST + 1) throw new RangeError('it is nested too deep')
+    need(at + Math.max(0, items)) // each item takes at least one byte
+    if (items >= 0) remaining.push(items)
+    if (remaining.length > MAX_DEPTH + 1) throw new RangeError('it is nested too deep')
   }
   if (at !== bytes.length) refuse('extra bytes at its end')
 }
-function stamp(view: DataView, at: number, length: number): number {
+function skipTimestamp(view: DataView, at: number, length: number): number {
   if (view.getInt8(at) !== TIMESTAMP) refuse('an extension other than a timestamp')
   return at + 1 + length
 }

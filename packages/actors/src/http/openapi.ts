@@ -1,9 +1,10 @@
-// What others see of a gateway, as OpenAPI 3.1: each handler that a door names, with what it takes and gives.
+// Describes a gateway as OpenAPI 3.1: each handler that a door exposes, with its arguments and its reply.
 //
-// Invariants: a request that fits the document is one that the gateway reads as it was meant. The same doors give the
-// same text, so that its hash tells pages whether something has changed.
+// Invariants:
+// - The gateway reads a request that conforms to the document as the document describes it.
+// - The same doors produce the same text, so its hash tells pages whether the API has changed.
 import { rawIn, type Schema } from '../api/takes.ts'
-import type { OpenDoor, Shown } from './door.ts'
+import type { OpenDoor, ExposedHandler } from './door.ts'
 import { type Json, JsonSchemas } from './json-schemas.ts'
 
 const problem = { $ref: '#/components/responses/Problem' }
@@ -11,7 +12,7 @@ const json = (schema: Json): Json => ({ 'application/json': { schema } })
 const BYTES = { 'application/octet-stream': {} }
 const stream = { 'text/event-stream': { schema: { type: 'string' } } }
 
-/** `base`: where the gateway is mounted. */
+/** Builds the OpenAPI document. `base` is the path at which the gateway is mounted. */
 export function openapi(doors: ReadonlyMap<string, OpenDoor>, base: string): object {
   const paths: Record<string, Json> = {}
   const schemas = new JsonSchemas()
@@ -19,13 +20,13 @@ export function openapi(doors: ReadonlyMap<string, OpenDoor>, base: string): obj
     const path = `${base}/${name}${door.isKeyed ? '/{key}' : ''}`
     const key = { name: 'key', in: 'path', required: true, schema: { type: 'string' } }
     const parameters = door.isKeyed ? { parameters: [key] } : {}
-    for (const shown of door.handlers.values()) {
-      const id = `${name}.${shown.name}`
-      const responses = replies(id, shown, schemas)
-      const post = { operationId: id, ...requestBody(id, shown, schemas), responses }
-      paths[`${path}/${shown.name}`] = { ...parameters, ...(shown.isRead && { get: got(id, shown, responses) }), post }
+    for (const handler of door.handlers.values()) {
+      const id = `${name}.${handler.name}`
+      const responses = responsesOf(id, handler, schemas)
+      const post = { operationId: id, ...requestBody(id, handler, schemas), responses }
+      paths[`${path}/${handler.name}`] = { ...parameters, ...(handler.isRead && { get: getOperation(id, handler, responses) }), post }
     }
-    for (const event of door.events.keys()) paths[`${path}/${event}`] = { ...parameters, get: followed(name, event) }
+    for (const event of door.events.keys()) paths[`${path}/${event}`] = { ...parameters, get: followOperation(name, event) }
   }
   const info = { title: 'Actors', version: '1' }
   const detail = { type: 'object', required: ['status', 'code', 'detail', 'ran'], properties: PROBLEM }
@@ -51,18 +52,20 @@ const PROBLEM = {
   },
 }
 
-function requestBody(id: string, { schemas: takes }: Shown, schemas: JsonSchemas): Json {
+function requestBody(id: string, { schemas: takes }: ExposedHandler, schemas: JsonSchemas): Json {
   if (takes === undefined) return { requestBody: { description: 'The arguments.', content: json({ type: 'array' }) } }
   if (takes.length === 0) return {}
   if (rawIn(takes[0]) !== undefined) return { requestBody: { required: true, content: BYTES } }
   const items = takes.map((schema, at) => schemas.of(schema, 'input', `${id}.argument${at + 1}`))
   const minItems = takes.findLastIndex(schema => !isOptional(schema)) + 1
-  // an array in the body is the list of arguments, so an argument that may be an array has to stand in one
+  // an array in the body is the argument list, so an argument that may be an array must be wrapped in one
   const isBare = items.length === 1 && schemas.excludesArrays(items[0]!)
   const schema = isBare ? items[0]! : argumentList(items, minItems)
   return { requestBody: { required: minItems > 0, content: json(schema) } }
 }
-/** One list for each length, as generators take every item of `prefixItems` for a required one. */
+/**
+ * The schema of an argument list. It has a variant for each length, as generators treat all `prefixItems` as required.
+ */
 function argumentList(items: readonly Json[], minItems: number): Json {
   const listOf = (length: number): Json => ({
     type: 'array',
@@ -81,23 +84,23 @@ function isOptional(schema: Schema): boolean {
     if (!(result instanceof Promise)) return result.issues === undefined
     result.catch(() => {})
   } catch {
-    // it was not written for that
+    // a schema that throws on undefined is not optional
   }
   return false
 }
-function got(id: string, { schemas }: Shown, responses: Json): Json {
+function getOperation(id: string, { schemas }: ExposedHandler, responses: Json): Json {
   const description = 'The arguments, as a JSON array.'
   const required = schemas?.some(schema => !isOptional(schema)) === true
   const args = { name: 'args', in: 'query', description, required, schema: { type: 'string' } }
   return { operationId: `${id}.get`, ...(schemas?.length !== 0 && { parameters: [args] }), responses }
 }
-function replies(id: string, { gives }: Shown, schemas: JsonSchemas): Json {
+function responsesOf(id: string, { gives }: ExposedHandler, schemas: JsonSchemas): Json {
   const content = rawIn(gives) === undefined ? json(schemas.of(gives, 'output', `${id}.reply`)) : BYTES
   const reply = { description: 'The reply.', content }
   const mayBeEmpty = gives === undefined || isOptional(gives)
   return { 200: reply, ...(mayBeEmpty && { 204: { description: 'There is no reply.' } }), default: problem }
 }
-function followed(door: string, event: string): Json {
+function followOperation(door: string, event: string): Json {
   const past = { name: 'past', in: 'query', schema: { type: 'integer', minimum: 0 } }
   const events = { description: 'Each event, from now on.', content: stream }
   return { operationId: `${door}.${event}.follow`, parameters: [past], responses: { 200: events, default: problem } }

@@ -8,7 +8,7 @@ import { Denied } from './problem.ts'
 
 const EXPOSED_HEADERS = 'etag, retry-after, troupe-caller, troupe-feeds, troupe-offer, troupe-session'
 
-/** Whether browsers send this text as an origin. Apps have schemes of their own, such as `capacitor://localhost`. */
+/** Returns true if the text is an origin as browsers send it. Apps have their own schemes: `capacitor://localhost`. */
 export function isOrigin(text: string): boolean {
   if (!URL.canParse(text)) return false
   const { protocol, host } = new URL(text)
@@ -28,7 +28,7 @@ export function checkOrigin(incoming: Incoming, allowed: ReadonlySet<string>): R
   }
   const site = incoming.header('sec-fetch-site')
   if (origin === undefined) {
-    // a link may lead here; a picture or a script of another site must not
+    // another site may link here, but must not load this as an image or a script
     const isLink = incoming.header('sec-fetch-mode') === 'navigate' && incoming.method === 'GET'
     if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isLink)
       throw new Denied(403, 'forbidden', 'pages of other sites may not call')
@@ -40,7 +40,7 @@ export function checkOrigin(incoming: Incoming, allowed: ReadonlySet<string>): R
   return allowed.size === 0 ? {} : { vary: 'origin' }
 }
 
-/** The response to the question that a browser asks before it calls another origin. */
+/** Returns the headers of the response to a CORS preflight request. */
 export function preflightHeaders(incoming: Incoming): Record<string, string> {
   const headers = incoming.header('access-control-request-headers')
   return {
@@ -51,8 +51,9 @@ export function preflightHeaders(incoming: Incoming): Record<string, string> {
 }
 
 /**
- * A proxy may change `Host`, and report the browser's in a header. That header needs no trusted sender: a page of
- * another origin can set it neither on a WebSocket nor without a preflight, which is refused.
+ * Returns true if the origin's host is the host of the request. A proxy may change `Host`, and report the browser's in
+ * a header. That header needs no trusted sender: a page of another origin can set it neither on a WebSocket nor without
+ * a preflight, which is refused.
  */
 function isOwnOrigin(origin: string, incoming: Incoming): boolean {
   if (!URL.canParse(origin)) return false
@@ -64,5 +65,5 @@ function isOwnOrigin(origin: string, incoming: Incoming): boolean {
   if (reported === undefined) return false
   const port = first('x-forwarded-port')
   const candidates = port === undefined ? [reported] : [reported, `${reported}:${port}`]
-  return candidates.some(one => URL.parse(`${protocol}//${one}`)?.host === host)
+  return candidates.some(candidate => URL.parse(`${protocol}//${candidate}`)?.host === host)
 }

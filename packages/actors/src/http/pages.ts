@@ -1,9 +1,10 @@
-// The pages that follow one actor through one gateway. A page is one caller on one connection, with any number of feeds.
+// The pages that follow one actor through one gateway. A page is one caller on one connection, with any number of
+// feeds.
 //
 // Invariants:
 // - The actor knows each page that has a feed, by a number that grows with each new page.
-// - A page stays for GRACE_MS after its last feed, and the same caller takes its place if it comes back in that time.
-//   So a reconnect is neither a leave nor a join.
+// - A page stays for GRACE_MS after its last feed, and the same caller reuses it if it reconnects in that time. So a
+//   reconnect is neither a leave nor a join.
 import { toJson } from '../client/value.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import type { Following } from '../core/feeds/following.ts'
@@ -12,19 +13,19 @@ const GRACE_MS = 10_000
 
 interface Page {
   readonly number: number
-  /** Who it is, as JSON. */
+  /** The caller's identity, as JSON. */
   readonly who: string
   connection: object
-  /** The functions that end its feeds. */
+  /** The functions that end the page's feeds. */
   readonly feeds: Set<() => void>
-  /** Runs while it has no feeds. */
+  /** The timer that removes the page. It runs while the page has no feeds. */
   grace: NodeJS.Timeout | undefined
 }
 
 export class Pages {
   readonly #following: Pick<Following, 'come' | 'go'>
   readonly #onLeave: () => void
-  /** By who they are. */
+  /** The pages by their caller's identity, as JSON. */
   readonly #pages = new Map<string, Set<Page>>()
   #lastNumber = 0
 
@@ -39,10 +40,10 @@ export class Pages {
   /** Adds a feed, which `end` ends if its page is dismissed. Returns the function that removes it. */
   add(connection: object, identity: Identity, end: () => void): () => void {
     const who = toJson(identity)
-    const own = [...(this.#pages.get(who) ?? [])]
+    const callerPages = [...(this.#pages.get(who) ?? [])]
     const page =
-      own.find(one => one.connection === connection) ??
-      own.find(one => one.feeds.size === 0) ??
+      callerPages.find(other => other.connection === connection) ??
+      callerPages.find(other => other.feeds.size === 0) ??
       this.#create(who, identity, connection)
     clearTimeout(page.grace)
     page.connection = connection
@@ -68,12 +69,12 @@ export class Pages {
     for (const page of this.#all()) if (page.number > number) for (const end of [...page.feeds]) end()
   }
   #all(): Page[] {
-    return [...this.#pages.values()].flatMap(own => [...own])
+    return [...this.#pages.values()].flatMap(callerPages => [...callerPages])
   }
   #remove(page: Page): void {
-    const own = this.#pages.get(page.who)
-    if (own?.delete(page) !== true) return
-    if (own.size === 0) this.#pages.delete(page.who)
+    const callerPages = this.#pages.get(page.who)
+    if (callerPages?.delete(page) !== true) return
+    if (callerPages.size === 0) this.#pages.delete(page.who)
     clearTimeout(page.grace)
     this.#following.go(page.number)
     const feeds = [...page.feeds]

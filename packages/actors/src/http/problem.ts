@@ -1,25 +1,26 @@
-// What a caller is told when a call fails: a problem document, with a status that other programs understand
-// (README.md).
+// Converts the error of a failed call into a problem document with a standard HTTP status (README.md).
 //
-// Invariants: a refusal is an answer, and goes out as it is, also that of an actor behind. No other error's text
-// leaves, because it may quote the program's own: callers get a fixed text, and for a fault the number under which the
-// log has the rest. `ran` is never better than what is known.
+// Invariants:
+// - A refusal is sent unchanged, also if it comes from an actor that the handler has called.
+// - No other error's text is sent, because it may reveal internals. Callers get a fixed text, and for a fault the id of
+//   the log entry with the details.
+// - `ran` never claims more than is known.
 import { randomBytes } from 'node:crypto'
 import { STATUS_CODES } from 'node:http'
 import type { Problem } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { ActorStopped, type Ran, Refusal, SpawnFailed, TroupeError } from '../core/errors.ts'
-import type { Answer } from './answer.ts'
+import type { HttpAnswer } from './answer.ts'
 
-/** The header with what a caller has seen of an actor with several copies. */
+/** The header with the session token, which records what a caller has seen of an available actor. */
 export const SESSION_HEADER = 'troupe-session'
 
-/** The gateway itself says no, or not now. */
+/** An error with which the gateway itself rejects a request, permanently or for now. */
 export class Denied extends TroupeError {
   readonly status: number
   readonly retryAfter: number | undefined
   readonly issues: Problem['issues']
-  /** Of a 405: the methods that work. */
+  /** The allowed methods, for the status 405. */
   readonly allow: string | undefined
   constructor(
     status: number,
@@ -34,27 +35,27 @@ export class Denied extends TroupeError {
     this.allow = more.allow
   }
 }
-/** One answer for all that is not there, so that nobody learns what is behind a door that is closed. */
-export const nothingHere = (): Denied =>
+/** The one error for all unknown paths, so that a caller cannot find out what a door hides. */
+export const notFound = (): Denied =>
   new Denied(404, 'not-found', 'there is no such door, key or handler; openapi.json lists them')
 export const closingDown = (): Denied =>
   new Denied(503, 'system-closed', 'this server is about to end: ask again', { retryAfter: 1 })
 
-/** Carries an error that came before the handler, such as one that a schema or a door's rule has thrown. */
+/** Wraps an error that was thrown before the handler ran, such as by a schema or a door's rule. */
 class NotRun extends Error {}
 export const notRun = (error: unknown): Error =>
   error instanceof Denied ? error : new NotRun('the handler has not run', { cause: error })
 
-/** What HTTP calls a mistake of the caller's: a refusal of that name has its status. */
-const named = new Map([
+/** The 4xx statuses by their names in kebab case. A refusal with such a code gets that status. */
+const CLIENT_ERROR_STATUSES = new Map([
   ...Object.entries(STATUS_CODES)
     .filter(([status]) => status.startsWith('4'))
     .map(([status, phrase]) => [phrase!.toLowerCase().replaceAll(/\W+/g, '-'), Number(status)] as const),
-  // as they are called by now (RFC 9110)
+  // the current names of these two (RFC 9110)
   ...([['content-too-large', 413], ['unprocessable-content', 422]] as const), // prettier-ignore
 ])
-/** What may be over in a moment, by its code, with the text that callers get. */
-const PASSING = new Map([
+/** The codes of transient errors, with the text that callers get. */
+const TRANSIENT_ERRORS = new Map([
   ['mailbox-full', 'the mailbox of the actor is full'],
   ['stopped', 'the actor has stopped'],
   ['system-closed', 'this server is about to end: ask again'],
@@ -68,11 +69,11 @@ const PASSING = new Map([
   ['node-refused', 'the node is not part of its cluster now'],
   ['aborted', 'the call was aborted'],
 ])
-/** Troupe makes these refusals itself, and their text is for whoever runs the program. */
-const OWN_REFUSALS = new Set(['no-quorum', 'not-begun', 'group-refused', 'updating'])
+/** The codes of refusals that Troupe creates itself. Their text is for operators, and is not sent to callers. */
+const INTERNAL_REFUSALS = new Set(['no-quorum', 'not-begun', 'group-refused', 'updating'])
 
-/** `log`: is told of what nobody outside may know, with its number. */
-export function problemOf(error: unknown, log: (number: string, error: unknown) => void): Problem {
+/** Converts an error into a problem document. `log` receives each error that callers must not see, with its id. */
+export function problemOf(error: unknown, log: (logId: string, error: unknown) => void): Problem {
   if (error instanceof Denied) {
     const { status, code, message: detail, ran, issues, retryAfter } = error
     return { status, code, detail, ran, ...(issues && { issues }), ...(retryAfter !== undefined && { retryAfter }) }
@@ -82,44 +83,44 @@ export function problemOf(error: unknown, log: (number: string, error: unknown) 
   if (failedStart?.cause instanceof Refusal) return { ...problemOf(failedStart.cause, log), ran: 'no' }
   if (error instanceof TroupeError && failedStart === undefined) {
     const { code, ran } = error
-    const passing = PASSING.get(code)
-    const refused = error instanceof Refusal && !OWN_REFUSALS.has(code) ? error.message : undefined
-    if (passing !== undefined) return { status: 503, code, detail: refused ?? passing, ran, retryAfter: 1 }
+    const transientDetail = TRANSIENT_ERRORS.get(code)
+    const refused = error instanceof Refusal && !INTERNAL_REFUSALS.has(code) ? error.message : undefined
+    if (transientDetail !== undefined) return { status: 503, code, detail: refused ?? transientDetail, ran, retryAfter: 1 }
     if (code === 'expired') return { status: 504, code, detail: refused ?? 'the actor has not replied in time', ran }
-    if (error instanceof Refusal && !wrapsError(error)) return refusal(error)
+    if (error instanceof Refusal && !wrapsError(error)) return refusalProblem(error)
   }
-  const number = randomBytes(4).toString('hex')
-  log(number, error)
-  const detail = `this has failed; the server's log has it as ${number}`
+  const logId = randomBytes(4).toString('hex')
+  log(logId, error)
+  const detail = `this has failed; the server's log has it as ${logId}`
   if (wrapsError(error)) return { status: 409, code: error.code, detail, ran: error.ran, refused: true }
   return { status: 500, code: 'fault', detail, ran: failedStart === undefined ? 'yes' : 'no' }
 }
-/** The call has waited for an actor whose `state` or `started` has thrown. */
+/** Returns the SpawnFailed if the call has waited for an actor whose `state` or `started` has thrown. */
 function startFailureOf(error: unknown): SpawnFailed | undefined {
   const cause = error instanceof ActorStopped ? error.cause : error
   return cause instanceof SpawnFailed ? cause : undefined
 }
-/** `later.reject(error)` makes a refusal of any error, whose text was not written for callers. */
+/** True for a refusal that `later.reject(error)` has made of another error, whose text is not meant for callers. */
 const wrapsError = (error: unknown): error is Refusal =>
   error instanceof Refusal && error.code === 'rejected' && error.cause !== undefined
 
-function refusal({ code, message: detail, ran, data }: Refusal): Problem {
+function refusalProblem({ code, message: detail, ran, data }: Refusal): Problem {
   const { retryAfter } = Object(data) as { readonly retryAfter?: unknown }
   return {
-    ...{ status: named.get(code) ?? 409, code, detail, ran, refused: true },
+    ...{ status: CLIENT_ERROR_STATUSES.get(code) ?? 409, code, detail, ran, refused: true },
     ...(data !== undefined && { data }),
     ...(typeof retryAfter === 'number' && { retryAfter }),
   }
 }
 
 /** The response that carries a problem, with the headers that RFC 9110 requires of its status. */
-export function problemAnswer(problem: Problem, allow = 'GET, HEAD, POST'): Answer {
+export function problemAnswer(problem: Problem, allow = 'GET, HEAD, POST'): HttpAnswer {
   const { status, code, retryAfter } = problem
   const headers: Record<string, string> = { 'content-type': 'application/problem+json' }
   if (retryAfter !== undefined) headers['retry-after'] = String(Math.ceil(retryAfter))
   if (status === 401) headers['www-authenticate'] = 'Bearer'
   if (status === 405) headers['allow'] = allow
-  // nobody here can show as much as the caller has seen: the next call may begin anew
+  // no replica here is as recent as the caller's session, so reset the session for the next call
   if (code === 'behind') headers[SESSION_HEADER] = ''
   return { status, headers, body: toJson(problem), problem: code }
 }

@@ -1,23 +1,26 @@
-// WebSockets that carry feeds and calls: the same requests as by HTTP, each with a number (README.md). The package `ws`
-// speaks the protocol.
+// Serves WebSockets that carry feeds and calls: the same requests as over HTTP, each with a number (README.md). The
+// package `ws` implements the protocol.
 //
-// Invariants: what a message asks for is answered as a request would be, with the same limits. Who breaks the rules is
-// cut off. A connection whose other end does not answer a ping is dead, and ends; one that takes nothing has no more
-// waiting than an event stream has.
+// Invariants:
+// - A message is answered as an HTTP request would be, with the same limits.
+// - A connection is closed if its client violates the protocol, or does not answer a ping.
+// - The queue for a client that does not read has the same bound as that of an event stream.
 import type { RawData, WebSocket } from 'ws'
 import { fromJson, toJson } from '../client/value.ts'
 import type { FeedDeps, FeedRoutes } from './feed-routes.ts'
 import type { GatewayFeeds } from './gateway-feeds.ts'
 import { type Incoming, InnerIncoming } from './incoming.ts'
-import { isLast, type Message, numberedText, Outlet } from './outlet.ts'
-import type { Answer } from './answer.ts'
+import { isLast, type FeedMessage, numberedText, EventSink } from './event-sink.ts'
+import type { HttpAnswer } from './answer.ts'
 import { Denied } from './problem.ts'
-import { Values } from './streamed-reply.ts'
-import { type Wish, wishIn } from './wishes.ts'
+import { ReplyStream } from './streamed-reply.ts'
+import { type RequestMessageWire, parseRequestMessage } from './request-messages.ts'
 
-/** Codes of the WebSocket protocol. */
-const [AWAY, BROKEN] = [1001, 1008]
-const PING = 20_000
+/** The WebSocket close code for a server that is going away. */
+const CLOSE_GOING_AWAY = 1001
+/** The WebSocket close code for a message that violates the protocol. */
+const CLOSE_POLICY_VIOLATION = 1008
+const PING_INTERVAL_MS = 20_000
 /** Feeds and calls that may be open on one WebSocket, including those that still wait for `identify`. */
 const MAX_OPEN = 1_000
 
@@ -32,42 +35,42 @@ export class Sockets {
     this.#feeds = feeds
   }
 
-  /** `incoming` is the upgrade request, whose host and origin have been checked. */
-  serve(link: WebSocket, incoming: Incoming): void {
-    const outlet = new Outlet('{}')
+  /** Serves one WebSocket. `incoming` is the upgrade request, whose host and origin have been checked. */
+  serve(socket: WebSocket, incoming: Incoming): void {
+    const sink = new EventSink('{}')
     const open = new Map<number, () => void>()
     let isAlive = true
     const pings = setInterval(() => {
-      if (!isAlive) link.terminate()
+      if (!isAlive) socket.terminate()
       isAlive = false
-      link.ping()
-    }, PING).unref()
-    outlet.onCut = () => link.terminate()
-    this.#feeds.keep(outlet)
-    link.on('pong', () => (isAlive = true))
-    link.on('error', () => link.terminate())
-    link.on('close', () => {
+      socket.ping()
+    }, PING_INTERVAL_MS).unref()
+    sink.onCut = () => socket.terminate()
+    this.#feeds.addSink(sink)
+    socket.on('pong', () => (isAlive = true))
+    socket.on('error', () => socket.terminate())
+    socket.on('close', () => {
       clearInterval(pings)
-      outlet.cut()
+      sink.cut()
       for (const end of open.values()) end()
     })
-    link.on('message', data => {
+    socket.on('message', data => {
       isAlive = true
       try {
-        this.#take(incoming, outlet, open, fromJson(textOf(data), 100))
+        this.#receive(incoming, sink, open, fromJson(textOf(data), 100))
       } catch (error) {
-        link.close(BROKEN, closeReason(error))
+        socket.close(CLOSE_POLICY_VIOLATION, closeReason(error))
       }
     })
-    outlet.push(`{"offer":"${this.#deps.offer()}"}`)
-    void pump(outlet, link)
+    sink.push(`{"offer":"${this.#deps.offer()}"}`)
+    void pump(sink, socket)
   }
 
-  #take(outer: Incoming, outlet: Outlet, open: Map<number, () => void>, message: unknown): void {
-    const wish = wishIn(message)
-    const { of } = wish
+  #receive(outer: Incoming, sink: EventSink, open: Map<number, () => void>, message: unknown): void {
+    const request = parseRequestMessage(message)
+    const { of } = request
     const before = open.get(of)
-    if (wish.path === undefined) {
+    if (request.path === undefined) {
       open.delete(of)
       return before?.()
     }
@@ -75,80 +78,80 @@ export class Sockets {
     if (open.size >= MAX_OPEN) {
       const detail = `${MAX_OPEN} feeds and calls on one WebSocket are the limit`
       const problem = this.#deps.problem(new Denied(429, 'too-many-requests', detail, { retryAfter: 1 }))
-      return outlet.push(numberedText(of, { event: 'problem', data: toJson(problem) }))
+      return sink.push(numberedText(of, { event: 'problem', data: toJson(problem) }))
     }
-    const gone = new AbortController()
-    open.set(of, () => gone.abort())
-    const say = (said: Message): void => {
-      if (gone.signal.aborted) return
-      if (isLast(said)) open.delete(of)
-      outlet.push(numberedText(of, said))
+    const cancelled = new AbortController()
+    open.set(of, () => cancelled.abort())
+    const send = (feedMessage: FeedMessage): void => {
+      if (cancelled.signal.aborted) return
+      if (isLast(feedMessage)) open.delete(of)
+      sink.push(numberedText(of, feedMessage))
     }
-    void (wish.args === undefined
-      ? this.#follow(outer, wish, outlet, gone.signal, say)
-      : this.#call(outer, wish, outlet, gone.signal, say).finally(outlet.runs()))
+    void (request.args === undefined
+      ? this.#follow(outer, request, sink, cancelled.signal, send)
+      : this.#call(outer, request, sink, cancelled.signal, send).finally(sink.holdOpen()))
   }
 
   async #follow(
     outer: Incoming,
-    wish: Wish,
-    outlet: Outlet,
-    gone: AbortSignal,
-    say: (said: Message) => void,
+    request: RequestMessageWire,
+    sink: EventSink,
+    cancelled: AbortSignal,
+    send: (feedMessage: FeedMessage) => void,
   ): Promise<void> {
-    const stop = await this.#routes.subscribe(outer, wish, outlet, gone, say)
+    const stop = await this.#routes.subscribe(outer, request, sink, cancelled, send)
     if (stop === undefined) return
-    if (gone.aborted) stop()
-    else gone.addEventListener('abort', stop)
+    if (cancelled.aborted) stop()
+    else cancelled.addEventListener('abort', stop)
   }
 
   async #call(
     outer: Incoming,
-    { path, headers, args }: Wish,
-    outlet: Outlet,
-    gone: AbortSignal,
-    say: (said: Message) => void,
+    { path, headers, args }: RequestMessageWire,
+    sink: EventSink,
+    cancelled: AbortSignal,
+    send: (feedMessage: FeedMessage) => void,
   ): Promise<void> {
-    const own = { ...headers, accept: 'application/json', 'content-type': 'application/json' }
-    const inner = new InnerIncoming(outer, this.#deps.base + path, own, gone, toJson(args))
+    const callHeaders = { ...headers, accept: 'application/json', 'content-type': 'application/json' }
+    const inner = new InnerIncoming(outer, this.#deps.base + path, callHeaders, cancelled, toJson(args))
     try {
-      await tell(await this.#deps.answer(inner), outlet, gone, say)
+      await sendAnswer(await this.#deps.answer(inner), sink, cancelled, send)
     } catch (error) {
-      say({ event: 'problem', data: toJson(this.#deps.problem(error)) })
+      send({ event: 'problem', data: toJson(this.#deps.problem(error)) })
     }
   }
 }
 
-async function tell(
-  { status, body }: Answer,
-  outlet: Outlet,
-  gone: AbortSignal,
-  say: (said: Message) => void,
+async function sendAnswer(
+  { status, body }: HttpAnswer,
+  sink: EventSink,
+  cancelled: AbortSignal,
+  send: (feedMessage: FeedMessage) => void,
 ): Promise<void> {
-  if (status >= 400) return say({ event: 'problem', data: body as string })
-  if (!(body instanceof Values)) return say({ event: 'reply', ...(body !== undefined && { data: body as string }) })
-  body.onCut = () => outlet.cut()
-  if (gone.aborted) body.leave()
-  gone.addEventListener('abort', () => body.leave())
-  for (let said = await body.next(); said !== undefined; said = await body.next()) {
-    say(said)
-    await outlet.room()
-    if (outlet.isOver) body.leave()
+  if (status >= 400) return send({ event: 'problem', data: body as string })
+  if (!(body instanceof ReplyStream)) return send({ event: 'reply', ...(body !== undefined && { data: body as string }) })
+  body.onCut = () => sink.cut()
+  if (cancelled.aborted) body.leave()
+  cancelled.addEventListener('abort', () => body.leave())
+  for (let feedMessage = await body.next(); feedMessage !== undefined; feedMessage = await body.next()) {
+    send(feedMessage)
+    await sink.drained()
+    if (sink.hasEnded) body.leave()
   }
 }
 
-/** As fast as the other end takes it. */
-async function pump(outlet: Outlet, link: WebSocket): Promise<void> {
-  for (let all = await outlet.take(); all !== undefined; all = await outlet.take()) {
+/** Writes the sink's messages to the WebSocket, as fast as the client reads them. Closes the socket at the end. */
+async function pump(sink: EventSink, socket: WebSocket): Promise<void> {
+  for (let all = await sink.take(); all !== undefined; all = await sink.take()) {
     for (const text of all) {
-      if (link.readyState !== link.OPEN) return
-      await new Promise<void>(sent => link.send(text, () => sent()))
+      if (socket.readyState !== socket.OPEN) return
+      await new Promise<void>(sent => socket.send(text, () => sent()))
     }
   }
-  link.close(AWAY)
+  socket.close(CLOSE_GOING_AWAY)
 }
 
-/** The reason of a close frame has at most 123 bytes, and `ws` throws for a longer one. The text may quote the caller. */
+/** Returns a safe reason for a close frame. The text may quote the caller, and `ws` throws above 123 bytes. */
 const closeReason = (error: unknown): string => (error as Error).message.slice(0, 100).replaceAll(/[^ -~]/g, '?')
 
 const textOf = (data: RawData): string =>

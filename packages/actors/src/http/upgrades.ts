@@ -1,9 +1,10 @@
-// The handshake of a WebSocket: which upgrade requests the gateway takes, refuses, or leaves to other listeners. The
-// package `ws` speaks the protocol, and sockets.ts serves the connection.
+// The handshake of a WebSocket: which upgrade requests the gateway accepts, refuses, or leaves to other listeners. The
+// package `ws` implements the protocol, and sockets.ts serves the connection.
 //
-// Invariants: Node.js takes its own listeners off the socket of an upgrade, so an error there would end the process.
-// Each socket that is not left to another listener gets an error listener first, and is closed in the end. An offer of
-// another protocol, such as h2c, is ignored, and its request is answered by HTTP/1.1.
+// Invariants:
+// - Each socket that is not left to another listener gets an error listener first, and is closed in the end. Node.js
+//   removes its own listeners from the socket of an upgrade, so an error there would end the process.
+// - An offer of another protocol, such as h2c, is ignored, and its request is answered over HTTP/1.1.
 import { type IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http'
 import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
@@ -21,7 +22,7 @@ export interface UpgradeDeps {
   readonly admission: Admission
   readonly feeds: FeedRoutes
   readonly maxMessageBytes: number
-  /** Whether a path below the base names something of this gateway. */
+  /** Returns true if this gateway serves the path, which is relative to the base. */
   serves(path: string): boolean
   isClosing(request: IncomingMessage): boolean
 }
@@ -32,9 +33,9 @@ export class Upgrades {
 
   constructor(deps: UpgradeDeps) {
     this.#deps = deps
-    this.#server = load(deps.maxMessageBytes)
+    this.#server = createSocketServer(deps.maxMessageBytes)
   }
-  /** Whether clients can open a WebSocket. */
+  /** True if `ws` is installed, so that clients can open a WebSocket. */
   get isReady(): boolean {
     return this.#server !== undefined
   }
@@ -61,7 +62,7 @@ export class Upgrades {
     this.#server.handleUpgrade(request, socket, head, link => feeds.socket(link, incoming))
   }
 
-  /** Undefined if the request is not below the base. */
+  /** Returns the path relative to the base, or undefined if the request is outside the base. */
   #pathOf(incoming: NodeIncoming): string | undefined {
     try {
       return this.#deps.admission.pathOf(incoming)[0]
@@ -86,7 +87,7 @@ function closeSoon(socket: Duplex): void {
 /** From this version on, Node.js parses the body of an upgrade request. Earlier ones leave it on the socket. */
 const PARSES_UPGRADE_BODY = Number.parseInt(process.versions.node) >= 26
 
-/** Gives the request to the server's request listeners, which would have got it without an upgrade listener. */
+/** Passes the request to the server's request listeners, which would have received it without an upgrade listener. */
 function ignoreOffer(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   if (!PARSES_UPGRADE_BODY) {
     const { method, url, httpVersion, rawHeaders } = request
@@ -116,12 +117,12 @@ function ignoreOffer(server: Server, request: IncomingMessage, socket: Duplex, h
   server.emit('request', request, response)
 }
 
-function load(maxPayload: number): Library.WebSocketServer | undefined {
+function createSocketServer(maxPayload: number): Library.WebSocketServer | undefined {
   try {
-    // the first versions of 8 export it only by this name
+    // the first versions of ws 8 export the class only by this name
     const { Server } = createRequire(import.meta.url)('ws') as { Server: typeof Library.WebSocketServer }
     return new Server({ noServer: true, maxPayload, handleProtocols: all => (all.has(PROTOCOL) ? PROTOCOL : false) })
   } catch {
-    return undefined // it is not installed: feeds are event streams
+    return undefined // `ws` is not installed, so feeds use event streams
   }
 }

@@ -1,4 +1,4 @@
-// The public names of @troupe/actors/metrics: how a running system is seen from outside, by way of OpenTelemetry.
+// The public names of @troupe/actors/metrics: metrics and traces of a running system, through OpenTelemetry.
 export { observe } from './observe.ts'
 export type { ObservedGroup, ObservedLocks } from './observations.ts'
 export type { ObserveOptions } from './observe.ts'

@@ -1,16 +1,17 @@
-// Every metric of a system: its name, its unit and what it tells. docs/metrics.md has the same table, which a test
-// compares.
+// Every metric of a system: its name, unit and meaning. A test compares this table with that in docs/metrics.md.
 //
-// Names and units follow OpenTelemetry's semantic conventions: seconds, shares from 0 to 1, things counted in braces.
-// Invariant: what a label can be is bounded by the program's own code, and by its cluster: behaviors, methods, errors
-// and nodes, never actors or keys.
+// Names and units follow OpenTelemetry's semantic conventions: seconds, ratios from 0 to 1, and counted things in
+// braces.
+//
+// Invariant: label values are bounded by the program's code and its cluster. They are behaviors, methods, errors and
+// nodes, never actors or keys.
 import type { Counter, Histogram, Meter, Observable } from '@opentelemetry/api'
 
 interface Kinds {
   gauge: Observable
-  /** A number of things that there are now. */
+  /** A current number of things, which can go up and down. */
   count: Observable
-  /** One that only grows: taken when it is read, or added to when something happens. */
+  /** A sum that only grows, sampled at collection. A `counter` also only grows, but is incremented by events. */
   total: Observable
   counter: Counter
   histogram: Histogram
@@ -145,7 +146,7 @@ export const instruments = {
 } as const satisfies Record<string, Row>
 
 type Table = typeof instruments
-/** Those that are taken when a reader collects. */
+/** The keys of the metrics that are sampled when a reader collects. */
 export type Observed = { [K in keyof Table]: Table[K][1] extends 'counter' | 'histogram' ? never : K }[keyof Table]
 export type Instruments = { readonly [K in keyof Table]: Kinds[Table[K][1]] }
 
@@ -162,10 +163,10 @@ export function makeInstruments(meter: Meter): Instruments {
       case 'counter':
         return meter.createCounter(name, options)
       case 'histogram':
-        return meter.createHistogram(name, { ...options, advice: { explicitBucketBoundaries: TIMES } })
+        return meter.createHistogram(name, { ...options, advice: { explicitBucketBoundaries: BUCKETS_SECONDS } })
     }
   }
   return Object.fromEntries(Object.entries(instruments).map(([key, row]) => [key, make(row)])) as unknown as Instruments
 }
-/** Seconds. */
-const TIMES = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10]
+/** The bucket boundaries of the histograms, in seconds. */
+const BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10]

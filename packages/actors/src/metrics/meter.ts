@@ -1,42 +1,43 @@
-// What one thread knows of itself, told by an actor that lives there: how busy it is, and by behavior who is there, who
-// waits, and what takes the time.
+// The meter: an actor that reports its thread's load, and for each behavior the actors, the queued messages and the
+// time spent. It is an ordinary actor, so its messages wait as long as any others on that thread.
 //
-// The actor is a usual one, so how long its messages wait is how long anybody's wait there. Invariants: nothing is
-// counted but what the thread keeps anyway, and what balancing samples (core/balance/sampling.ts), so nobody pays
-// between two readings; actors are looked at a few at a time, however many there are.
+// Invariants:
+// - It reads only what the thread tracks anyway, and the samples for balancing (core/balance/sampling.ts). So it costs
+//   nothing between two readings.
+// - Actors are scanned in batches, so a large number of them does not block the thread.
 import { behavior } from '../api/behavior.ts'
 import { sample, type Sampler } from '../core/balance/sampling.ts'
 import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { receiver } from '../hosting/host.ts'
-import { resides } from '../hosting/routing.ts'
+import { pinToNode } from '../hosting/routing.ts'
 
-/** Actors that are looked at before others have their turn: some 0.2 ms. */
-const AT_ONCE = 2_000
+/** The number of actors that are scanned before the meter yields. They take about 0.2 ms. */
+const SCAN_BATCH_ACTORS = 2_000
 
-/** Of one behavior on one thread. */
+/** The statistics of one behavior on one thread. */
 export interface BehaviorFigures {
   actors: number
-  /** Messages that wait; and how full the fullest mailbox is, from 0 to 1. */
+  /** The number of queued messages. `fullest` is the utilization of the fullest mailbox, from 0 to 1. */
   messages: number
   fullest: number
-  /** ms for which the oldest open turn has been open. */
+  /** The age of the oldest unfinished turn, in ms. */
   oldest: number
-  /** ms spent in turns, since the thread was first asked. */
+  /** The ms spent in turns since the thread was first sampled. */
   spent: number
 }
 export interface ThreadFigures {
   readonly thread: number
-  /** ms that the question has waited. */
+  /** How many ms the request for this sample waited. */
   readonly waited: number
-  /** From 0 to 1. */
+  /** The share of time in which the thread worked, from 0 to 1. */
   readonly busy: number
   readonly heap: number
-  /** Whether messages wait as the way to another thread, or node, is full. */
+  /** True if messages wait because the lane to another thread or node is full. */
   readonly stalled: boolean
-  /** Turns since the thread was first asked. */
+  /** The number of turns since the thread was first sampled. */
   readonly turns: number
-  /** Connections of its own to threads of other nodes: the node's id, and what carries it. */
+  /** The thread's direct connections to threads of other nodes: the node's id, and the transport. */
   readonly paths: readonly (readonly [node: string, scheme: string])[]
   readonly behaviors: ReadonlyMap<string, BehaviorFigures>
 }
@@ -44,9 +45,9 @@ export interface ThreadFigures {
 export const meter = behavior(import.meta, {
   name: 'troupe meter',
   state: () => undefined,
-  started: ctx => resides(ctx),
+  started: ctx => pinToNode(ctx),
   handlers: {
-    /** `sent`: when it was asked, by the clock of all threads. */
+    /** Samples this thread. `sent` is the time of the request, by the clock that all threads share. */
     read: (ctx, sent: number): Promise<ThreadFigures> => figuresOf(receiver(ctx).core, sent),
   },
 })
@@ -66,10 +67,10 @@ async function figuresOf(core: Core, sent: number): Promise<ThreadFigures> {
     return known
   }
   for (const name of spent.keys()) of(name)
-  let looked = 0
+  let scanned = 0
   for (const cell of directory) {
     add(of(cell.address.protocol.name), cell, platform.now())
-    if (++looked % AT_ONCE === 0) await platform.rest()
+    if (++scanned % SCAN_BATCH_ACTORS === 0) await platform.rest()
   }
   behaviors.delete(meter.name)
   const paths = Array.from(platform.paths?.() ?? [], ([to, scheme]) => [core.places.node(to), scheme] as const)
@@ -89,7 +90,7 @@ function add(to: BehaviorFigures, cell: Cell, now: number): void {
   if (turn !== undefined) to.oldest = Math.max(to.oldest, ageOf(core, turn, now))
   for (const beside of extra?.beside ?? []) to.oldest = Math.max(to.oldest, ageOf(core, beside, now))
 }
-/** As its limit tells; 0 of one without. */
+/** Returns the age of a turn in ms, derived from its deadline. Returns 0 for a turn without a deadline. */
 function ageOf({ limits }: Cell['core'], { slot, due, method }: NonNullable<Cell['turn']>, now: number): number {
   return slot < 0 ? 0 : now - (due - (method.limit ?? limits.turnLimit))
 }

@@ -1,7 +1,8 @@
-// What the figures of threads, nodes, locks and groups are as metrics.
+// Converts the samples of threads, nodes, gateways, locks and groups into metric observations.
 //
-// Invariants: what only grows never falls, so what lost threads have said counts on. An SDK goes on showing the last
-// value of what nobody observes any more: so what is gone is 0, once.
+// Invariants:
+// - The time spent by a behavior never decreases: the last samples of lost threads still count.
+// - A series that disappears is reported as 0 once, because an SDK would keep showing its last value.
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api'
 import type { Unconfirmed } from '../core/peers/node-settings.ts'
 import { nameOf } from '../core/peers/places.ts'
@@ -11,7 +12,7 @@ import { type Instruments, instruments, type Observed } from './instruments.ts'
 import type { BehaviorFigures } from './meter.ts'
 import type { AllReadings } from './readings.ts'
 
-/** A lock server: the ref that `spawn(lockServer)` gives. */
+/** A lock server: the ref that `spawn(lockServer)` returns. */
 export interface ObservedLocks {
   readonly ask: {
     inspect(): Promise<{
@@ -21,7 +22,7 @@ export interface ObservedLocks {
     }>
   }
 }
-/** A replicated group: what `replicas(ref)` gives. */
+/** A replicated group: the result of `replicas(ref)`. */
 export interface ObservedGroup {
   inspect(): Promise<{
     readonly leader: string | undefined
@@ -32,60 +33,60 @@ export interface ObservedGroup {
 
 type Observation = readonly [what: Observed, value: number, by: Attributes]
 
-/** All that was observed last. */
-export class Levels {
-  readonly #made: Instruments
-  #shown = new Map<string, Observation>()
+/** Reports observations, and remembers them so that a series which disappears can be reset to 0. */
+export class ObservationReporter {
+  readonly #instruments: Instruments
+  #reported = new Map<string, Observation>()
   constructor(made: Instruments) {
-    this.#made = made
+    this.#instruments = made
   }
 
-  show(result: BatchObservableResult, all: readonly Observation[]): void {
-    const shown = new Map(all.map(one => [`${one[0]} ${Object.values(one[2]).join()}`, one]))
-    for (const [key, [what, , by]] of this.#shown) {
-      if (!shown.has(key) && instruments[what][1] !== 'total') result.observe(this.#made[what], 0, by)
+  report(result: BatchObservableResult, all: readonly Observation[]): void {
+    const reported = new Map(all.map(item => [`${item[0]} ${Object.values(item[2]).join()}`, item]))
+    for (const [key, [metric, , attributes]] of this.#reported) {
+      if (!reported.has(key) && instruments[metric][1] !== 'total') result.observe(this.#instruments[metric], 0, attributes)
     }
-    for (const [what, value, by] of all) result.observe(this.#made[what], value, by)
-    this.#shown = shown
+    for (const [metric, value, attributes] of all) result.observe(this.#instruments[metric], value, attributes)
+    this.#reported = reported
   }
 }
 
-export function ofThreads({ now, known }: AllReadings): Observation[] {
+export function observeThreads({ now, known }: AllReadings): Observation[] {
   const all: Observation[] = []
   const behaviors = new Map<string, BehaviorFigures>()
   const paths = new Map<string, number>()
   for (const { thread, waited, busy } of now) {
-    const by = { 'thread.id': thread }
-    all.push(['busy', busy, by], ['delay', waited / 1_000, by])
+    const attributes = { 'thread.id': thread }
+    all.push(['busy', busy, attributes], ['delay', waited / 1_000, attributes])
     const figures = known.get(thread)
     if (figures === undefined) continue
-    all.push(['heap', figures.heap, by], ['stalled', figures.stalled ? 1 : 0, by], ['turns', figures.turns, by])
+    all.push(['heap', figures.heap, attributes], ['stalled', figures.stalled ? 1 : 0, attributes], ['turns', figures.turns, attributes])
     for (const [id, scheme] of figures.paths) {
-      const way = `${nameOf(id)} ${scheme}`
-      paths.set(way, (paths.get(way) ?? 0) + 1)
+      const pathKey = `${nameOf(id)} ${scheme}`
+      paths.set(pathKey, (paths.get(pathKey) ?? 0) + 1)
     }
-    for (const [name, one] of figures.behaviors) {
+    for (const [name, item] of figures.behaviors) {
       const sum = behaviors.get(name)
-      behaviors.set(name, sum === undefined ? one : added(sum, one))
+      behaviors.set(name, sum === undefined ? item : addFigures(sum, item))
     }
   }
   for (const [name, { actors, messages, fullest, oldest }] of behaviors) {
-    const by = { 'troupe.behavior': name }
-    all.push(['actors', actors, by], ['messages', messages, by])
-    all.push(['fullest', fullest, by], ['oldest', oldest / 1_000, by])
+    const attributes = { 'troupe.behavior': name }
+    all.push(['actors', actors, attributes], ['messages', messages, attributes])
+    all.push(['fullest', fullest, attributes], ['oldest', oldest / 1_000, attributes])
   }
-  for (const [way, count] of paths) {
-    const [node, scheme] = way.split(' ')
+  for (const [pathKey, count] of paths) {
+    const [node, scheme] = pathKey.split(' ')
     all.push(['paths', count, { 'troupe.node': node, 'network.transport': scheme }])
   }
   const spent = new Map<string, number>()
   for (const { behaviors: ofOne } of known.values()) {
-    for (const [name, one] of ofOne) spent.set(name, (spent.get(name) ?? 0) + one.spent)
+    for (const [name, item] of ofOne) spent.set(name, (spent.get(name) ?? 0) + item.spent)
   }
   for (const [name, ms] of spent) all.push(['spent', ms / 1_000, { 'troupe.behavior': name }])
   return all
 }
-function added(a: BehaviorFigures, b: BehaviorFigures): BehaviorFigures {
+function addFigures(a: BehaviorFigures, b: BehaviorFigures): BehaviorFigures {
   return {
     actors: a.actors + b.actors,
     messages: a.messages + b.messages,
@@ -95,57 +96,57 @@ function added(a: BehaviorFigures, b: BehaviorFigures): BehaviorFigures {
   }
 }
 
-export function ofNodes(nodes: readonly Member[]): Observation[] {
+export function observeNodes(nodes: readonly Member[]): Observation[] {
   const states = Map.groupBy(nodes, ({ state }) => state)
   return [...states].map(([state, all]) => ['nodes', all.length, { 'troupe.node.state': state }])
 }
 
-export function ofLinks(links: readonly Unconfirmed[] = []): Observation[] {
+export function observeLinks(links: readonly Unconfirmed[] = []): Observation[] {
   return links.map(([id, bytes]) => ['unconfirmed', bytes, { 'troupe.node': nameOf(id) }])
 }
 
-export async function ofGateways(all: readonly ObservedGateway[]): Promise<Observation[]> {
+export async function observeGateways(all: readonly ObservedGateway[]): Promise<Observation[]> {
   if (all.length === 0) return []
-  const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
+  const sum = (numbers: readonly number[]): number => numbers.reduce((total, item) => total + item, 0)
   const feeds = Map.groupBy(
     all.flatMap(({ followed }) => followed),
     door => door,
   )
   return [
     ['calls', sum(all.map(({ waiting }) => waiting)), {}],
-    ['connections', sum(await Promise.all(all.map(one => one.connections()))), {}],
+    ['connections', sum(await Promise.all(all.map(item => item.connections()))), {}],
     ...Array.from(feeds, ([door, { length }]): Observation => ['feeds', length, { 'troupe.door': door }]),
   ]
 }
 
-export function ofLocks(
+export function observeLocks(
   name: string,
   report: Awaited<ReturnType<ObservedLocks['ask']['inspect']>> | undefined,
 ): Observation[] {
   if (report === undefined) return []
-  const by = { 'troupe.locks': name }
+  const attributes = { 'troupe.locks': name }
   const ages = report.listed.flatMap(({ waiters }) => waiters.map(({ age }) => age))
   const longest = ages.reduce((oldest, age) => Math.max(oldest, age), 0) / 1_000
   return [
-    ['held', report.holders, by],
-    ['waiting', report.waiters, by],
-    ['longest', longest, by],
+    ['held', report.holders, attributes],
+    ['waiting', report.waiters, attributes],
+    ['longest', longest, attributes],
   ]
 }
 
-/** One that does not answer has no leader that this node could reach. */
-export function ofGroup(
+/** Returns the observations of a replicated group. A group that has not answered counts as having no leader. */
+export function observeGroup(
   name: string,
   report: Awaited<ReturnType<ObservedGroup['inspect']>> | undefined,
 ): Observation[] {
-  const by = { 'troupe.group': name }
-  if (report === undefined) return [['leader', 0, by]]
+  const attributes = { 'troupe.group': name }
+  if (report === undefined) return [['leader', 0, attributes]]
   const { leader, voters, replicas } = report
   const silent = voters.filter(voter => replicas.every(({ member }) => member !== voter))
   const lag = Object.values(replicas.find(({ member }) => member === leader)?.lag ?? {})
   return [
-    ['leader', leader === undefined ? 0 : 1, by],
-    ['missing', silent.length, by],
-    ['lag', Math.max(0, ...lag), by],
+    ['leader', leader === undefined ? 0 : 1, attributes],
+    ['missing', silent.length, attributes],
+    ['lag', Math.max(0, ...lag), attributes],
   ]
 }

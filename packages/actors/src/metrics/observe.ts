@@ -1,11 +1,10 @@
-// A running system as OpenTelemetry metrics: figures that are taken when a reader collects, and counters of what
-// happens.
+// Exposes a running system as OpenTelemetry metrics. Threads, nodes, groups and locks are sampled when a metric reader
+// collects (observations.ts). Events are counted as they occur.
 //
-//   a reader collects ─▶ threads (Readings), nodes, groups, locks ─▶ observations.ts         events ─▶ counters, at once
-//
-// Invariants: there is no timer: while no reader collects, threads are asked nothing. What cannot be had at the moment
-// is left out, and the rest is there. Listening changes nothing for the program: what it does not listen to is still
-// printed.
+// Invariants:
+// - There is no timer. While no reader collects, the threads get no requests.
+// - A source that does not answer in time is left out, and the others are still reported.
+// - Observing does not change the program's output: events that the program has no listener for are still printed.
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
 import { overhear, type Overhear } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
@@ -15,29 +14,29 @@ import { type Answered, gatewaysOf } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import {
-  Levels,
+  ObservationReporter,
   type ObservedGroup,
   type ObservedLocks,
-  ofGateways,
-  ofGroup,
-  ofLinks,
-  ofLocks,
-  ofNodes,
-  ofThreads,
+  observeGateways,
+  observeGroup,
+  observeLinks,
+  observeLocks,
+  observeNodes,
+  observeThreads,
 } from './observations.ts'
 import { Readings } from './readings.ts'
 
 /** The options of `observe`, `prometheus` and `serveMetrics`. */
 export interface ObserveOptions {
-  /** Lock servers whose figures you want, by a name that you choose: `{ payments: locks }`. @default none */
+  /** The lock servers to observe, by a name that you choose: `{ payments: locks }`. @default none */
   locks?: Readonly<Record<string, ObservedLocks>>
-  /** Replicated groups, the same way: `{ accounts: replicas(accounts) }`. @default none */
+  /** The replicated groups to observe, by name: `{ accounts: replicas(accounts) }`. @default none */
   groups?: Readonly<Record<string, ObservedGroup>>
 }
 
-/** ms that a group or a lock server may take to answer. */
-const PATIENCE = 1_000
-/** All that may happen, so that each counter is there, at 0, before it first does. */
+/** How long a group, a lock server or the hub may take to answer. */
+const INSPECT_TIMEOUT_MS = 1_000
+/** All system events, so that each counter exists with the value 0 before its event first occurs. */
 const EVENTS: Readonly<Record<keyof Events, true>> = {
   ...{ deadLetter: true, fault: true, restarted: true, moved: true, moveFailed: true, revived: true },
   ...{ quarantined: true, balanceFailed: true, spawnFailed: true, unhandledRejection: true, vaultFull: true },
@@ -47,9 +46,8 @@ const EVENTS: Readonly<Record<keyof Events, true>> = {
 }
 
 /**
- * Gives the figures of a system to OpenTelemetry: to the meter provider of your SDK, or to the one you pass. Figures
- * are taken when a reader collects them, once a second at most. They end with the system, or when you close what this
- * resolves with.
+ * Reports the metrics of a system to OpenTelemetry: to the meter provider of your SDK, or to the one you pass. They are
+ * sampled when a reader collects them, once a second at most. They end with the system, or when you close the result.
  */
 export async function observe(
   system: System,
@@ -63,12 +61,12 @@ export async function observe(
   const readings = new Readings(system, core)
   const gateways = gatewaysOf(system)
   const meter = meterProvider.getMeter('@troupe/actors')
-  const made = makeInstruments(meter)
-  const levels = new Levels(made)
-  const within = async <T>(ask: () => Promise<T>): Promise<T | undefined> => {
-    const late = core.sleep(PATIENCE).then(() => undefined)
+  const instruments = makeInstruments(meter)
+  const levels = new ObservationReporter(instruments)
+  const withTimeout = async <T>(ask: () => Promise<T>): Promise<T | undefined> => {
+    const timeout = core.sleep(INSPECT_TIMEOUT_MS).then(() => undefined)
     try {
-      return await Promise.race([ask(), late])
+      return await Promise.race([ask(), timeout])
     } catch {
       return undefined
     }
@@ -76,55 +74,55 @@ export async function observe(
   const collect = async (result: BatchObservableResult): Promise<void> => {
     if (core.closing) return
     const reports = await Promise.all([
-      readings.latest().then(ofThreads),
-      ofGateways([...gateways.all]),
-      within(() => (system as unknown as Linked)[links]()).then(ofLinks),
-      ...Object.entries(locks).map(async ([name, one]) => ofLocks(name, await within(() => one.ask.inspect()))),
-      ...Object.entries(groups).map(async ([name, one]) => ofGroup(name, await within(() => one.inspect()))),
+      readings.latest().then(observeThreads),
+      observeGateways([...gateways.all]),
+      withTimeout(() => (system as unknown as Linked)[links]()).then(observeLinks),
+      ...Object.entries(locks).map(async ([name, item]) => observeLocks(name, await withTimeout(() => item.ask.inspect()))),
+      ...Object.entries(groups).map(async ([name, item]) => observeGroup(name, await withTimeout(() => item.inspect()))),
     ])
-    levels.show(result, [...reports.flat(), ...ofNodes(system.nodes())])
+    levels.report(result, [...reports.flat(), ...observeNodes(system.nodes())])
   }
-  const observables = Object.values(made).filter(one => 'addCallback' in one)
+  const observables = Object.values(instruments).filter(item => 'addCallback' in item)
   meter.addBatchObservableCallback(collect, observables)
-  for (const event of Object.keys(EVENTS)) made.events.add(0, { 'troupe.event': event })
-  const endHearing = (system as unknown as { readonly [overhear]: Overhear })[overhear]((event, data) =>
-    count(made, event as keyof Events, data),
+  for (const event of Object.keys(EVENTS)) instruments.events.add(0, { 'troupe.event': event })
+  const stopListening = (system as unknown as { readonly [overhear]: Overhear })[overhear]((event, data) =>
+    count(instruments, event as keyof Events, data),
   )
-  const hear = (answered: Answered): void => countRequest(made, answered)
-  gateways.listeners.add(hear)
+  const onRequest = (answered: Answered): void => countRequest(instruments, answered)
+  gateways.listeners.add(onRequest)
   await readings.latest()
 
   const close = async (): Promise<void> => {
-    endHearing()
-    gateways.listeners.delete(hear)
+    stopListening()
+    gateways.listeners.delete(onRequest)
     meter.removeBatchObservableCallback(collect, observables)
     readings.close()
   }
   return { close, [Symbol.asyncDispose]: close }
 }
 
-function count(made: Instruments, event: keyof Events, data: unknown): void {
-  made.events.add(event === 'deadLetter' ? (data as Events['deadLetter']).count : 1, { 'troupe.event': event })
+function count(instruments: Instruments, event: keyof Events, data: unknown): void {
+  instruments.events.add(event === 'deadLetter' ? (data as Events['deadLetter']).count : 1, { 'troupe.event': event })
   if (event === 'deadLetter') {
-    const { to, reason, count: alike } = data as Events['deadLetter']
-    made.dead.add(alike, { 'troupe.behavior': behaviorOf(to), 'troupe.reason': reason })
-  } else if (event === 'moved') made.moves.record((data as Events['moved']).ms / 1_000)
+    const { to, reason, count: letters } = data as Events['deadLetter']
+    instruments.dead.add(letters, { 'troupe.behavior': behaviorOf(to), 'troupe.reason': reason })
+  } else if (event === 'moved') instruments.moves.record((data as Events['moved']).ms / 1_000)
   else if (event === 'fault') {
     const { actor, method, error } = data as Events['fault']
-    const by: Attributes = {
+    const attributes: Attributes = {
       'troupe.behavior': behaviorOf(actor),
       'troupe.method': method,
       'error.type': typeOf(error),
     }
-    made.faults.add(1, by)
+    instruments.faults.add(1, attributes)
   }
 }
-function countRequest(made: Instruments, { door, ms, problem }: Answered): void {
-  const by = { 'troupe.door': door }
-  made.requests.record(ms / 1_000, by)
-  if (problem !== undefined) made.refused.add(1, { ...by, 'error.type': problem })
+function countRequest(instruments: Instruments, { door, ms, problem }: Answered): void {
+  const attributes = { 'troupe.door': door }
+  instruments.requests.record(ms / 1_000, attributes)
+  if (problem !== undefined) instruments.refused.add(1, { ...attributes, 'error.type': problem })
 }
-/** An id is its behavior's name, then `#` and numbers. */
+/** Returns the behavior's name from an actor's id, which has the form `name#numbers`. */
 function behaviorOf(id: string): string {
   return id.slice(0, Math.max(0, id.lastIndexOf('#')))
 }

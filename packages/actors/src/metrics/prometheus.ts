@@ -1,21 +1,21 @@
-// The figures of a system as Prometheus reads them, and as `curl` shows them.
+// Serves the metrics of a system in the text format of Prometheus.
 //
-// Invariants: each endpoint has a meter provider of its own, so it works beside an OpenTelemetry SDK, or without one.
-// By default it is open to this machine alone, and then not to pages of other sites that a browser here shows under a
-// name of theirs.
+// Invariants:
+// - Each endpoint has its own meter provider, so it works beside an OpenTelemetry SDK, or without one.
+// - By default the server listens on loopback, and accepts only loopback host names, against DNS rebinding.
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { InvalidCall } from '../core/errors.ts'
 import type { System } from '../system/system.ts'
 import { observe, type ObserveOptions } from './observe.ts'
 
-/** What `prometheus` resolves with. */
+/** The metrics endpoint that `prometheus` resolves with. */
 export interface Prometheus extends AsyncDisposable {
-  /** Answers a request of `node:http`, Express or Fastify, whatever its path, with the figures. */
+  /** Answers a request of `node:http`, Express or Fastify, whatever its path, with the metrics. */
   readonly handler: (request: IncomingMessage, response: ServerResponse) => void
-  /** The figures as text, for other frameworks: `new Response(await figures.text())`. */
+  /** Returns the metrics as text, for other frameworks: `new Response(await figures.text())`. */
   text(): Promise<string>
-  /** Stops taking figures. */
+  /** Stops collecting metrics. */
   close(): Promise<void>
 }
 
@@ -27,27 +27,27 @@ export interface ServeMetricsOptions extends ObserveOptions {
   host?: string
 }
 
-/** What `serveMetrics` resolves with. */
+/** The running server that `serveMetrics` resolves with. */
 export interface ServedMetrics extends AsyncDisposable {
-  /** Where the figures are: `http://127.0.0.1:9464/metrics`. */
+  /** The URL of the metrics: `http://127.0.0.1:9464/metrics`. */
   readonly url: string
-  /** Stops serving the figures. */
+  /** Stops serving the metrics. */
   close(): Promise<void>
 }
 
-const PORT = 9464
-const LOCAL = '127.0.0.1'
-const MOST_CONNECTIONS = 64
-const TEXT = 'text/plain; version=0.0.4; charset=utf-8'
+const DEFAULT_PORT = 9464
+const DEFAULT_HOST = '127.0.0.1'
+const MAX_CONNECTIONS = 64
+const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /**
- * The figures of a system for Prometheus, in a handler that you mount in your own server. Needs
+ * Provides the metrics of a system for Prometheus, in a handler that you mount in your own server. Needs
  * `@opentelemetry/sdk-metrics` and `@opentelemetry/exporter-prometheus`.
  */
 export async function prometheus(system: System, options: ObserveOptions = {}): Promise<Prometheus> {
-  const { MeterProvider, PrometheusExporter, PrometheusSerializer } = await libraries()
+  const { MeterProvider, PrometheusExporter, PrometheusSerializer } = await loadLibraries()
   const reader = new PrometheusExporter({ preventServerStart: true })
-  const serializer = new PrometheusSerializer('', false, undefined, true, true) // without what is the same in each line
+  const serializer = new PrometheusSerializer('', false, undefined, true, true) // omits the target and scope info
   const meterProvider = new MeterProvider({ readers: [reader] })
   const observed = await observe(system, { ...options, meterProvider })
   const text = async (): Promise<string> => `${serializer.serialize((await reader.collect()).resourceMetrics).trim()}\n`
@@ -57,30 +57,30 @@ export async function prometheus(system: System, options: ObserveOptions = {}): 
   }
   const handler: Prometheus['handler'] = (_, response) => {
     text().then(
-      body => response.writeHead(200, { 'content-type': TEXT }).end(body),
+      body => response.writeHead(200, { 'content-type': CONTENT_TYPE }).end(body),
       (error: unknown) => response.writeHead(500).end(`${String(error)}\n`),
     )
   }
   return { handler, text, close, [Symbol.asyncDispose]: close }
 }
 
-/** Serves the figures of a system for Prometheus and `curl`, at `/metrics`. Needs the same packages as `prometheus`. */
+/** Serves the metrics of a system for Prometheus and `curl`, at `/metrics`. Needs the same packages as `prometheus`. */
 export async function serveMetrics(
   system: System,
-  { port = PORT, host = LOCAL, ...options }: ServeMetricsOptions = {},
+  { port = DEFAULT_PORT, host = DEFAULT_HOST, ...options }: ServeMetricsOptions = {},
 ): Promise<ServedMetrics> {
-  const figures = await prometheus(system, options)
+  const endpoint = await prometheus(system, options)
   const server = createServer((request, response) => {
     const refused = refusalOf(request, host)
-    if (refused === undefined) figures.handler(request, response)
+    if (refused === undefined) endpoint.handler(request, response)
     else response.writeHead(refused).end()
   })
-  server.maxConnections = MOST_CONNECTIONS
-  server.unref() // the system keeps the process alive, and nothing else does once it is closed
+  server.maxConnections = MAX_CONNECTIONS
+  server.unref() // this server must not keep the process alive after the system has closed
   const close = async (): Promise<void> => {
     server.close()
     server.closeAllConnections()
-    await figures.close()
+    await endpoint.close()
   }
   try {
     await new Promise<void>((done, failed) => server.once('error', failed).listen(port, host, done))
@@ -88,19 +88,19 @@ export async function serveMetrics(
     await close()
     throw error
   }
-  const { address, family, port: own } = server.address() as AddressInfo
-  const url = `http://${family === 'IPv6' ? `[${address}]` : address}:${own}/metrics`
+  const { address, family, port: boundPort } = server.address() as AddressInfo
+  const url = `http://${family === 'IPv6' ? `[${address}]` : address}:${boundPort}/metrics`
   return { url, close, [Symbol.asyncDispose]: close }
 }
 
-/** The status of a request that gets no figures. */
+/** Returns the error status for a request that must not get the metrics, or undefined for a valid request. */
 function refusalOf({ method, url = '', headers }: IncomingMessage, host: string): number | undefined {
-  if (host === LOCAL && !/^(localhost|127\.0\.0\.1)(:\d+)?$/i.test(headers.host ?? 'localhost')) return 403
+  if (host === DEFAULT_HOST && !/^(localhost|127\.0\.0\.1)(:\d+)?$/i.test(headers.host ?? 'localhost')) return 403
   if (!/^\/metrics(\?|$)/.test(url)) return 404
   return method === 'GET' || method === 'HEAD' ? undefined : 405
 }
 
-async function libraries() {
+async function loadLibraries() {
   try {
     const [{ MeterProvider }, { PrometheusExporter, PrometheusSerializer }] = await Promise.all([
       import('@opentelemetry/sdk-metrics'),

@@ -1,7 +1,9 @@
 // Reads and writes trace headers with OpenTelemetry's propagators: `traceparent`, `tracestate` and `baggage`.
 //
-// Invariants: W3C Trace Context works whether or not the program has registered a propagator. If it has, that one decides
-// which other headers of a request count, baggage included. A malformed header is ignored, as the standard asks for.
+// Invariants:
+// - W3C Trace Context works whether or not the program has registered a propagator.
+// - A registered propagator decides which other headers of a request count, including baggage.
+// - A malformed header is ignored, as the standard requires.
 import {
   type Context,
   defaultTextMapGetter,
@@ -17,7 +19,10 @@ const byName: TextMapGetter<HeaderOf> = { get: (header, name) => header(name) ??
 
 const [traceContext, baggage] = await w3cPropagators()
 
-/** Each SDK depends on that package, but a strict package manager shows it only to a program that lists it. */
+/**
+ * Loads the W3C propagators, or falls back to the global one. Each SDK depends on `@opentelemetry/core`, but a strict
+ * package manager exposes it only to a program that lists it.
+ */
 async function w3cPropagators(): Promise<[Pick<TextMapPropagator, 'inject' | 'extract'>, TextMapPropagator?]> {
   try {
     const { W3CBaggagePropagator, W3CTraceContextPropagator } = await import('@opentelemetry/core')
@@ -40,12 +45,12 @@ export function toHeaders(context: Context): Record<string, string> {
   baggage?.inject(context, headers, defaultTextMapSetter)
   return headers
 }
-/** What `toHeaders` has made on another thread or node. */
+/** Parses the headers that `toHeaders` has written on another thread or node. */
 export function fromHeaders(headers: Readonly<Record<string, string>>): Context {
   const traced = traceContext.extract(ROOT_CONTEXT, headers, defaultTextMapGetter)
   return baggage?.extract(traced, headers, defaultTextMapGetter) ?? traced
 }
-/** Adds what a request from outside the cluster says. */
+/** Adds the trace headers of a request from outside the cluster to a context. */
 export function fromRequest(context: Context, header: HeaderOf): Context {
   const traced = traceContext.extract(context, header, byName)
   if (propagation.fields().length > 0) return propagation.extract(traced, header, byName)

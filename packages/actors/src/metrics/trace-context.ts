@@ -1,9 +1,11 @@
-// The trace context of a message, and how it lies in the section TRACE of a frame.
+// The trace context of a message, and its layout in the TRACE section of a frame:
+// - words 0 to 3: the trace id; words 4 and 5: the id of the sending span
+// - word 6: the length of the tail in bytes (24 bits), and the trace flags (8 bits)
+// - the tail, only with `tracestate` or baggage: the W3C headers as JSON
 //
-//   words 0 to 3: the trace's id · 4, 5: the id of the span that sent it · 6: the tail's bytes (24 bits), the flags (8)
-//   the tail, only with `tracestate` or baggage: the W3C headers as JSON
-//
-// Invariants: what is not well formed is none, as the standard asks for. Release 8 gets no tail (runtime/lanes/far-lanes.ts).
+// Invariants:
+// - A malformed context is ignored, as the standard requires.
+// - Nodes of release 8 get no tail. The lanes to other nodes strip it (runtime/lanes).
 import {
   type Baggage,
   type Context,
@@ -29,14 +31,14 @@ export function withBaggageOf(context: Context, span: SpanContext): MessageTrace
   const baggage = propagation.getBaggage(context)
   return baggage === undefined ? span : { ...span, baggage }
 }
-/** The context in which a message is handled. `outer` may have the baggage of whoever woke the thread. */
+/** Returns the context in which a message is handled. Drops the baggage of `outer`, which may be another sender's. */
 export function contextOf(outer: Context, { baggage, ...span }: MessageTrace): Context {
   const traced = trace.setSpanContext(outer, span)
   if (baggage !== undefined) return propagation.setBaggage(traced, baggage)
   return propagation.getBaggage(traced) === undefined ? traced : propagation.deleteBaggage(traced)
 }
 
-/** What the frame at word `base` says; undefined where it says nothing. */
+/** Reads the trace context of the frame that starts at word `base`. Undefined if the frame has no valid one. */
 export function readTrace(words: Int32Array, base: number): MessageTrace | undefined {
   const at = frame.traceAt(words, base)
   if (at < 0) return undefined
@@ -62,7 +64,7 @@ function readTail(tail: Uint8Array): Context {
   }
 }
 
-/** Baggage that is too large for a frame is left out. */
+/** Encodes `tracestate` and baggage for a frame. Baggage that is too large is left out. */
 export function tailOf(carried: MessageTrace): Uint8Array {
   if (carried.traceState === undefined && carried.baggage === undefined) return NO_TAIL
   const headers = toHeaders(contextOf(ROOT_CONTEXT, carried))
@@ -72,7 +74,7 @@ export function tailOf(carried: MessageTrace): Uint8Array {
   return fits(encode(headers)) ?? fits(encode({ ...headers, baggage: undefined })) ?? NO_TAIL
 }
 
-/** Writes it from word `at` on. */
+/** Writes the TRACE section of a frame, starting at word `at`. */
 export function writeTrace(words: Int32Array, at: number, span: SpanContext, tail: Uint8Array = NO_TAIL): void {
   const ids = span.traceId + span.spanId
   for (let i = 0; i < 6; i++) words[at + i] = parseInt(ids.slice(i * 8, i * 8 + 8), 16)

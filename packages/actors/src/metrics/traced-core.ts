@@ -1,12 +1,11 @@
-// The core of a thread that follows messages with OpenTelemetry: spans where they are sent and where they are handled,
-// and the trace's context with each message, in mailboxes and frames.
+// The core of a thread that traces messages with OpenTelemetry. A tell or an ask starts a span, whose context
+// (`carried`) goes with the message through frames and mailboxes, and becomes the parent (`taken`) of the turn's span.
 //
-//   a span is active ─ tell, ask ─▶ a span, whose context is `carried` ─ mailbox, or frame and mailbox ─▶ `taken` ─▶
-//   the turn's span, active while its handler runs
-//
-// Invariants: a message belongs to a trace only if it was sent where a span was active, so traces begin where the
-// program, or a library, begins them, and all other messages cost a look. Threads without tracing have none of this:
-// what is overridden here is the plain core's own. No promise or value that users get is another one than without.
+// Invariants:
+// - A message belongs to a trace only if a span was active where it was sent. So only the application or a library
+//   starts traces, and any other message costs one check.
+// - Threads without tracing use the plain core, and run none of this code.
+// - Users get the same promises and values as without tracing.
 import {
   type Attributes,
   context,
@@ -30,12 +29,12 @@ import { Core, type HeaderOf, type TraceHeaders } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { Mailbox, type Taken } from '../core/turns/mailbox.ts'
 import { Turn } from '../core/turns/turn.ts'
-import { ended, failed, TracedBehaviors } from './traced-turns.ts'
+import { endWithError, recordError, TracedBehaviors } from './traced-turns.ts'
 import { fromRequest, toHeaders } from './propagation.ts'
 import { type MessageTrace, withBaggageOf } from './trace-context.ts'
 import { TracedInbound, TracedOutbound } from './traced-frames.ts'
 
-/** The API knows neither: the first is of its proxy, the second of the SDK's provider. */
+/** Methods that the OpenTelemetry API does not declare: `getDelegate` of its proxy, and `forceFlush` of the SDK. */
 interface Flushable {
   getDelegate?(): Flushable
   forceFlush?(): Promise<void>
@@ -46,13 +45,15 @@ export class TracedCore extends Core {
   override readonly inbound = new TracedInbound(this)
   override readonly outbound = new TracedOutbound(this)
   readonly tracer: Tracer = trace.getTracer('@troupe/actors')
-  /** What the message belongs to that is on its way at this moment. */
+  /** The trace context of the message that is being sent or received right now. */
   carried: MessageTrace | undefined = undefined
-  /** What the message belonged to whose turn begins; and the one that was taken out of a mailbox for anything else. */
+  /**
+   * The trace context of the message whose turn starts. `withdrawn` is that of a message removed for another reason.
+   */
   taken: MessageTrace | undefined = undefined
   withdrawn: MessageTrace | undefined = undefined
 
-  /** Calls `run`, whose messages belong to that. */
+  /** Calls `run` with `carried` as the trace context of the messages that it sends. */
   carry<T>(carried: MessageTrace | undefined, run: () => T): T {
     const before = this.carried
     this.carried = carried
@@ -77,14 +78,14 @@ export class TracedCore extends Core {
     const { traceparent, tracestate, baggage } = toHeaders(context.active())
     return { ...(traceparent && { traceparent }), ...(tracestate && { tracestate }), ...(baggage && { baggage }) }
   }
-  /** A worker is ended without `beforeExit`, so the program's own handlers would not export its last batch. */
+  /** Exports this thread's last spans. A worker ends without `beforeExit`, so the application's handlers would not. */
   override async flushSpans(): Promise<void> {
     const global = trace.getTracerProvider() as Flushable
     const provider = global.getDelegate?.() ?? global
-    const late = Promise.withResolvers<void>()
-    const timeout = setTimeout(late.resolve, FLUSH_SPANS_WITHIN_MS)
+    const timedOut = Promise.withResolvers<void>()
+    const timeout = setTimeout(timedOut.resolve, FLUSH_SPANS_WITHIN_MS)
     try {
-      await Promise.race([provider.forceFlush?.(), late.promise])
+      await Promise.race([provider.forceFlush?.(), timedOut.promise])
     } catch (error) {
       diag.error('@troupe/actors: the last spans of a thread could not be exported', error)
     } finally {
@@ -103,7 +104,7 @@ export class TracedCore extends Core {
     try {
       this.carry(withBaggageOf(context.active(), span.spanContext()), send)
     } catch (error) {
-      failed(span, error)
+      recordError(span, error)
       throw error
     } finally {
       span.end()
@@ -117,16 +118,16 @@ export class TracedCore extends Core {
     try {
       reply = this.carry(withBaggageOf(context.active(), span.spanContext()), send)
     } catch (error) {
-      ended(span, error)
+      endWithError(span, error)
       throw error
     }
     reply.then(
       () => span.end(),
-      (error: unknown) => ended(span, error),
+      (error: unknown) => endWithError(span, error),
     )
     return reply
   }
-  /** The next turn is one more of this one's, with no span between them. */
+  /** Forwards a message in the current trace, without a span of its own. The next turn becomes a child of this one. */
   override forward(to: Address, owner: Cell, head: number, from: From, argument: unknown): void {
     this.carry(activeTrace(), () => super.forward(to, owner, head, from, argument))
   }
@@ -142,7 +143,7 @@ export class TracedCore extends Core {
     const name = `${to.protocol.name}/${method}`
     return this.tracer.startSpan(name, { kind, attributes: this.attributesOf(to, name) })
   }
-  /** After the semantic conventions for remote calls. */
+  /** Returns the attributes of a span, following OpenTelemetry's semantic conventions for RPC. */
   attributesOf({ id }: Address, name: string): Attributes {
     return {
       'rpc.system.name': 'troupe',
@@ -153,14 +154,14 @@ export class TracedCore extends Core {
   }
 }
 
-/** What this code belongs to, if it does. */
+/** Returns the trace context of the running code, or undefined if no valid span is active. */
 function activeTrace(): MessageTrace | undefined {
   const active = context.active()
   const span = trace.getSpanContext(active)
   return span !== undefined && isSpanContextValid(span) ? withBaggageOf(active, span) : undefined
 }
 
-/** A mailbox that keeps what its messages belong to, by how many had come before each. */
+/** A mailbox that stores the trace context of each message, keyed by the message's sequence number. */
 class TracedMailbox extends Mailbox {
   readonly #core: TracedCore
   readonly #traces = new Map<number, MessageTrace>()
@@ -172,8 +173,7 @@ class TracedMailbox extends Mailbox {
   }
 
   override push(head: number, from: From, argument: unknown, bytes: number): void {
-    // the actor's own calls, which count no bytes, belong to what their code does: a promise that was piped settles in
-    // its turn's context
+    // the actor's own calls count no bytes, and use the active trace: a piped promise settles in its turn's context
     const carried = this.#core.carried ?? (bytes === 0 ? activeTrace() : undefined)
     if (carried !== undefined) this.#traces.set(this.#pushed, carried)
     this.#pushed++
@@ -189,7 +189,7 @@ class TracedMailbox extends Mailbox {
   }
 }
 
-/** By each thread of a system that follows messages (tracing.ts). */
+/** Creates the core. Each thread of a traced system calls this (tracing.ts). */
 export function makeCore(platform: ThreadPlatform, limits: Limits): Core {
   return new TracedCore(platform, limits)
 }

@@ -1,8 +1,9 @@
-// Frames with a trace context (frame.ts, TRACE): what a thread that follows messages writes into them, and reads.
+// Writes and reads the trace context in frames (frame.ts, TRACE), on threads that trace messages.
 //
-// Invariants: the context stands right before the arguments, so all else in a frame is where it always is. A message
-// that belongs to no trace makes the same frame as ever. Encoding the arguments may run users' code, and that may send:
-// so the context is written behind them, as all other words are.
+// Invariants:
+// - The context stands right before the arguments, so all other fields keep their offsets.
+// - A message without a trace produces the same frame as without tracing.
+// - The context is written after the arguments are encoded, as encoding may run user code that sends other messages.
 import type { Address } from '../core/actors/address.ts'
 import type { Ask, From } from '../core/actors/ask.ts'
 import type { Undelivered } from '../core/actors/dead-letters.ts'
@@ -25,17 +26,17 @@ export class TracedInbound extends Inbound {
   override receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     this.#core.carry(readTrace(words, start >> 2), () => super.receive(bytes, words, start, length, from))
   }
-  override takeIn(own: HeldFrame, cell: Cell): void {
-    this.#core.carry(readTrace(wordsOf(own), 0), () => super.takeIn(own, cell))
+  override takeIn(held: HeldFrame, cell: Cell): void {
+    this.#core.carry(readTrace(wordsOf(held), 0), () => super.takeIn(held, cell))
   }
-  override undeliverable(own: HeldFrame, reason?: Undelivered): void {
-    this.#core.carry(readTrace(wordsOf(own), 0), () => super.undeliverable(own, reason))
+  override undeliverable(held: HeldFrame, reason?: Undelivered): void {
+    this.#core.carry(readTrace(wordsOf(held), 0), () => super.undeliverable(held, reason))
   }
 }
 
 export class TracedOutbound extends Outbound {
   readonly #core: TracedCore
-  /** What the next arguments are written with, and whether the frame that they are in has it. */
+  /** The trace context for the next frame. `#flag` is set once the frame contains it. */
   #trace: MessageTrace | undefined = undefined
   #flag = 0
   constructor(core: TracedCore) {
@@ -58,10 +59,10 @@ export class TracedOutbound extends Outbound {
     this.#trace = this.#core.carried
     return super.ask(ask, method, shape, argument, holder)
   }
-  /** A message that leaves its mailbox keeps what it came with. */
-  override mail(to: Address, head: number, from: From, argument: unknown, own = false): HeldFrame {
-    this.#trace = own ? this.#core.carried : this.#core.withdrawn
-    return super.mail(to, head, from, argument, own)
+  /** Encodes a mailbox message as a frame. A message that is withdrawn from its mailbox keeps its trace context. */
+  override mail(to: Address, head: number, from: From, argument: unknown, isOwnCall = false): HeldFrame {
+    this.#trace = isOwnCall ? this.#core.carried : this.#core.withdrawn
+    return super.mail(to, head, from, argument, isOwnCall)
   }
 
   protected override arguments(at: number, shape: number, argument: unknown): void {
@@ -72,7 +73,7 @@ export class TracedOutbound extends Outbound {
   }
   #behindTrace(at: number, write: (at: number) => void): void {
     const trace = this.#trace
-    this.#trace = undefined // what users' code sends meanwhile has its own
+    this.#trace = undefined // messages that user code sends during encoding set their own
     if (trace === undefined) return write(at)
     const tail = tailOf(trace)
     write(at + frame.TRACE_WORDS * 4 + ((tail.length + 3) & ~3))

@@ -1,9 +1,10 @@
-// A turn as a span: the handler runs where it is active, so what it sends, and what instrumented libraries do in it,
-// hangs below.
+// Traces a turn as a span. The span is active while the handler runs, so the handler's messages, and the work of
+// instrumented libraries, become its children.
 //
-// Invariants: a turn whose message belongs to no trace calls its handler as it is. Asynchronous context is set once a
-// turn, around its handler. A span ends with its turn: with the handler's promise, or with the life or limit that ends
-// it before.
+// Invariants:
+// - A turn whose message belongs to no trace calls its handler directly.
+// - The asynchronous context is set once per turn, around the handler.
+// - A span ends with its turn: when the handler's promise settles, or earlier if the actor ends or the turn times out.
 import { context, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
 import type { Loaded, Method } from '../core/behaviors/protocol.ts'
@@ -14,7 +15,7 @@ import { Refusal, words } from '../core/errors.ts'
 import { contextOf, type MessageTrace } from './trace-context.ts'
 import type { TracedCore } from './traced-core.ts'
 
-/** Behaviors whose handlers run in spans. */
+/** A behavior registry that wraps each handler in a span. */
 export class TracedBehaviors extends Behaviors {
   readonly #core: TracedCore
   readonly #traced = new WeakSet<Loaded>()
@@ -35,15 +36,15 @@ export class TracedBehaviors extends Behaviors {
 }
 
 function traced(core: TracedCore, { protocol }: Loaded, { name, handler }: Method): Handler {
-  const called = `${protocol.name}/${name}`
+  const spanName = `${protocol.name}/${name}`
   return (ctx, ...args) => {
     const { taken } = core
     core.taken = undefined
-    return taken === undefined ? handler(ctx, ...args) : follow(core, called, taken, handler, ctx as Context, args)
+    return taken === undefined ? handler(ctx, ...args) : runInSpan(core, spanName, taken, handler, ctx as Context, args)
   }
 }
 
-function follow(
+function runInSpan(
   core: TracedCore,
   name: string,
   taken: MessageTrace,
@@ -59,21 +60,22 @@ function follow(
   try {
     result = context.with(trace.setSpan(outer, span), handler, undefined, ctx, ...args)
   } catch (error) {
-    ended(span, error, true)
+    endWithError(span, error, true)
     throw error
   }
   if (typeof (result as PromiseLike<unknown> | undefined | null)?.then !== 'function') {
     span.end()
     return result
   }
-  return untilSettled(span, ctx, Promise.resolve(result)) // a thenable may do its work once for each `then`
+  // converted once, because a thenable may repeat its work for each `then`
+  return untilSettled(span, ctx, Promise.resolve(result))
 }
 
 function untilSettled(span: Span, ctx: Context, result: Promise<unknown>): Promise<unknown> {
   const turn = ctx[host]().turn!
   const { signal } = ctx
   const revoked = (): void => {
-    if (turn.ended) ended(span, signal.reason)
+    if (turn.ended) endWithError(span, signal.reason)
   }
   signal.addEventListener('abort', revoked)
   const settled = (end: () => void) => (): void => {
@@ -82,20 +84,20 @@ function untilSettled(span: Span, ctx: Context, result: Promise<unknown>): Promi
   }
   result.then(
     settled(() => span.end()),
-    (error: unknown) => settled(() => ended(span, error, true))(),
+    (error: unknown) => settled(() => endWithError(span, error, true))(),
   )
   return result
 }
 
-/** `answered`: at the actor, where a refusal is an answer like any other. */
-export function ended(span: Span, error: unknown, answered = false): void {
-  if (answered && error instanceof Refusal) span.setAttribute('error.type', error.code)
-  else failed(span, error)
+/** Ends a span with an error. With `isHandlerSpan`, a Refusal counts as a normal reply and sets no error status. */
+export function endWithError(span: Span, error: unknown, isHandlerSpan = false): void {
+  if (isHandlerSpan && error instanceof Refusal) span.setAttribute('error.type', error.code)
+  else recordError(span, error)
   span.end()
 }
-export function failed(span: Span, error: unknown): void {
-  const own = error instanceof Error ? error : new Error(words(error))
-  span.setAttribute('error.type', 'code' in own ? String(own.code) : own.name)
-  span.recordException(own)
-  span.setStatus({ code: SpanStatusCode.ERROR, message: own.message })
+export function recordError(span: Span, error: unknown): void {
+  const exception = error instanceof Error ? error : new Error(words(error))
+  span.setAttribute('error.type', 'code' in exception ? String(exception.code) : exception.name)
+  span.recordException(exception)
+  span.setStatus({ code: SpanStatusCode.ERROR, message: exception.message })
 }

@@ -1,2 +1,2 @@
-// What each thread of a system loads that follows messages: it finds this file by its URL.
+// The module that each thread of a traced system loads by its URL.
 export { makeCore } from './traced-core.ts'

@@ -1,10 +1,10 @@
-// The switch for traces: which module the threads of a system load to follow messages (system/tracing.ts).
+// The `tracing` option: names the module that each thread of a system loads to trace messages (system/tracing.ts).
 import type { Tracing } from '../system/tracing.ts'
 
 const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
 
 /**
- * Follows messages with OpenTelemetry: `createSystem({ tracing })`. A message belongs to a trace if a span is active
+ * Traces messages with OpenTelemetry: `createSystem({ tracing })`. A message belongs to a trace if a span is active
  * where it is sent; its turn, and all that the turn does, then does too. Each thread needs an OpenTelemetry SDK
  * (docs/metrics.md).
  */

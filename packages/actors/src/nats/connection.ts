@@ -1,107 +1,111 @@
-// A connection between two nodes over NATS: in order and without gaps for as long as it stands, as every transport's.
+// A connection between two nodes over NATS: an ordered byte stream without gaps, as with every transport. NATS silently
+// loses messages when a node switches servers. So each message carries its offset in the stream, and the number of
+// bytes that its sender has received.
 //
-//     asked ── welcome ──▶ open ── end, a gap, or no answer ──▶ over
-//
-// NATS loses messages without a word when a node changes its server. So each message says at which byte of the stream
-// it begins, and how many bytes its sender has received. Invariants: a missing message shows with the next one, and
-// ends the connection; the session above then sends again, over another one. What is not confirmed within LOOK ms is
-// asked about, as nothing else would tell that the last message was lost. A connection at rest sends nothing.
+// Invariants:
+// - A lost message is detected at the next one, and ends the connection. The session above resends over a new one.
+// - Bytes that are unconfirmed after PROBE_INTERVAL_MS cause a probe, which detects the loss of the last message.
+// - An idle connection sends nothing.
 import type { Credentials } from '../core/links/handshake.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from '../runtime/net/transport.ts'
 
-/** `have` answers `probe`; `end` is the last one. */
-export type Kind = 'open' | 'welcome' | 'data' | 'probe' | 'have' | 'end'
+/** The kinds of packets, fixed on the wire. `welcome` answers `open`, `have` answers `probe`, and `end` is the last. */
+export type PacketKind = 'open' | 'welcome' | 'data' | 'probe' | 'have' | 'end'
 
-/** What one side says to the other. `by`: its name for the connection; `at`: where its bytes begin. */
-export interface Word {
+/** One packet of a connection. `by` is the sender's id for the connection, and `at` the offset of `bytes`. */
+export interface Packet {
   readonly by: string
-  readonly kind: Kind
+  readonly kind: PacketKind
   readonly at: number
   readonly received: number
   readonly bytes: Uint8Array
 }
 
-/** The way to the other side. */
-export interface Way {
-  /** `to`: the connection there; `open`: a new one. */
-  send(to: string, kind: Kind, at: number, received: number, bytes?: Uint8Array): void
-  /** Whether there is a server at the moment. */
-  isThere(): boolean
-  /** Bytes that may be under way. */
-  room(): number
-  /** Bytes of the largest message. */
-  readonly most: number
-  /** The connection is over. */
-  gone(): void
+/** The transport's services for one connection. */
+export interface PacketRoute {
+  /** Publishes a packet. `to` is the peer's id for the connection, or `open` to request a new one. */
+  send(to: string, kind: PacketKind, at: number, received: number, bytes?: Uint8Array): void
+  /** Returns true while this node is connected to a server. */
+  isConnected(): boolean
+  /** Returns how many unconfirmed bytes may be in flight. */
+  windowBytes(): number
+  /** The maximum size of one message. */
+  readonly maxBytes: number
+  /** Called when the connection has ended. */
+  onEnd(): void
 }
 
-/** ms between two looks whether what was said has been heard, and how often nothing may have come of it. */
-const LOOK = 250
-const PATIENCE = 8
+/** The interval at which unconfirmed bytes are probed. */
+const PROBE_INTERVAL_MS = 250
+/** The connection ends after this many unanswered probes. */
+const MAX_UNANSWERED_PROBES = 8
 
-export class NatsLine implements Connection {
+export class NatsNodeConnection implements Connection {
   events: ConnectionEvents
   readonly credentials: Credentials
-  readonly #way: Way
-  /** The other side's name for it; undefined: it has not answered yet. */
-  #theirs: string | undefined
-  /** Bytes. */
+  readonly #route: PacketRoute
+  /** The peer's id for this connection. Undefined until the peer has accepted it. */
+  #remoteId: string | undefined
+  /** The number of bytes sent. `#confirmed` and `#received` count bytes, too. */
   #sent = 0
   #confirmed = 0
   #received = 0
-  /** What is written between `cork` and `uncork`. */
+  /** The chunks that are written between `cork` and `uncork`. */
   #parts: Uint8Array[] | undefined
   #held = 0
   #isFull = false
   #unanswered = 0
   #timer: NodeJS.Timeout | undefined
-  #over = false
+  #hasEnded = false
 
-  constructor(way: Way, credentials: Credentials, events: ConnectionEvents, theirs?: string) {
-    this.#way = way
+  constructor(route: PacketRoute, credentials: Credentials, events: ConnectionEvents, remoteId?: string) {
+    this.#route = route
     this.credentials = credentials
     this.events = events
-    this.#theirs = theirs
+    this.#remoteId = remoteId
   }
 
   get isOpen(): boolean {
-    return this.#theirs !== undefined
+    return this.#remoteId !== undefined
   }
-  /** Asks the other side for a connection; also again, if that may have been lost. */
+  /** Requests the connection from the peer. Call it again if the request may have been lost. */
   ask(): void {
-    if (this.#way.isThere()) this.#say('open')
-    this.#look()
+    if (this.#route.isConnected()) this.#sendPacket('open')
+    this.#scheduleProbe()
   }
   welcome(): void {
-    this.#say('welcome')
+    this.#sendPacket('welcome')
   }
-  #say(kind: Kind, at = this.#sent, bytes?: Uint8Array): void {
-    this.#way.send(this.#theirs ?? 'open', kind, at, this.#received, bytes)
+  #sendPacket(kind: PacketKind, at = this.#sent, bytes?: Uint8Array): void {
+    this.#route.send(this.#remoteId ?? 'open', kind, at, this.#received, bytes)
   }
 
-  #look(): void {
+  #scheduleProbe(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined
       if (this.isOpen && this.#confirmed === this.#sent) return
-      if (this.#way.isThere()) {
-        if (this.#unanswered++ === PATIENCE) return this.end('error', 'the other side does not answer')
-        this.#say(this.isOpen ? 'probe' : 'open')
+      if (this.#route.isConnected()) {
+        if (this.#unanswered++ === MAX_UNANSWERED_PROBES) return this.end('error', 'the other side does not answer')
+        this.#sendPacket(this.isOpen ? 'probe' : 'open')
       }
-      this.#look()
-    }, LOOK)
+      this.#scheduleProbe()
+    }, PROBE_INTERVAL_MS)
   }
 
   // ── sending ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The bytes are read at the end of this turn: before the other side can confirm them, and so before they change. */
+  /**
+   * Sends bytes without copying them. The client reads them in this turn of the event loop, before the peer can confirm
+   * them, and so before the caller reuses them. Returns false if the window is full.
+   */
   write(bytes: Uint8Array): boolean {
-    if (this.#over) return true
+    if (this.#hasEnded) return true
     if (this.#parts === undefined) this.#send(bytes)
     else {
       this.#parts.push(bytes)
       this.#held += bytes.length
     }
-    this.#isFull ||= this.#sent + this.#held - this.#confirmed >= this.#way.room()
+    this.#isFull ||= this.#sent + this.#held - this.#confirmed >= this.#route.windowBytes()
     return !this.#isFull
   }
   cork(): void {
@@ -111,39 +115,39 @@ export class NatsLine implements Connection {
     const parts = this.#parts ?? []
     this.#parts = undefined
     this.#held = 0
-    const { most } = this.#way
+    const { maxBytes } = this.#route
     for (let from = 0, to = 0; from < parts.length; from = to) {
       let size = 0
-      while (to < parts.length && (to === from || size + parts[to]!.length <= most)) size += parts[to++]!.length
+      while (to < parts.length && (to === from || size + parts[to]!.length <= maxBytes)) size += parts[to++]!.length
       this.#send(to - from === 1 ? parts[from]! : Buffer.concat(parts.slice(from, to), size))
     }
   }
   #send(bytes: Uint8Array): void {
-    const { most } = this.#way
-    for (let from = 0; from < bytes.length; from += most) {
-      const piece = bytes.length <= most ? bytes : bytes.subarray(from, from + most)
-      this.#say('data', this.#sent, piece)
+    const { maxBytes } = this.#route
+    for (let from = 0; from < bytes.length; from += maxBytes) {
+      const piece = bytes.length <= maxBytes ? bytes : bytes.subarray(from, from + maxBytes)
+      this.#sendPacket('data', this.#sent, piece)
       this.#sent += piece.length
     }
-    this.#look()
+    this.#scheduleProbe()
   }
 
   // ── receiving ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  take({ by, kind, at, received, bytes }: Word): void {
-    if (this.#over) return
+  take({ by, kind, at, received, bytes }: Packet): void {
+    if (this.#hasEnded) return
     this.#unanswered = 0
     this.#confirm(received)
-    if (this.#over) return
+    if (this.#hasEnded) return
     switch (kind) {
       case 'welcome':
         return this.#open(by)
       case 'data':
-        if (at !== this.#received) return this.#miss(at)
+        if (at !== this.#received) return this.#endOnGap(at)
         this.#received += bytes.length
         return this.events.data(bytes)
       case 'probe':
-        return at === this.#received ? this.#say('have') : this.#miss(at)
+        return at === this.#received ? this.#sendPacket('have') : this.#endOnGap(at)
       case 'end':
         if (!this.isOpen) return this.end('absent', 'that node accepts no connection now')
         return this.end('closed', 'the other side closed the connection')
@@ -152,49 +156,51 @@ export class NatsLine implements Connection {
         return
     }
   }
-  #open(theirs: string): void {
-    // it was asked twice, and has opened two
-    if (this.isOpen && this.#theirs !== theirs) return this.#way.send(theirs, 'end', 0, 0)
+  #open(remoteId: string): void {
+    // the peer got the request twice and has opened two connections, so close the second
+    if (this.isOpen && this.#remoteId !== remoteId) return this.#route.send(remoteId, 'end', 0, 0)
     if (this.isOpen) return
-    this.#theirs = theirs
+    this.#remoteId = remoteId
     this.events.opened()
   }
   #confirm(received: number): void {
     if (!(received > this.#confirmed)) return
     this.#confirmed = received
-    if (!this.#isFull || this.#sent - received > this.#way.room() / 2) return
+    if (!this.#isFull || this.#sent - received > this.#route.windowBytes() / 2) return
     this.#isFull = false
     this.events.drained()
   }
-  #miss(at: number): void {
-    this.#say('end')
+  #endOnGap(at: number): void {
+    this.#sendPacket('end')
     this.end('closed', `NATS has lost messages: byte ${at} came after ${this.#received}`)
   }
 
   // ── the end ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** It is over, as the other side, or the way there. Never from within a call of whoever uses it. */
+  /**
+   * Ends the connection because of the peer or the route, and emits `ended`. Never call it from within a user's call.
+   */
   end(reason: ConnectionEnd['reason'], message: string): void {
-    if (this.#over) return
-    this.#leave()
+    if (this.#hasEnded) return
+    this.#release()
     this.events.ended({ reason, message })
   }
   destroy(): void {
-    if (this.#over) return
-    this.#leave()
-    if (this.isOpen) this.#say('end')
+    if (this.#hasEnded) return
+    this.#release()
+    if (this.isOpen) this.#sendPacket('end')
   }
   finish(): void {
-    if (!this.#over) this.uncork()
+    if (!this.#hasEnded) this.uncork()
     this.destroy()
   }
-  /** What went out before is read before the end. */
+  /** Closes the connection. The peer receives all that was sent before it sees the end. */
   part(): void {
     this.destroy()
   }
-  #leave(): void {
-    this.#over = true
+  #release(): void {
+    this.#hasEnded = true
     clearTimeout(this.#timer)
-    this.#way.gone()
+    this.#route.onEnd()
   }
 }

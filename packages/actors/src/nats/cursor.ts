@@ -1,70 +1,70 @@
-// Pulls the messages of a stream in order, through a consumer of its own.
+// Pulls the messages of a stream in order, through its own consumer. The client's `consume` cannot do this: it stalls
+// silently at a message that exceeds its buffer. Without a byte limit it would fetch any message, and one that exceeds
+// `max_payload` closes the link to a leaf node.
 //
-// The client's `consume` cannot do this job. It waits in silence before a message that exceeds its buffer. Without a
-// limit in bytes it would fetch any message, and one that exceeds `max_payload` closes the link to a leaf node.
-//
-// Invariants: one pull request is open at a time, and none asks for more than `maxBytes`. Whatever goes wrong ends the
-// cursor with an error, once the messages before it are taken. A message that NATS has lost is noticed with the next
-// message or heartbeat.
+// Invariants:
+// - One pull request is open at a time, and none asks for more than `maxBytes`.
+// - Any failure ends the cursor with an error, once the messages before it are taken.
+// - A message that NATS has lost is detected at the next message or heartbeat.
 import { randomUUID } from 'node:crypto'
 import type { ConsumerConfig, ConsumerInfo, JetStreamManager, StreamInfo } from '@nats-io/jetstream'
 import type { Msg, MsgHdrs, NatsConnection, Subscription } from '@nats-io/transport-node'
 
-/** One pull request asks for so much. The next one waits until no more than a quarter of that is left to take. */
+/** The bytes that one pull request asks for. The next pull waits until at most a quarter of that is buffered. */
 const PULL_BYTES = 4 * 2 ** 20
 const PULL_MESSAGES = 4_096
 const PULL_EXPIRES_MS = 30_000
-/** `take` returns so much at once, or one larger message. */
+/** The maximum bytes that `take` returns at once, unless a single message is larger. */
 const TAKE_BYTES = 512 * 1024
 const TAKE_MESSAGES = 256
 const HEARTBEAT_MS = 2_000
-/** Heartbeats that may be missing. Behind a leaf node they may queue behind a large message on a slow line. */
+/** The heartbeats that may be missed. Behind a leaf node they may queue behind a large message on a slow link. */
 const MAX_MISSED_HEARTBEATS = { local: 2, remote: 60 } as const
-/** The server removes a consumer that nobody has pulled from for so long. */
+/** The server removes a consumer that has had no pull request for this long. */
 const INACTIVE_MS = 300_000
 const NANOS_PER_MS = 1_000_000
 
-/** Where a stream is kept, and how to ask there. */
-export interface Site {
+/** The JetStream API that holds a stream, and the connection to it. */
+export interface JetStreamEndpoint {
   readonly nc: NatsConnection
   readonly manager: JetStreamManager
-  /** `$JS.API`, or that of a domain. */
+  /** The prefix of the API's subjects: `$JS.API`, or `$JS.<domain>.API`. */
   readonly apiPrefix: string
   readonly inboxPrefix: string
   /** Whether messages come through a leaf node's link. */
   readonly isRemote: boolean
   ask<T>(ask: () => Promise<T>): Promise<T>
-  /** They fail as soon as this node loses its server. */
+  /** The open cursors, which are closed with an error as soon as this node loses its server. */
   readonly cursors: Set<Cursor>
 }
 export interface CursorOptions {
   /** The sequence of the first message. */
   readonly from: number
-  /** The largest message that may be sent here, with its headers and subjects. */
+  /** The size of the largest message that may be delivered here, with its headers and subjects. */
   readonly maxBytes: number
-  /** Only the messages with this subject. */
+  /** If set, only messages with this subject are delivered. */
   readonly subject?: string
-  /** Only the headers of one message. */
+  /** If true, only the headers of the first message are delivered. */
   readonly isPeek?: boolean
 }
 export interface Delivery {
   readonly seq: number
-  /** When it was stored, in ms since 1970. */
+  /** When the message was stored, in ms since 1970. */
   readonly time: number
   readonly subject: string
   readonly headers: MsgHdrs | undefined
   readonly bytes: Uint8Array
 }
 
-/** The next message is larger than `maxBytes`. */
+/** Thrown when the next message is larger than `maxBytes`. */
 export class TooLarge extends Error {}
-/** A message or a heartbeat did not arrive. */
+/** Thrown when a message or a heartbeat did not arrive. */
 export class Interrupted extends Error {}
 
 export class Cursor {
   /** All messages before this sequence have arrived. */
   nextSeq: number
-  readonly #site: Site
+  readonly #endpoint: JetStreamEndpoint
   readonly #consumer: ConsumerInfo
   readonly #options: CursorOptions
   readonly #inbox: string
@@ -74,14 +74,14 @@ export class Cursor {
   #readyBytes = 0
   #received = 0
   #pulls = 0
-  /** The open request, and how many messages it has brought. */
+  /** The open pull request, and how many messages it has delivered. */
   #pull: { readonly batch: number; readonly bytes: number; delivered: number } | undefined
   #silentTicks = 0
   #hasHeartbeat = false
   #error: Error | undefined
   #wake: (() => void) | undefined
 
-  static async open(site: Site, { config: stream }: StreamInfo, options: CursorOptions): Promise<Cursor> {
+  static async open(endpoint: JetStreamEndpoint, { config: stream }: StreamInfo, options: CursorOptions): Promise<Cursor> {
     const config: Partial<ConsumerConfig> = {
       name: `troupe-${randomUUID()}`,
       deliver_policy: 'by_start_sequence',
@@ -93,30 +93,30 @@ export class Cursor {
       ...(options.subject !== undefined && { filter_subject: options.subject }),
       ...(options.isPeek === true && { headers_only: true }),
     }
-    return new Cursor(site, await site.ask(() => site.manager.consumers.add(stream.name, config)), options)
+    return new Cursor(endpoint, await endpoint.ask(() => endpoint.manager.consumers.add(stream.name, config)), options)
   }
-  private constructor(site: Site, consumer: ConsumerInfo, options: CursorOptions) {
-    this.#site = site
+  private constructor(endpoint: JetStreamEndpoint, consumer: ConsumerInfo, options: CursorOptions) {
+    this.#endpoint = endpoint
     this.#consumer = consumer
     this.#options = options
     this.nextSeq = options.from
-    this.#inbox = `${site.inboxPrefix}.${consumer.name}`
-    this.#subscription = site.nc.subscribe(`${this.#inbox}.*`, {
+    this.#inbox = `${endpoint.inboxPrefix}.${consumer.name}`
+    this.#subscription = endpoint.nc.subscribe(`${this.#inbox}.*`, {
       callback: (error, message) => (error === null ? this.#receive(message) : this.close(error)),
     })
     this.#watchdog = setInterval(() => this.#checkSilence(), HEARTBEAT_MS).unref()
-    site.cursors.add(this)
+    endpoint.cursors.add(this)
     this.#refill()
   }
-  /** The subject of its pull requests. */
+  /** The subject of this cursor's pull requests. */
   get pullSubject(): string {
     return this.#apiSubject('MSG.NEXT')
   }
   #apiSubject(operation: string): string {
-    return `${this.#site.apiPrefix}.CONSUMER.${operation}.${this.#consumer.stream_name}.${this.#consumer.name}`
+    return `${this.#endpoint.apiPrefix}.CONSUMER.${operation}.${this.#consumer.stream_name}.${this.#consumer.name}`
   }
 
-  /** The next messages, or none after a heartbeat. Rejects once the cursor has ended and all are taken. */
+  /** Resolves with the next messages, or with none after a heartbeat. Rejects once the cursor is closed and drained. */
   async take(): Promise<Delivery[]> {
     while (this.#ready.length === 0 && !this.#hasHeartbeat) {
       if (this.#error !== undefined) throw this.#error
@@ -134,15 +134,15 @@ export class Cursor {
     this.#refill()
     return taken
   }
-  /** `take` rejects with that error. */
+  /** Closes the cursor. After the buffered messages, `take` rejects with `error`. */
   close(error: Error = new Error('the cursor is closed')): void {
     if (this.#error !== undefined) return
     this.#error = error
-    this.#site.cursors.delete(this)
+    this.#endpoint.cursors.delete(this)
     clearInterval(this.#watchdog)
     this.#subscription.unsubscribe()
     // if this request is lost, the server removes the consumer once it is inactive
-    this.#site.manager.consumers.delete(this.#consumer.stream_name, this.#consumer.name).catch(() => {})
+    this.#endpoint.manager.consumers.delete(this.#consumer.stream_name, this.#consumer.name).catch(() => {})
     this.#wake?.()
   }
 
@@ -165,14 +165,14 @@ export class Cursor {
   }
   #publish(subject: string, body: string, replyToken: string): void {
     if (this.#error !== undefined) return
-    if (this.#site.nc.isClosed()) return this.close(new Error('the connection is closed'))
-    this.#site.nc.publish(subject, body, { reply: `${this.#inbox}.${replyToken}` })
+    if (this.#endpoint.nc.isClosed()) return this.close(new Error('the connection is closed'))
+    this.#endpoint.nc.publish(subject, body, { reply: `${this.#inbox}.${replyToken}` })
   }
 
   #receive(message: Msg): void {
     if (message.reply?.startsWith('$JS.ACK.') === true) this.#deliver(message)
     else if (message.subject === `${this.#inbox}.${this.#pulls}`) this.#handleStatus(message.headers)
-    // the probe was answered, so nothing queues before it: the silence was a loss
+    // the probe was answered, so nothing is queued before it: the missing heartbeats were lost
     else if (message.subject === `${this.#inbox}.probe` && this.#silentTicks > MAX_MISSED_HEARTBEATS.local)
       this.close(new Interrupted('the line was interrupted'))
   }
@@ -182,7 +182,7 @@ export class Cursor {
     const at = tokens.length === 9 ? 5 : 7
     if (Number(tokens[at + 1]) !== ++this.#received) return this.close(new Interrupted('NATS has lost a message'))
     const [seq, time] = [Number(tokens[at]), Math.floor(Number(tokens[at + 2]) / NANOS_PER_MS)]
-    this.#ready.push({ seq, time, subject, headers, bytes: new Uint8Array(data) }) // the client only lends its bytes
+    this.#ready.push({ seq, time, subject, headers, bytes: new Uint8Array(data) }) // the client reuses its buffer
     this.#readyBytes += data.length
     this.nextSeq = seq + 1
     this.#silentTicks = 0
@@ -213,7 +213,7 @@ export class Cursor {
   }
   #checkSilence(): void {
     if (this.#pull === undefined || ++this.#silentTicks <= MAX_MISSED_HEARTBEATS.local) return
-    if (this.#site.isRemote && this.#silentTicks <= MAX_MISSED_HEARTBEATS.remote)
+    if (this.#endpoint.isRemote && this.#silentTicks <= MAX_MISSED_HEARTBEATS.remote)
       this.#publish(this.#apiSubject('INFO'), '', 'probe')
     else this.close(new Interrupted('JetStream sends no heartbeats'))
   }

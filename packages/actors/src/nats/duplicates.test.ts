@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { countStored, nextSpan, type SentBody, type Turn } from './duplicates.ts'
+import { countStored, nextSpan, type SentBody, type EmittingTurn } from './duplicates.ts'
 
 /** One sender's messages in a stream that others write to as well. */
 class Stream {
@@ -10,7 +10,7 @@ class Stream {
   get #last(): SentBody | { seq: 0; number: 0 } {
     return this.messages.at(-1) ?? { seq: 0, number: 0 }
   }
-  async has(...queue: Turn[]): Promise<boolean> {
+  async has(...queue: EmittingTurn[]): Promise<boolean> {
     const history = (seq: number): Promise<SentBody | undefined> => {
       this.requests++
       return Promise.resolve(this.messages.find(message => message.seq >= seq))
@@ -18,13 +18,13 @@ class Stream {
     return (await countStored(queue, this.#last, history)) > 0
   }
   /** With `storedAt`, as release 8 does. */
-  add(turns: readonly Turn[], storedAt?: number): void {
+  add(turns: readonly EmittingTurn[], storedAt?: number): void {
     const span = storedAt === undefined ? nextSpan(turns, this.#last) : undefined
     const bytes = Buffer.concat(turns.flatMap(({ events }) => events))
     this.messages.push({ seq: this.#last.seq + 3, number: turns.at(-1)!.number, span, bytes, storedAt: storedAt ?? 0 })
   }
 }
-const turn = (number: number, logTime: number | undefined, event = 'same'): Turn => ({
+const turn = (number: number, logTime: number | undefined, event = 'same'): EmittingTurn => ({
   number,
   logTime,
   events: [Buffer.from(event)],
@@ -35,8 +35,8 @@ test('after any restores, a turn counts as stored exactly if it is, whether log 
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), fc.boolean(), async (steps, lags) => {
       const stream = new Stream()
-      const backups: Turn[][] = [[]]
-      let log: Turn[] = []
+      const backups: EmittingTurn[][] = [[]]
+      let log: EmittingTurn[] = []
       for (const [now, one] of steps.entries()) {
         if (one === 'emit') {
           const { number = 0, logTime = 0 } = log.at(-1) ?? {}

@@ -1,38 +1,37 @@
-// What goes between clusters: a request to a door, and its answer.
+// The messages between clusters: a request to a door, and its response. Each is a JSON head, a newline, and the body.
+// The subject is `troupe.<cluster>.x.<door>.<calling cluster>.<calling node>`.
 //
-//     troupe.<cluster>.x.<door>.<cluster that asks>.<node that asks>      troupe.<cluster>.x.=.…   any door at all?
-//     {"path":"/lobby/say", …} ⏎ the body of the request                  {"status":200, …} ⏎ the body of the answer
-//
-// Invariants: who asks is in the subject, so a permission of NATS proves it. The two clusters may be of any two
-// releases: heads get more fields, and never lose or change one.
+// Invariants:
+// - The caller is named in the subject, so a NATS permission authenticates it.
+// - The two clusters may run any two releases. So a head may gain fields, but never loses or changes one.
 import type { TraceHeaders } from '../core/thread/core.ts'
 import { token } from './subjects.ts'
 
-/** No door has this name. */
-export const ANY = '='
+/** The pseudo-door that lists a cluster's doors. No real door can have this name. */
+export const ANY_DOOR = '='
 
 export function doorSubject(cluster: string, door: string, from: string): string {
   return `troupe.${token(cluster)}.x.${door}.${from}`
 }
 
-/** Without a path, it is only asked whether the door is there. */
-export interface AskedHead extends TraceHeaders {
+/** The head of a request. The names are fixed. Without a path, it only checks that the door exists. */
+export interface RequestHeadWire extends TraceHeaders {
   readonly path?: string
-  /** Of the body, which is as HTTP has it. */
+  /** The content type of the body, which is encoded as for HTTP. */
   readonly type?: string
-  /** Seconds that the caller waits. */
+  /** The caller's timeout, in seconds. */
   readonly wait?: number
 }
-export interface AnswerHead {
+export interface ResponseHeadWire {
   readonly status: number
   readonly type?: string | undefined
 }
 
-export function enclosed(head: AskedHead | AnswerHead, body: string | Uint8Array = ''): Uint8Array {
+export function encodeEnvelope(head: RequestHeadWire | ResponseHeadWire, body: string | Uint8Array = ''): Uint8Array {
   return Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), typeof body === 'string' ? Buffer.from(body) : body])
 }
-/** Throws where it is none. */
-export function opened<Head>(bytes: Uint8Array): { readonly head: Head; readonly body: Uint8Array<ArrayBuffer> } {
+/** Splits a message into its head and its body. Throws if the head is not valid JSON. */
+export function decodeEnvelope<Head>(bytes: Uint8Array): { readonly head: Head; readonly body: Uint8Array<ArrayBuffer> } {
   const end = bytes.indexOf(10)
   const head = JSON.parse(Buffer.from(bytes.subarray(0, end)).toString()) as Head
   return { head, body: new Uint8Array(bytes.subarray(end + 1)) }

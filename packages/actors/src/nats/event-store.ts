@@ -1,11 +1,11 @@
-// The way to the durable events of a cluster: an actor on each thread that emits or reads some. It is the gateway of a
-// group (core/groups/groups.ts), whose keys are the names of the events.
+// The event store: an actor on each thread that emits or reads durable events. It is the proxy of a group whose keys
+// are event names (core/groups/groups.ts). It owns the thread's writers (writer.ts) and feeders (feeder.ts).
 //
-//     a turn that has emitted ── ~store ──▶ this thread's store ── one message at a time ──▶ the event's stream
-//     a reader (reader.ts) ◀── ~read, in order ── its feeder, on a thread that has opened it ◀───────┘
-//
-// Invariants: a turn hears of its end when its events are stored. What a replicated actor emits is part of its log, and
-// numbered there: its leader tells it until it is stored. The actor ends with its thread, and its connection with it.
+// Invariants:
+// - A turn that emits is confirmed only when its events are stored.
+// - A replicated actor's events are part of its log, and are numbered there. Its leader resends them until they are
+//   stored.
+// - The actor ends with its thread, and closes its connection.
 import { randomUUID } from 'node:crypto'
 import { behavior, type Context, type Later } from '../api/behavior.ts'
 import type { EventStore } from '../api/event.ts'
@@ -18,26 +18,34 @@ import { receiver, type Sends } from '../hosting/host.ts'
 import { seal, unseal } from '../hosting/recorded.ts'
 import { sites } from '../hosting/routing.ts'
 import { routesOwnKeys } from '../hosting/served-key.ts'
-import { Feeder, handlerOf, type Reference, type Wanted } from './feeder.ts'
+import { Feeder, handlerOf, type EventReferenceWire, type FeedRequestWire } from './feeder.ts'
 import type { NatsSettings } from './options.ts'
 import { callError } from './refusals.ts'
 import { FailureLog } from './retries.ts'
 import { identityOf } from './server.ts'
-import { senderOf, type Stored, streamAt, type StreamName, streamOf, Streams } from './streams.ts'
+import { senderOf, type StoredMessageWire, streamAt, type StreamName, streamOf, Streams } from './streams.ts'
 import { type WaitingTurn, Writer, type WriterDeps } from './writer.ts'
 
-/** Besides STORE, what it is told, or asked. */
-export const [FEED, UNHANDLED, REMOVE, LOAD] = ['~feed', '~unhandled', '~remove', '~load'] as const
-/** Writers that are kept, for those who may write again. */
-const MANY = 1_000
-/** Bytes, and messages, of one answer to UNHANDLED. */
-const [PAGE, ROWS] = [256 * 1024, 100]
+/** The method of the store that starts a feeder for a reader. */
+export const FEED = '~feed'
+/** The method that returns a page of unhandled events. */
+export const UNHANDLED = '~unhandled'
+/** The method that deletes the record of an unhandled event. */
+export const REMOVE = '~remove'
+/** The method that loads an unhandled event from its original stream. */
+export const LOAD = '~load'
+/** When there are this many writers, the idle ones are dropped. */
+const MAX_WRITERS = 1_000
+/** A page of unhandled events ends once it has this many bytes. */
+const PAGE_BYTES = 256 * 1024
+/** The maximum number of unhandled events in a page. */
+const PAGE_ROWS = 100
 
 /** A message of the stream of unhandled events. */
-export type Row = Stored
+export type UnhandledRow = StoredMessageWire
 
-/** Belongs to its thread, as the sockets in it do. */
-class Way {
+/** The writers, the feeders and the JetStream connection of one thread. It holds sockets, so it cannot move. */
+class ThreadEventStore {
   readonly #ctx: Context
   readonly #cluster: string
   readonly #self: string
@@ -63,14 +71,14 @@ class Way {
       log: new FailureLog(text => ctx.log.error(text)),
     }
   }
-  /** Rejects with SystemClosed at the end. */
+  /** Returns the JetStream client, and connects on first use. Rejects with SystemClosed after `close`. */
   readonly open = (): Promise<Streams> => {
     if (this.#isClosed) return Promise.reject(new SystemClosed('the system is closed: nothing is stored any more'))
     const { node } = receiver(this.#ctx).core.platform
     const warn = (text: string): void => this.#ctx.log.warn(text)
     const opened = (this.#streams ??= Streams.open(this.#settings, identityOf(node!), why => this.#wait(why), warn))
     opened.catch(() => {
-      if (this.#streams === opened) this.#streams = undefined // the next one tries again
+      if (this.#streams === opened) this.#streams = undefined // the next call tries again
     })
     return opened
   }
@@ -78,11 +86,13 @@ class Way {
     if (this.#isClosed) throw new SystemClosed('the system is closed')
     this.#writerDeps.log.report(`durable events wait: ${why}`, performance.now())
   }
-  /** The number of a turn of an actor on this thread that is not replicated. */
+  /** Returns the next turn number for this thread's actors that are not replicated. */
   nextNumber(): number {
     return ++this.#turns
   }
-  /** `from`: the replicated actor that has numbered it; else it is one of this thread's turns. */
+  /**
+   * Queues a turn's events for storage. `from` is the replicated actor that has numbered the turn, or else this store.
+   */
   write(event: string, turn: WaitingTurn, from = this.#self): void {
     const key = `${event} ${from}`
     let writer = this.#writers.get(key)
@@ -92,26 +102,26 @@ class Way {
       this.#writers.set(key, writer)
     }
     const written = writer.take(turn)
-    // an actor that waits for a promise is not ended with the others
+    // a piped promise keeps this actor alive at shutdown until the write has ended
     if (written !== undefined) this.#ctx.pipe(written, 'written')
   }
-  /** What they know can be asked for again. */
+  /** Drops the idle writers if there are many. A new writer reads its state from the stream. */
   #forgetIdle(): void {
-    if (this.#writers.size < MANY) return
+    if (this.#writers.size < MAX_WRITERS) return
     for (const [key, writer] of this.#writers) if (writer.isIdle) this.#writers.delete(key)
   }
-  feed(event: string, given: Wanted): void {
-    const isOwn = given.from === this.#cluster
-    const wanted = isOwn ? { ...given, handler: handlerOf(given), from: undefined } : given
-    const key = `${event} ${wanted.handler} ${wanted.reader.id}`
+  feed(event: string, original: FeedRequestWire): void {
+    const isOwn = original.from === this.#cluster
+    const request = isOwn ? { ...original, handler: handlerOf(original), from: undefined } : original
+    const key = `${event} ${request.handler} ${request.reader.id}`
     const known = this.#feeders.get(key)
-    if (known !== undefined && known.by === wanted.by) return
+    if (known !== undefined && known.by === request.by) return
     known?.end()
-    // one of a group is there for ever
-    if (wanted.by !== undefined) this.#ctx.watch(wanted.reader, 'ended', wanted.reader.id)
+    // a replicated reader never stops, so it needs no watch
+    if (request.by !== undefined) this.#ctx.watch(request.reader, 'ended', request.reader.id)
     const log = (text: string): void => this.#ctx.log.warn(`event '${event}': ${text}`)
-    const names = [this.#streamFor(event, wanted.from), streamOf(this.#cluster, event, true)] as const
-    const feeder = new Feeder(wanted, names, this.open, value => seal(this.#ctx, value).bytes, log)
+    const names = [this.#streamFor(event, request.from), streamOf(this.#cluster, event, true)] as const
+    const feeder = new Feeder(request, names, this.open, value => seal(this.#ctx, value).bytes, log)
     this.#feeders.set(key, feeder)
     void feeder.run().then(() => {
       if (this.#feeders.get(key) === feeder) this.#feeders.delete(key)
@@ -123,16 +133,16 @@ class Way {
     return streamAt(from, event, Object.hasOwn(domains, from) ? domains[from] : undefined)
   }
 
-  /** A reader has. */
+  /** Ends the feeders of a reader that has stopped. */
   ended(id: string): void {
     for (const [key, feeder] of this.#feeders) if (key.endsWith(` ${id}`)) feeder.end()
   }
 
-  async unhandled(event: string, from: number): Promise<Row[]> {
+  async unhandled(event: string, from: number): Promise<UnhandledRow[]> {
     const stream = streamOf(this.#cluster, event, true)
-    return await this.#asked(stream, async streams => {
-      const rows: Row[] = []
-      for (let next = from, bytes = 0; bytes < PAGE && rows.length < ROWS;) {
+    return await this.#request(stream, async streams => {
+      const rows: UnhandledRow[] = []
+      for (let next = from, bytes = 0; bytes < PAGE_BYTES && rows.length < PAGE_ROWS;) {
         const found = await streams.next(stream, next)
         if (found === undefined) break
         rows.push({ seq: found.seq, bytes: new Uint8Array(found.bytes) })
@@ -144,12 +154,12 @@ class Way {
   }
   async remove(event: string, seq: number): Promise<void> {
     const stream = streamOf(this.#cluster, event, true)
-    await this.#asked(stream, streams => streams.remove(stream, seq))
+    await this.#request(stream, streams => streams.remove(stream, seq))
   }
-  /** An event that was put aside as a reference. Rejects with the reason if it cannot be had. */
-  async load(event: string, from: string | undefined, number: string, reference: Reference): Promise<Uint8Array> {
+  /** Loads an unhandled event whose record holds only a reference. Rejects with the reason if it is unavailable. */
+  async load(event: string, from: string | undefined, number: string, reference: EventReferenceWire): Promise<Uint8Array> {
     const [seq = 0, position = 0] = number.split('.').map(Number)
-    const message = await this.#asked(streamOf(this.#cluster, event, true), async streams => {
+    const message = await this.#request(streamOf(this.#cluster, event, true), async streams => {
       const source = await streams.source(this.#streamFor(event, from))
       return await source.message(seq, reference.storedAt)
     })
@@ -160,11 +170,11 @@ class Way {
       throw new InvalidCall(`it stands for all ${events.length} events of its message, which only a new reader can get`)
     return events[position - 1] ?? message.bytes
   }
-  /** For whoever waits: what goes wrong is said at once. */
-  async #asked<T>(stream: StreamName, ask: (streams: Streams) => Promise<T>): Promise<T> {
+  /** Runs a request for a waiting caller. A failure is not retried, but thrown at once as InvalidCall. */
+  async #request<T>(stream: StreamName, ask: (streams: Streams) => Promise<T>): Promise<T> {
     try {
       const streams = await this.open()
-      await streams.make(stream)
+      await streams.ensure(stream)
       return await ask(streams)
     } catch (error) {
       throw callError(error)
@@ -174,15 +184,15 @@ class Way {
   close(): void {
     this.#isClosed = true
     for (const feeder of this.#feeders.values()) feeder.end()
-    this.#streams?.then(streams => streams.close()).catch(() => {}) // it was never opened
+    this.#streams?.then(streams => streams.close()).catch(() => {}) // the connection was never opened
   }
 }
 
-type Stores = Context<{ way: Way | undefined }, 'written' | 'ended'>
-const wayOf = (ctx: Stores): Way => (ctx.state.way ??= new Way(ctx as Context))
+type Stores = Context<{ way: ThreadEventStore | undefined }, 'written' | 'ended'>
+const storeOf = (ctx: Stores): ThreadEventStore => (ctx.state.way ??= new ThreadEventStore(ctx as Context))
 
-/** The turn does not wait for it, as others want to store something meanwhile. */
-function answer<T>(ctx: Stores, work: Promise<T>): Later<T> {
+/** Replies with the result of `work` as a deferred reply, so that the store can handle other messages meanwhile. */
+function deferReply<T>(ctx: Stores, work: Promise<T>): Later<T> {
   const reply = ctx.later<T>()
   work.then(
     value => reply.resolve(value),
@@ -193,42 +203,42 @@ function answer<T>(ctx: Stores, work: Promise<T>): Later<T> {
 
 const store = behavior(import.meta, {
   name: 'event store',
-  state: (_group: string) => ({ way: undefined as Way | undefined }),
+  state: (_group: string) => ({ way: undefined as ThreadEventStore | undefined }),
   handlers: {
     route(ctx, event: string, method: string, ...args: unknown[]): unknown {
-      const way = wayOf(ctx)
+      const threadStore = storeOf(ctx)
       switch (method) {
         case STORE: {
           const reply = ctx.later<void>()
           const [stored, fail] = [(): void => reply.resolve(), (why: Error): void => reply.reject(why)]
           const events = args[0] as Uint8Array[]
-          way.write(event, { number: way.nextNumber(), logTime: undefined, events, stored, fail })
+          threadStore.write(event, { number: threadStore.nextNumber(), logTime: undefined, events, stored, fail })
           return reply
         }
         case FEED:
-          return way.feed(event, args[0] as Wanted)
+          return threadStore.feed(event, args[0] as FeedRequestWire)
         case UNHANDLED:
-          return answer(ctx, way.unhandled(event, args[0] as number))
+          return deferReply(ctx, threadStore.unhandled(event, args[0] as number))
         case REMOVE:
-          return answer(ctx, way.remove(event, args[0] as number))
+          return deferReply(ctx, threadStore.remove(event, args[0] as number))
         case LOAD:
-          return answer(ctx, way.load(event, ...(args as [string | undefined, string, Reference])))
+          return deferReply(ctx, threadStore.load(event, ...(args as [string | undefined, string, EventReferenceWire])))
       }
       throw new UnknownMethod(`durable events have no '${method}'`, { method })
     },
-    /** By whoever leads the replicas of an actor: it forgets what this has answered. */
+    /** Stores a turn of a replicated actor. Its leader sends the turn, and forgets it after the reply. */
     routeOnce(ctx, event: string, from: string, number: number, _method: string, ...args: unknown[]): unknown {
       const [events, logTime] = args as [Uint8Array[], number?]
       const reply = ctx.later<void>()
       const stored = (): void => reply.resolve()
-      wayOf(ctx).write(event, { number, logTime, events, stored, fail: undefined }, from)
+      storeOf(ctx).write(event, { number, logTime, events, stored, fail: undefined }, from)
       return reply
     },
     stopKey() {},
     written() {},
     ended: (ctx, reader: string) => ctx.state.way?.ended(reader),
   },
-  // a new leader tells all that its log still holds at once, and none of that may be dropped
+  // a new leader resends all that its log still holds at once, and none of that may be dropped
   mailbox: { capacity: 2 ** 30, bytes: 2 ** 40 },
   stopping: ctx => ctx.state.way?.close(),
 })
@@ -248,7 +258,7 @@ export const jetstream: EventStore = {
     )
   },
 }
-/** What is told of events, or asked; in the name of nobody. */
+/** Returns the ref of this thread's event store for that event. Undefined in a simulation or a probe. */
 export function eventsOf(by: Sends, event: string): AnyRef | undefined {
   return jetstream['~takes'](by as never, event)
 }

@@ -1,86 +1,92 @@
-// Brings the events of a stream to one reader (reader.ts), in order, and goes on where that says that it is.
+// Delivers the events of a stream to one reader (reader.ts), in order. The feeder asks the reader for its position, and
+// sends the messages from there with `~read`. An event that fails a few times goes to the stream of unhandled events.
 //
-//     ask where it is ──▶ read from there ──▶ ~read ── handled ──▶ the next ones
-//                                               └── failed ──▶ again, a few times ──▶ put aside, and on
-//
-// Invariants: the reader alone knows its place, and changes it in the turn that handles an event. So several feeders
-// may serve one reader, and each may end at any moment. A feeder holds a few MiB of events, however slow its reader is.
+// Invariants:
+// - Only the reader stores its position, and advances it in the turn that handles an event. So several feeders may
+//   serve one reader, and each may end at any moment.
+// - A feeder buffers a few MiB of events, however slow its reader is.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, words } from '../core/errors.ts'
-import { type Onward, onward, type Place, type Reached } from './place.ts'
+import { type ResumePoint, findResumePoint, type StreamPosition, type ReaderPositionWire } from './position.ts'
 import { diagnose } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
-import type { Losses, Omitted, Source } from './source.ts'
-import { senderOf, type Stored, type StreamName, type Streams } from './streams.ts'
+import type { ReadInterruptions, OmittedMessage, Source } from './source.ts'
+import { senderOf, type StoredMessageWire, type StreamName, type Streams } from './streams.ts'
 
-/** The methods of a reader. */
-export const [READ, RETRY] = ['~read', '~retry'] as const
+/** The reader's handler that takes a batch of messages. */
+export const READ = '~read'
+/** The reader's handler that retries or discards an unhandled event. */
+export const RETRY = '~retry'
 
 /**
- * Whom to feed, by which handler, with the events of which cluster; undefined: of its own. `by`: in which life of it;
- * undefined: it has but one.
+ * A request to feed a reader's handler. It is sent between nodes, so the names are fixed. `from` is the source cluster,
+ * or undefined for this one. `by` identifies the reader's incarnation, and is undefined for a replicated reader.
  */
-export interface Wanted {
+export interface FeedRequestWire {
   readonly reader: AnyRef
-  /** With that cluster behind it: `bill@berlin`. */
+  /** The handler's name, with the source cluster as a suffix if there is one: `bill@berlin`. */
   readonly handler: string
   readonly from?: string | undefined
   readonly by: number | undefined
 }
-export const handlerOf = ({ handler, from }: Pick<Wanted, 'handler' | 'from'>): string =>
+export const handlerOf = ({ handler, from }: Pick<FeedRequestWire, 'handler' | 'from'>): string =>
   from === undefined ? handler : handler.slice(0, -`@${from}`.length)
 
-/** How far a reader has come with what it was given. */
-export interface Progress extends Reached {
-  /** So many messages are done, and of all events so many have just been handled. */
+/** A reader's reply to `~read`. It is sent between nodes, so the names are fixed. */
+export interface ReadProgressWire extends ReaderPositionWire {
+  /** The number of finished messages in this batch. `handled` is the number of events handled in this turn. */
   readonly messages: number
   readonly handled: number
-  readonly failed?: Failure
-  /** Somebody else serves it now. */
+  readonly failed?: EventFailureWire
+  /** Set if this feeder belongs to an earlier incarnation of the reader, and must stop. */
   readonly isOver?: true
 }
-export interface Failure {
-  /** Of the event: `17.1` is the first one in message 17. */
+export interface EventFailureWire {
+  /** The number of the failed event: `17.1` is the first one in message 17. */
   readonly number: string
   readonly error: string
   readonly event: Uint8Array
-  /** It would fail again. */
+  /** True if a retry would fail again, as in a deterministic replica. */
   readonly isFinal: boolean
 }
-/** What is kept of an event that was put aside. */
-export interface Aside extends Failure {
+/** The record of an event in the stream of unhandled events. It is stored, so the names are fixed. */
+export interface UnhandledRecordWire extends EventFailureWire {
   readonly reader: AnyRef
   readonly handler: string
   readonly from?: string | undefined
-  /** ms since 1970 */
+  /** When the event was recorded as unhandled, in ms since 1970. */
   readonly time: number
-  /** Set if `event` is empty, and has to be read from its stream. */
-  readonly reference?: Reference
+  /** Set if `event` is empty, and the event has to be read from its stream. */
+  readonly reference?: EventReferenceWire
 }
-/** What finds an event in its stream, with its number. */
-export interface Reference {
-  /** When its message was stored, in ms since 1970. */
+/** The data that, with an event's number, locates the event in its stream. It is stored, so the names are fixed. */
+export interface EventReferenceWire {
+  /** When the event's message was stored, in ms since 1970. */
   readonly storedAt: number
-  /** The feeder could not get that message. Otherwise the event is only too large to be stored a second time. */
+  /**
+   * True if the feeder could not fetch the message. If false, the event is only too large to be stored a second time.
+   */
   readonly wasOmitted: boolean
-  /** Nobody knew how many events the message has, so this entry stands for all of them. */
+  /** True if the number of events in the message was unknown, so this record stands for all of them. */
   readonly isWholeMessage: boolean
 }
 
-/** Of the error of an event that is put aside as a reference. */
+/** The maximum length of the error text in a record that holds only a reference to its event. */
 const MAX_ERROR_CHARS = 500
-/** How often an event is tried, and ms before the second time; then twice as long each time. */
-const [TRIES, AGAIN] = [5, 100]
-/** ms to rest while another feeder serves the reader. */
-const STANDBY = 1_000
-/** For how long answers may be missing before the log says so. The line to another cluster fails more often. */
+/** How often an event is delivered before it is recorded as unhandled. */
+const MAX_ATTEMPTS = 5
+/** The delay before the second attempt. It doubles with each further one. */
+const RETRY_DELAY_MS = 100
+/** How long to pause while another feeder serves the reader. */
+const STANDBY_DELAY_MS = 1_000
+/** How long requests may go unanswered before that is logged. The link to another cluster fails more often. */
 const GRACE_MS = { own: 5_000, other: 10_000 } as const
 
 export class Feeder {
   readonly by: number | undefined
-  readonly #wanted: Wanted
+  readonly #request: FeedRequestWire
   readonly #reader: ActorRef
   readonly #stream: StreamName
   readonly #unhandled: StreamName
@@ -88,120 +94,126 @@ export class Feeder {
   readonly #pack: (value: unknown) => Uint8Array
   readonly #log: (text: string) => void
   readonly #retries: Retries
-  readonly #losses: Losses = { seq: 0, count: 0 }
+  readonly #losses: ReadInterruptions = { seq: 0, count: 0 }
   readonly #ending = new AbortController()
-  #isOver = false
-  /** Where the reader was last; what the stream is known by that this is a place in, and was when this one began. */
-  #at: Place = [0, 0]
-  #made = 0
-  #before = 0
+  #isStopped = false
+  /**
+   * The reader's last known position. `#generation` identifies the stream that is being read, and `#previousGeneration`
+   * is the one that the reader had when this feed started.
+   */
+  #position: StreamPosition = [0, 0]
+  #generation = 0
+  #previousGeneration = 0
   #failing = ''
   #tries = 0
 
   constructor(
-    wanted: Wanted,
+    request: FeedRequestWire,
     [stream, unhandled]: readonly [StreamName, StreamName],
     open: () => Promise<Streams>,
     pack: (value: unknown) => Uint8Array,
     log: (text: string) => void,
   ) {
-    this.#wanted = wanted
-    this.by = wanted.by
-    this.#reader = (wanted.reader as unknown as ActorRef).bound(undefined, { deadline: Infinity })
+    this.#request = request
+    this.by = request.by
+    this.#reader = (request.reader as unknown as ActorRef).bound(undefined, { deadline: Infinity })
     this.#stream = stream
     this.#unhandled = unhandled
     this.#open = open
     this.#pack = pack
     this.#log = log
-    this.#retries = new Retries(new FailureLog(log), wanted.from === undefined ? GRACE_MS.own : GRACE_MS.other)
+    this.#retries = new Retries(new FailureLog(log), request.from === undefined ? GRACE_MS.own : GRACE_MS.other)
   }
   end(): void {
-    this.#isOver = true
+    this.#isStopped = true
     this.#ending.abort()
   }
 
-  /** Until the reader has ended, or another feeder is to serve it. Does not reject. */
+  /** Feeds the reader until it has stopped, or another feeder has replaced this one. Never rejects. */
   async run(): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       try {
         const streams = await this.#open()
         const source = await streams.source(this.#stream)
-        this.#made = 0 // so it says where it is, and no more
+        this.#generation = 0 // with generation 0, the reader only reports its position
         const reached = await this.#read([])
-        if (this.#isOver) return
-        this.#at = reached.at
-        this.#before = reached.made ?? 0
-        await this.#feed(streams, source, await onward(source, reached))
+        if (this.#isStopped) return
+        this.#position = reached.at
+        this.#previousGeneration = reached.made
+        await this.#feed(streams, source, await findResumePoint(source, reached))
       } catch (error) {
-        if (this.#isOver) return
+        if (this.#isStopped) return
         await this.#backOff(error)
       }
     }
   }
   async #backOff(error: unknown): Promise<void> {
     const { kind, reason } = diagnose(error)
-    const { from } = this.#wanted
+    const { from } = this.#request
     const state = kind === 'unanswered' && from !== undefined ? `waits for cluster '${from}'` : 'reads nothing'
     await sleep(this.#retries.failed(kind, `${this.#reader.id} ${state}: ${reason}`), undefined, { ref: false })
   }
 
-  async #feed(streams: Streams, source: Source, { from, made, warning }: Onward): Promise<void> {
+  async #feed(streams: Streams, source: Source, { from, generation, warning }: ResumePoint): Promise<void> {
     if (warning !== undefined) this.#log(`${this.#reader.id} ${warning}`)
-    this.#made = made
+    this.#generation = generation
     for await (const messages of source.read(from, this.#losses, this.#ending.signal)) {
-      if (this.#isOver) return
+      if (this.#isStopped) return
       if (messages.length === 0) this.#retries.succeeded()
-      else await this.#give(streams, messages)
+      else await this.#deliver(streams, messages)
     }
   }
-  /** Until all of them are done. */
-  async #give(streams: Streams, given: readonly (Stored | Omitted)[]): Promise<void> {
-    const messages = given.map(message => ('bytes' in message ? message : this.#placeholder(message)))
-    let aside: string | undefined
-    while (messages.length > 0 && !this.#isOver) {
-      const progress = await this.#read(messages, aside)
-      const { at, failed, handled, made = this.#made } = progress
-      if (made !== this.#made) throw new Error('another feeder has found that the stream is another one')
-      const hasMoved = at[0] !== this.#at[0] || at[1] !== this.#at[1]
+  /** Delivers a batch of messages, and resolves when the reader has finished all of them. */
+  async #deliver(streams: Streams, batch: readonly (StoredMessageWire | OmittedMessage)[]): Promise<void> {
+    const messages = batch.map(message => ('bytes' in message ? message : this.#placeholder(message)))
+    let unhandledNumber: string | undefined
+    while (messages.length > 0 && !this.#isStopped) {
+      const progress = await this.#read(messages, unhandledNumber)
+      const { at, failed, handled, made } = progress
+      if (made !== this.#generation) throw new Error('another feeder has found that the stream is another one')
+      const hasMoved = at[0] !== this.#position[0] || at[1] !== this.#position[1]
       if (hasMoved) this.#retries.succeeded()
-      this.#at = at
-      aside = undefined
+      this.#position = at
+      unhandledNumber = undefined
       messages.splice(0, progress.messages)
-      if (failed !== undefined) aside = await this.#failed(streams, failed, given[given.length - messages.length]!)
-      else if (hasMoved && handled === 0) await sleep(STANDBY, undefined, { ref: false })
+      if (failed !== undefined) unhandledNumber = await this.#handleFailure(streams, failed, batch[batch.length - messages.length]!)
+      else if (hasMoved && handled === 0) await sleep(STANDBY_DELAY_MS, undefined, { ref: false })
     }
   }
-  /** Has empty events, which no reader can open. The reader fails on each, and so notes in its own state that they are aside. */
-  #placeholder({ seq, time, events = 1 }: Omitted): Stored {
+  /**
+   * Builds a message of empty events, which no reader can decode. The reader fails on each, and records it as
+   * unhandled.
+   */
+  #placeholder({ seq, time, events = 1 }: OmittedMessage): StoredMessageWire {
     return { seq, time, bytes: this.#pack(Array.from({ length: events }, () => new Uint8Array(0))) }
   }
-  /** Gives its number if it was put aside. */
-  async #failed(streams: Streams, failed: Failure, message: Stored | Omitted): Promise<string | undefined> {
+  /** Waits before a retry, or stores the failed event as unhandled. Returns the event's number if it was stored. */
+  async #handleFailure(streams: Streams, failed: EventFailureWire, message: StoredMessageWire | OmittedMessage): Promise<string | undefined> {
     const { number, isFinal } = failed
     const wasOmitted = 'reason' in message
     this.#tries = number === this.#failing ? this.#tries + 1 : 1
     this.#failing = number
-    if (this.#tries < TRIES && !isFinal && !wasOmitted) {
-      await sleep(AGAIN * 2 ** (this.#tries - 1), undefined, { ref: false })
+    if (this.#tries < MAX_ATTEMPTS && !isFinal && !wasOmitted) {
+      await sleep(RETRY_DELAY_MS * 2 ** (this.#tries - 1), undefined, { ref: false })
       return undefined
     }
-    const { reader, handler, from } = this.#wanted
+    const { reader, handler, from } = this.#request
     const error = wasOmitted ? message.reason : failed.error
-    const aside: Aside = { ...failed, error, reader, handler, from, time: Date.now() }
-    const limit = await streams.make(this.#unhandled)
-    let bytes = this.#pack(aside)
-    if (wasOmitted || bytes.length > limit.bytes) bytes = this.#pack(asReference(aside, message))
-    await streams.add(this.#unhandled, senderOf(`${reader.id} ${handler} ${this.#made} ${number}`), bytes)
+    const record: UnhandledRecordWire = { ...failed, error, reader, handler, from, time: Date.now() }
+    const limit = await streams.ensure(this.#unhandled)
+    let bytes = this.#pack(record)
+    if (wasOmitted || bytes.length > limit.bytes) bytes = this.#pack(asReference(record, message))
+    await streams.add(this.#unhandled, senderOf(`${reader.id} ${handler} ${this.#generation} ${number}`), bytes)
     this.#log(`${this.#reader.id}.${handler} could not handle event ${number}, which is put aside: ${error}`)
     return number
   }
 
-  async #read(messages: readonly Stored[], aside?: string): Promise<Progress> {
-    const { handler, by } = this.#wanted
-    const args = [handler, by, this.#made, messages, aside, this.#before]
+  async #read(messages: readonly StoredMessageWire[], unhandledNumber?: string): Promise<ReadProgressWire> {
+    const { handler, by } = this.#request
+    const args = [handler, by, this.#generation, messages, unhandledNumber, this.#previousGeneration]
     for (;;) {
       try {
-        const progress = (await this.#reader.askUnknown(READ, args)) as Progress
+        const progress = (await this.#reader.askUnknown(READ, args)) as ReadProgressWire
         if (progress.isOver) this.end()
         return progress
       } catch (error) {
@@ -209,15 +221,15 @@ export class Feeder {
         if (error instanceof UnknownMethod || error instanceof InvalidCall)
           this.#log(`${this.#reader.id} reads nothing: ${words(error)}`)
         if (isGone) this.end()
-        if (this.#isOver) throw error
+        if (this.#isStopped) throw error
         await this.#backOff(error)
       }
     }
   }
 }
 
-function asReference(aside: Aside, message: Stored | Omitted): Aside {
+function asReference(record: UnhandledRecordWire, message: StoredMessageWire | OmittedMessage): UnhandledRecordWire {
   const wasOmitted = 'reason' in message
   const reference = { storedAt: message.time!, wasOmitted, isWholeMessage: wasOmitted && message.events === undefined }
-  return { ...aside, error: aside.error.slice(0, MAX_ERROR_CHARS), event: new Uint8Array(0), reference }
+  return { ...record, error: record.error.slice(0, MAX_ERROR_CHARS), event: new Uint8Array(0), reference }
 }

@@ -1,5 +1,4 @@
-// `@troupe/actors/nats`: the nodes of a cluster speak over NATS, also with other clusters, and durable events are stored
-// there.
+// `@troupe/actors/nats`: NATS as the transport between nodes and between clusters, and JetStream for durable events.
 import './remote.ts' // refs to other clusters may come from any node
 export { jetstream } from './event-store.ts'
 export { expose, type Exposed } from './expose.ts'

@@ -5,40 +5,41 @@
 //     Troupe-Span     <runAfter> <earlierTime> <time>…      only from replicated actors (duplicates.ts)
 //     Troupe-Part     <digest> <end> <total> <firstSeq>     only if the body is a part
 //
-// Invariants: release 8 reads only the number, and writes only `<sender>.<number>`, so all else is optional. No id is used
-// twice. JetStream confirms a repeated id without storing the message, also when the first one was purged.
+// Invariants:
+// - Release 8 reads only the number, and writes only `<sender>.<number>`, so all other headers are optional.
+// - No id is used twice. JetStream confirms a repeated id without storing the message, even after a purge.
 import type { MsgHdrs } from '@nats-io/transport-node'
 
-/** An upper bound for these headers with one time, and the one that names the previous message. Limits count them. */
+/** An upper bound for these headers with one log time, plus the expected-sequence header. Size limits count headers. */
 export const MAX_HEADER_BYTES = 384
-/** What each further time adds. */
+/** The bytes that each further log time adds to the headers. */
 export const TIME_BYTES = 20
 
 export interface Labels {
-  /** The sender's number of its last complete turn; 0: none. */
+  /** The number of the sender's last complete turn, or 0 if there is none. */
   readonly number: number
-  /** How many events the message has, or all of its parts. */
+  /** The number of events in the message, or in all of its parts together. */
   readonly events?: number | undefined
   readonly span?: Span | undefined
   readonly part?: Part | undefined
 }
-/** Where the turns of a message stand in the history of a replicated actor. */
+/** The position of a message's turns in the history of a replicated actor. */
 export interface Span {
-  /** The log times of its turns in order, each once, in ms since 1970. */
+  /** The distinct log times of the message's turns, in order, in ms since 1970. */
   readonly times: readonly number[]
-  /** The sender's last message before its numbers or times went back, by its sequence in the stream; 0: they never did. */
+  /** The sequence of the sender's last message before its numbers or times went back, or 0 if they never did. */
   readonly runAfter: number
-  /** The latest log time up to that message. */
+  /** The latest log time up to the message `runAfter`. */
   readonly earlierTime: number
 }
-/** The parts of a body follow each other on the sender's subject. Messages of other senders may lie between them. */
+/** One part of a large body. The parts are consecutive on the sender's subject; other senders may interleave. */
 export interface Part {
   /** A hash of the whole body. */
   readonly digest: string
-  /** The offset behind this part, and the length of the whole body, in bytes. */
+  /** The offset at which this part ends, in bytes. `total` is the length of the whole body. */
   readonly end: number
   readonly total: number
-  /** The sequence of the first part; 0: this is the first. */
+  /** The sequence of the first part, or 0 if this is the first. */
   readonly firstSeq: number
 }
 /** Whether more parts must follow before the message counts. */

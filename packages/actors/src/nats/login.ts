@@ -1,8 +1,9 @@
-// Passwords and tokens for NATS: taken out of the servers' URLs, and kept out of everything that a program prints.
+// Extracts passwords and tokens from the URLs of NATS servers, and keeps them out of everything that a program prints.
 //
-// Invariants: the addresses in the settings have no user or password, so any message may name them. The login travels
-// beside them in base64, as in HTTP's Basic scheme. That is no encryption: it keeps the text out of logs of the options,
-// and still survives the copy to another thread or process.
+// Invariants:
+// - The addresses in the settings have no user or password, so any message may quote them.
+// - The login is stored beside them in base64, as in HTTP's Basic scheme. That is not encryption. It keeps the text out
+//   of logged options, and survives the copy to another thread or process.
 import { InvalidCall } from '../core/errors.ts'
 
 export type Login = { readonly user: string; readonly password: string } | { readonly token: string }
@@ -20,14 +21,14 @@ function unescaped(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    return text // its `%` is no escape
+    return text // the `%` is a literal character
   }
 }
 
-/** The one login of these URLs, if any has one. Throws InvalidCall if they differ: the client uses one for all. */
+/** Returns the login that these URLs share, if any. Throws InvalidCall if they differ: the client uses one for all. */
 export function sharedLogin(logins: readonly (Login | undefined)[]): Login | undefined {
-  const given = logins.filter(login => login !== undefined)
-  if (new Set(given.map(encodeLogin)).size <= 1) return given[0]
+  const present = logins.filter(login => login !== undefined)
+  if (new Set(present.map(encodeLogin)).size <= 1) return present[0]
   throw new InvalidCall('nats: the URLs in servers have different users, passwords or tokens; give all the same one')
 }
 

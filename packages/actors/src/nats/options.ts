@@ -1,13 +1,13 @@
-// `nats()`: what a node is told so that it speaks over NATS, and not over sockets of its own.
+// `nats()`: the option that makes a node communicate over NATS instead of its own sockets.
 //
-// Invariant: what `nats` returns is plain, as it goes to the hub's thread, which loads the rest. So the main thread
-// never loads the client of NATS.
+// Invariant: `nats` returns plain data, which is sent to the hub's thread. That thread loads the transport, so the main
+// thread does not need the NATS client for it.
 import { checkParts } from '../core/behaviors/definition.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import { encodeLogin, type Login, sharedLogin, splitUrl } from './login.ts'
 
-/** How a node reaches NATS, and proves who it is. */
+/** The options of `nats`: how a node reaches the servers, and how it authenticates. */
 export interface NatsOptions {
   /**
    * The addresses of one NATS server, or of several of one cluster of servers: `'nats://host:4222'`. With `tls://`, a
@@ -35,9 +35,9 @@ export interface NatsOptions {
   domains?: Readonly<Record<string, string>>
 }
 
-/** The same, checked. */
+/** The options of `nats` after validation. */
 export interface NatsSettings extends NatsOptions {
-  /** Without users and passwords. */
+  /** The addresses of the servers, without users and passwords. */
   readonly servers: readonly string[]
   /** The path of a `.creds` file. */
   readonly credentials?: string
@@ -68,34 +68,34 @@ export function nats(options: NatsOptions): NodeTransport {
   return { module: new URL(`./nats-worker${extension}`, import.meta.url).href, options: settings }
 }
 
-function serversOf(given: unknown): { servers: string[]; logins: (Login | undefined)[] } {
-  const list: unknown = typeof given === 'string' ? given.split(/,\s*(?=[a-z]+:\/\/)/) : given
-  const urls = Array.isArray(list) && list.every(one => typeof one === 'string') ? list.map(splitUrl) : []
+function serversOf(value: unknown): { servers: string[]; logins: (Login | undefined)[] } {
+  const list: unknown = typeof value === 'string' ? value.split(/,\s*(?=[a-z]+:\/\/)/) : value
+  const urls = Array.isArray(list) && list.every(item => typeof item === 'string') ? list.map(splitUrl) : []
   if (urls.length > 0 && urls.every(({ address }) => /^((nats|tls):\/\/)?[^\s/]+$/.test(address)))
     return { servers: urls.map(({ address }) => address), logins: urls.map(({ login }) => login) }
-  const shown = typeof given === 'string' ? urls.map(({ address }) => address).join() : given
+  const shown = typeof value === 'string' ? urls.map(({ address }) => address).join() : value
   throw new InvalidCall(`nats: servers is ${inWords(shown)}; pass 'nats://host:4222', 'tls://host:4222', or several`)
 }
-function credentialsOf(given: NonNullable<NatsOptions['credentials']>): typeof given {
-  const parts = typeof given === 'object' && given !== null ? Object.entries(given) : []
+function credentialsOf(value: NonNullable<NatsOptions['credentials']>): typeof value {
+  const parts = typeof value === 'object' && value !== null ? Object.entries(value) : []
   const names = parts.map(([name]) => name).toSorted()
   const isPair =
     ['password,user', 'token'].includes(names.join()) && parts.every(([, text]) => typeof text === 'string')
-  if (isPair || (typeof given === 'string' && given !== '')) return given
+  if (isPair || (typeof value === 'string' && value !== '')) return value
   throw new InvalidCall(
     `nats: credentials has to be the path of a .creds file, { user, password } or { token }, all of them strings`,
   )
 }
-function filesOf(given: NonNullable<NatsOptions['tls']>): typeof given {
-  checkParts('nats: tls', given, ['ca', 'cert', 'key'] satisfies (keyof typeof given)[])
-  const wrong = Object.entries(given).find(([, path]) => typeof path !== 'string' || path === '')
-  if (wrong === undefined && (given.cert === undefined) === (given.key === undefined)) return given
-  if (wrong === undefined) throw new InvalidCall('nats: tls has one of cert and key; pass both, or none')
-  throw new InvalidCall(`nats: tls: ${wrong[0]} is ${inWords(wrong[1])}; pass the path of a PEM file`)
+function filesOf(value: NonNullable<NatsOptions['tls']>): typeof value {
+  checkParts('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
+  const invalid = Object.entries(value).find(([, path]) => typeof path !== 'string' || path === '')
+  if (invalid === undefined && (value.cert === undefined) === (value.key === undefined)) return value
+  if (invalid === undefined) throw new InvalidCall('nats: tls has one of cert and key; pass both, or none')
+  throw new InvalidCall(`nats: tls: ${invalid[0]} is ${inWords(invalid[1])}; pass the path of a PEM file`)
 }
-function domainsOf(given: NonNullable<NatsOptions['domains']>): typeof given {
-  const all = typeof given === 'object' && given !== null ? Object.values<unknown>(given) : [undefined]
-  const wrong = all.find(one => typeof one !== 'string' || !/^[^\s.*>]+$/.test(one))
-  if (!all.includes(wrong)) return given
-  throw new InvalidCall(`nats: domains is ${inWords(given)}; pass the JetStream domain of each cluster: { eu: 'hub' }`)
+function domainsOf(value: NonNullable<NatsOptions['domains']>): typeof value {
+  const all = typeof value === 'object' && value !== null ? Object.values<unknown>(value) : [undefined]
+  const invalid = all.find(item => typeof item !== 'string' || !/^[^\s.*>]+$/.test(item))
+  if (!all.includes(invalid)) return value
+  throw new InvalidCall(`nats: domains is ${inWords(value)}; pass the JetStream domain of each cluster: { eu: 'hub' }`)
 }

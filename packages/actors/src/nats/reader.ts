@@ -1,11 +1,13 @@
 // `reader(behavior, { bill: ordered })`: an actor whose handler `bill` gets each durable event, once and in order.
 //
-// Invariants: its place in the stream is a part of its state, beside that of the behavior in it, and changes in the
-// turn that handles the event. So an actor whose state survives goes on where it was; one that begins anew reads from
-// the first event on, and both know no more, and no less, than the events that they have handled. What a handler has
-// thrown costs the actor nothing: its events are void, and its feeder (feeder.ts) tries again, or puts the event aside.
-// If somebody deletes the stream, its successor is read from the first event on. What is read of other clusters has places
-// of its own, named `bill@berlin`.
+// Invariants:
+// - The position in the stream is part of the actor's state, and advances in the turn that handles the event. So an
+//   actor whose state survives resumes, one with a fresh state starts at the first event, and state and position always
+//   agree.
+// - An error in a handler is no fault of the actor. The handler's emitted events are discarded, and the feeder
+//   (feeder.ts) retries the event, or records it as unhandled.
+// - If the stream is deleted, its replacement is read from the first event on.
+// - Each source cluster has its own position, under a name such as `bill@berlin`.
 import type { Behavior } from '../api/behavior.ts'
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
@@ -20,157 +22,163 @@ import { isPromise } from '../core/turns/turns.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recorded.ts'
 import { eventsOf, FEED, jetstream } from './event-store.ts'
-import { type Progress, READ, RETRY, type Wanted } from './feeder.ts'
-import type { Place } from './place.ts'
-import type { Stored } from './streams.ts'
+import { type ReadProgressWire, READ, RETRY, type FeedRequestWire } from './feeder.ts'
+import type { StreamPosition } from './position.ts'
+import type { StoredMessageWire } from './streams.ts'
 
-/** What a reader has besides the state of the behavior in it. */
-interface Own {
-  /** Whose events it takes; undefined: anybody's. */
+/** The state that a reader adds to that of the wrapped behavior. It is stored and moved, so the names are fixed. */
+interface ReaderStateWire {
+  /** A random id of this incarnation. Only feeders with the same id are served. Undefined for a replicated reader. */
   by: number | undefined
-  /** By handler; by what the stream is known that this is a place in, and when the message there was stored. */
-  readonly at: Record<string, Place>
+  /**
+   * The position by handler. `made` has the generation of each stream, and `time` when the message there was stored.
+   */
+  readonly at: Record<string, StreamPosition>
   readonly made: Record<string, number>
-  time?: Record<string, number> // states of an earlier release have none
-  /** By handler: the numbers of events that were put aside. */
+  time?: Record<string, number> // absent in states that were stored before this field existed
+  /** The numbers of the unhandled events, by handler. */
   readonly aside: Record<string, string[]>
 }
-/** The events that handlers get, by the names of both: `{ bill: 'ordered' }`, or `{ 'bill@berlin': 'ordered@berlin' }`. */
+/** The event name for each handler name: `{ bill: 'ordered' }`, or `{ 'bill@berlin': 'ordered@berlin' }`. */
 type Reads = Readonly<Record<string, string>>
 
-/** Events that are handled in one turn, at most; and ms after which it ends: others have to do with this thread, too. */
-const [MANY, LONG] = [1_000, 20]
-/** ms that such a turn may take beside its last handler. */
-const SLACK = 1_000
+/** The maximum number of events that one turn handles. */
+const MAX_EVENTS_PER_TURN = 1_000
+/** A reading turn ends after this long, so that other actors on the thread can run. */
+const MAX_TURN_MS = 20
+/** The time that a reading turn may take in addition to the deadline of its last handler. */
+const DEADLINE_SLACK_MS = 1_000
 
-const own: AnyWrapper = {
+const readerWrapper: AnyWrapper = {
   name: 'reader',
-  state: (): Own => ({ by: undefined, at: {}, made: {}, aside: {} }),
+  state: (): ReaderStateWire => ({ by: undefined, at: {}, made: {}, aside: {} }),
   readonly: () => true,
 }
 type Started = Parameters<NonNullable<BehaviorValue['started']>>[1]
-const ownOf = (ctx: unknown): Own => outside(ctx).state as Own
+const readerStateOf = (ctx: unknown): ReaderStateWire => outside(ctx).state as ReaderStateWire
 
 const wrap: Wrap = (inner, options) => {
   const reads = options as Reads
-  const value = wrapped(import.meta.url, own, inner, [reads])
+  const value = wrapped(import.meta.url, readerWrapper, inner, [reads])
   const { started } = value
   return Object.freeze({
     ...value,
     handlers: {
       ...value.handlers,
-      [READ]: (ctx: unknown, ...args: unknown[]) => new Reading(inner, ctx as Context, ...(args as Given)).run(),
-      [RETRY]: (ctx: unknown, ...args: unknown[]) => retry(inner, ctx as Context, ...(args as Again)),
+      [READ]: (ctx: unknown, ...args: unknown[]) => new ReadTurn(inner, ctx as Context, ...(args as ReadArgs)).run(),
+      [RETRY]: (ctx: unknown, ...args: unknown[]) => retry(inner, ctx as Context, ...(args as RetryArgs)),
     },
-    options: { ...value.options, ...patience(inner, reads) },
+    options: { ...value.options, ...readDeadlineOptions(inner, reads) },
     started: (ctx: unknown, why: Started) => {
-      begin(ctx as Context, reads)
+      startFeeders(ctx as Context, reads)
       return started?.(ctx, why)
     },
-    // replicas do nothing by themselves: whoever opens them feeds them
-    [opened]: (system: unknown, handle: unknown) => feed(system as Sends, reads, handle as AnyRef, undefined),
+    // replicas start nothing by themselves, so the thread that opens the group starts the feeders
+    [opened]: (system: unknown, handle: unknown) => requestFeeders(system as Sends, reads, handle as AnyRef, undefined),
     [remake]: remaking(wrap, inner),
   }) as BehaviorValue
 }
-define('wrapper', import.meta.url, own.name, wrap)
+define('wrapper', import.meta.url, readerWrapper.name, wrap)
 
-/** A turn that reads may take as long as any of the handlers that it calls, also of those that have the usual limit. */
-function patience({ options = {} }: BehaviorValue, reads: Reads): BehaviorValue['options'] {
-  const deadlines = Object.keys(reads).map(name => (options[name] ?? options[ownName(name)])?.deadline)
+/**
+ * Returns the deadline option for `~read`: the longest deadline of the handlers that it calls, counting the default.
+ */
+function readDeadlineOptions({ options = {} }: BehaviorValue, reads: Reads): BehaviorValue['options'] {
+  const deadlines = Object.keys(reads).map(name => (options[name] ?? options[withoutCluster(name)])?.deadline)
   if (deadlines.every(deadline => deadline === undefined)) return {}
-  return { [READ]: { deadline: Math.max(...deadlines.map(one => one ?? defaultLimits.turnLimit)) + SLACK } }
+  return { [READ]: { deadline: Math.max(...deadlines.map(item => item ?? defaultLimits.turnLimit)) + DEADLINE_SLACK_MS } }
 }
 
-/** Of a handler, or an event, without the cluster behind it. */
-const ownName = (name: string): string => name.replace(/@[\w.-]+$/, '')
+/** Removes the suffix `@cluster` from the name of a handler or an event. */
+const withoutCluster = (name: string): string => name.replace(/@[\w.-]+$/, '')
 
-function begin(ctx: Context, reads: Reads): void {
+function startFeeders(ctx: Context, reads: Reads): void {
   if (ctx.key !== undefined && ctx.key !== '')
     throw new InvalidCall(
       `${ctx.self.id}: each key of a sharded group would read all events; let one reader tell the keys what is for them`,
     )
   if (ctx.synchronous) return
-  const by = (ownOf(ctx).by = ctx.random())
-  feed(ctx as unknown as Sends, reads, ctx.self, by)
+  const by = (readerStateOf(ctx).by = ctx.random())
+  requestFeeders(ctx as unknown as Sends, reads, ctx.self, by)
 }
-function feed(by: Sends, reads: Reads, reader: AnyRef, life: number | undefined): void {
+function requestFeeders(by: Sends, reads: Reads, reader: AnyRef, incarnation: number | undefined): void {
   for (const [handler, name] of Object.entries(reads)) {
     const [event, from] = name.split('@') as [string, string?]
     const store = eventsOf(by, event) as unknown as { tellUnknown(name: string, args: unknown[]): void } | undefined
-    store?.tellUnknown(FEED, [{ reader, handler, from, by: life } satisfies Wanted])
+    store?.tellUnknown(FEED, [{ reader, handler, from, by: incarnation } satisfies FeedRequestWire])
   }
 }
 
 // ── a turn ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-type Given = [
+type ReadArgs = [
   handler: string,
   by: number | undefined,
   made: number,
-  messages: readonly Stored[],
+  messages: readonly StoredMessageWire[],
   aside: string | undefined,
-  /** What the stream was known by before; undefined: an earlier release does not say. */
+  /** The generation that `made` replaces. The reader switches only if that is still its own. */
   before?: number,
 ]
-/** Without the event, somebody has discarded it. */
-type Again = [handler: string, number: string, event: Uint8Array | undefined]
+/** The arguments of `~retry`. An undefined `event` discards the event instead. */
+type RetryArgs = [handler: string, number: string, event: Uint8Array | undefined]
 
-class Reading {
+class ReadTurn {
   readonly #inner: BehaviorValue
   readonly #ctx: Context
-  readonly #own: Own
+  readonly #state: ReaderStateWire
   readonly #handler: string
-  readonly #messages: readonly Stored[]
-  readonly #aside: string | undefined
-  readonly #isOver: boolean
-  /** It is of a stream that has a successor. */
-  readonly #isOld: boolean
-  readonly #began: number
+  readonly #messages: readonly StoredMessageWire[]
+  readonly #unhandledNumber: string | undefined
+  readonly #isStaleFeeder: boolean
+  /** True if these messages are from a generation of the stream that has been replaced. */
+  readonly #isOldGeneration: boolean
+  readonly #startedAt: number
   #done = 0
   #handled = 0
-  /** Of the message that it is at. */
+  /** The decoded events of the current message. */
   #events: readonly Uint8Array[] | undefined
 
-  constructor(inner: BehaviorValue, ctx: Context, ...[handler, by, made, messages, aside, before]: Given) {
+  constructor(inner: BehaviorValue, ctx: Context, ...[handler, by, made, messages, aside, before]: ReadArgs) {
     this.#inner = inner
     this.#ctx = ctx
-    this.#own = ownOf(ctx)
+    this.#state = readerStateOf(ctx)
     this.#handler = handler
     this.#messages = messages
-    this.#aside = aside
-    this.#isOver = by !== this.#own.by
-    const last = this.#own.made[handler] ?? 0
-    this.#isOld = made < last || (made > last && before !== undefined && before !== last)
-    if (!this.#isOver && !this.#isOld && made > last) {
-      this.#own.made[handler] = made
-      // what came before that is not for it
-      this.#place([messages[0]?.seq ?? 0, 0], messages[0]?.time)
+    this.#unhandledNumber = aside
+    this.#isStaleFeeder = by !== this.#state.by
+    const last = this.#state.made[handler] ?? 0
+    this.#isOldGeneration = made < last || (made > last && before !== undefined && before !== last)
+    if (!this.#isStaleFeeder && !this.#isOldGeneration && made > last) {
+      this.#state.made[handler] = made
+      // start the new generation at the first delivered message
+      this.#setPosition([messages[0]?.seq ?? 0, 0], messages[0]?.time)
     }
-    this.#began = ctx.synchronous ? 0 : now(ctx)
+    this.#startedAt = ctx.synchronous ? 0 : now(ctx)
   }
-  get #at(): Place {
-    return this.#own.at[this.#handler] ?? [0, 0]
+  get #position(): StreamPosition {
+    return this.#state.at[this.#handler] ?? [0, 0]
   }
-  #place(at: Place, time = 0): void {
-    this.#own.at[this.#handler] = at
-    ;(this.#own.time ??= {})[this.#handler] = time
+  #setPosition(at: StreamPosition, time = 0): void {
+    this.#state.at[this.#handler] = at
+    ;(this.#state.time ??= {})[this.#handler] = time
   }
 
-  /** A promise only where a handler gives one: replicas have to end at once. */
-  run(): Progress | PromiseLike<Progress> {
-    if (this.#isOver) return this.#progress({ isOver: true })
-    if (this.#isOld) return this.#progress({ messages: this.#messages.length })
-    while (this.#handled < MANY && !this.#isLong) {
+  /** Handles the batch. Returns a promise only if a handler does, because a replica's turn must be synchronous. */
+  run(): ReadProgressWire | PromiseLike<ReadProgressWire> {
+    if (this.#isStaleFeeder) return this.#progress({ isOver: true })
+    if (this.#isOldGeneration) return this.#progress({ messages: this.#messages.length })
+    while (this.#handled < MAX_EVENTS_PER_TURN && !this.#isOutOfTime) {
       const event = this.#next()
       if (event === undefined) break
       const number = this.#number
-      if (number === this.#aside) {
-        ;(this.#own.aside[this.#handler] ??= []).push(number)
-        this.#step()
+      if (number === this.#unhandledNumber) {
+        ;(this.#state.aside[this.#handler] ??= []).push(number)
+        this.#advance()
         continue
       }
-      const undo = undoing(this.#ctx)
-      const failed = (error: unknown): Progress => {
+      const undo = createEmitRollback(this.#ctx)
+      const failed = (error: unknown): ReadProgressWire => {
         undo()
         const failed = { number, error: words(error), event, isFinal: this.#ctx.synchronous }
         return this.#progress({ failed })
@@ -179,29 +187,29 @@ class Reading {
         const result = call(this.#inner, this.#ctx, this.#handler, event)
         if (isPromise(result))
           return result.then(() => {
-            this.#step()
+            this.#advance()
             return this.run()
           }, failed)
       } catch (error) {
         return failed(error)
       }
-      this.#step()
+      this.#advance()
     }
     return this.#progress()
   }
-  get #isLong(): boolean {
-    return this.#handled > 0 && !this.#ctx.synchronous && now(this.#ctx) - this.#began > LONG
+  get #isOutOfTime(): boolean {
+    return this.#handled > 0 && !this.#ctx.synchronous && now(this.#ctx) - this.#startedAt > MAX_TURN_MS
   }
-  #progress(more: Partial<Progress> = {}): Progress {
-    const [made, time] = [this.#own.made[this.#handler] ?? 0, this.#own.time?.[this.#handler] ?? 0]
-    return { at: this.#at, made, time, messages: this.#done, handled: this.#handled, ...more }
+  #progress(more: Partial<ReadProgressWire> = {}): ReadProgressWire {
+    const [made, time] = [this.#state.made[this.#handler] ?? 0, this.#state.time?.[this.#handler] ?? 0]
+    return { at: this.#position, made, time, messages: this.#done, handled: this.#handled, ...more }
   }
 
-  /** The first event that it has not handled. */
+  /** Returns the first event in the batch that the reader has not handled. */
   #next(): Uint8Array | undefined {
     for (; this.#done < this.#messages.length; this.#done++) {
       const { seq, bytes } = this.#messages[this.#done]!
-      const [message, events] = this.#at
+      const [message, events] = this.#position
       if (seq < message) continue
       this.#events ??= eventsIn(this.#ctx, bytes)
       const event = this.#events[seq === message ? events : 0]
@@ -212,38 +220,38 @@ class Reading {
   }
   get #number(): string {
     const { seq } = this.#messages[this.#done]!
-    const [message, events] = this.#at
+    const [message, events] = this.#position
     return `${seq}.${seq === message ? events + 1 : 1}`
   }
-  #step(): void {
+  #advance(): void {
     const { seq, time } = this.#messages[this.#done]!
-    const [message, events] = this.#at
-    this.#place([seq, seq === message ? events + 1 : 1], time)
+    const [message, events] = this.#position
+    this.#setPosition([seq, seq === message ? events + 1 : 1], time)
     this.#handled++
   }
 }
 
-/** One that no node has sent counts as an event that nobody can read. */
+/** Decodes the events of a message. A message that Troupe has not written counts as one undecodable event. */
 function eventsIn(ctx: Context, bytes: Uint8Array): readonly Uint8Array[] {
   try {
     const events = unseal(ctx as unknown as Sends, { bytes })
-    if (Array.isArray(events) && events.every(one => one instanceof Uint8Array)) return events
+    if (Array.isArray(events) && events.every(item => item instanceof Uint8Array)) return events
   } catch {
-    // it is none
+    // not a sealed list of events
   }
   return [bytes]
 }
 
-/** Gives why it has failed again; an event that is not aside any more is done. */
+/** Retries an unhandled event. Returns the error text if it fails again. Does nothing if the event is not unhandled. */
 function retry(
   inner: BehaviorValue,
   ctx: Context,
-  ...[handler, number, event]: Again
+  ...[handler, number, event]: RetryArgs
 ): string | void | PromiseLike<string | void> {
-  const aside = ownOf(ctx).aside[handler] ?? []
+  const aside = readerStateOf(ctx).aside[handler] ?? []
   const at = aside.indexOf(number)
   if (at < 0) return undefined
-  const undo = undoing(ctx)
+  const undo = createEmitRollback(ctx)
   const failed = (error: unknown): string => {
     undo()
     return words(error)
@@ -259,11 +267,11 @@ function retry(
 }
 
 function call({ handlers }: BehaviorValue, ctx: Context, name: string, bytes: Uint8Array): unknown {
-  const handler = Object.hasOwn(handlers, name) ? name : ownName(name)
+  const handler = Object.hasOwn(handlers, name) ? name : withoutCluster(name)
   return handlers[handler]!(inside(ctx), unseal(ctx as unknown as Sends, { bytes }))
 }
-/** Takes back what the turn emits from now on. */
-function undoing(ctx: Context): () => void {
+/** Returns a function that discards the events which the turn emits from now on. */
+function createEmitRollback(ctx: Context): () => void {
   const cell = ctx[host]()
   const { turn } = ctx
   const count = cell.extra?.feed?.count(turn) ?? 0
@@ -273,11 +281,11 @@ const now = (ctx: Context): number => ctx[host]().core.platform.now()
 
 // ── what users write ────────────────────────────────────────────────────────────────────────────────────────────
 
-/** The type of a handler that cannot read an event, as it takes something else. */
+/** The type error for a handler whose parameter does not accept the event's data. */
 export interface CannotRead<Event, Takes> {
   readonly 'the event has another type than the handler takes': readonly [Event, Takes]
 }
-/** The events that handlers read, checked with what these take. */
+/** The events that handlers read, each checked against its handler's parameter. */
 export type ReadBy<Handlers, Events> = {
   readonly [N in keyof Events]: N extends keyof Handlers
     ? Handlers[N] extends (ctx: never, ...args: infer Args) => unknown
@@ -298,8 +306,8 @@ export interface ReaderOptions {
 
 /**
  * Lets an actor read durable events: with `reader(billing, { bill: ordered })`, its handler `bill` gets each `ordered`
- * event of the cluster, once and in order, from the first one on. With `{ from: 'berlin' }` behind that, it gets those of
- * the cluster `berlin`. Throws InvalidCall.
+ * event of the cluster, once and in order, from the first one on. With the option `{ from: 'berlin' }`, it gets those
+ * of the cluster `berlin`. Throws InvalidCall.
  */
 export function reader<I extends unknown[], S, H, const E extends Record<string, EventKind<unknown>>>(
   inner: Behavior<I, S, H>,
@@ -321,13 +329,13 @@ export function reader<I extends unknown[], S, H, const E extends Record<string,
   if (reads.length === 0) throw new InvalidCall(`reader: say what '${name}' reads: reader(${name}, { handler: event })`)
   return wrap(inner as unknown as BehaviorValue, Object.fromEntries(reads)) as unknown as Behavior<I, S, H>
 }
-/** What stands behind the names of handlers and events. */
+/** Returns the suffixes for handler and event names: `@cluster` for each source cluster, or one empty suffix. */
 function clustersIn(options: ReaderOptions): readonly string[] {
   checkParts('reader', options, ['from'] satisfies (keyof ReaderOptions)[])
   const { from } = options
   if (from === undefined) return ['']
   const all: readonly unknown[] = Array.isArray(from) ? from : [from]
-  const wrong = all.find(one => typeof one !== 'string' || !/^[\w.-]+$/.test(one))
-  if (all.length > 0 && wrong === undefined) return all.map(cluster => `@${String(cluster)}`)
-  throw new InvalidCall(`reader: from is ${inWords(wrong ?? from)}; pass the name of a cluster, or several`)
+  const invalid = all.find(item => typeof item !== 'string' || !/^[\w.-]+$/.test(item))
+  if (all.length > 0 && invalid === undefined) return all.map(cluster => `@${String(cluster)}`)
+  throw new InvalidCall(`reader: from is ${inWords(invalid ?? from)}; pass the name of a cluster, or several`)
 }

@@ -1,21 +1,21 @@
-// What to do when a request to JetStream fails. One rule covers all error codes, also those of later servers.
+// Classifies the failures of requests to JetStream. One rule covers all error codes, also those of later servers.
 //
 //     permanent    a missing permission, package or JetStream; status 400, unless listed below    the call fails
 //     refused      any other error of the server: full, offline, no leader, too many requests     logged, and retried
-//     unanswered   a timeout, no responders, a lost connection, a lost race                       retried; logged if it lasts
+//     unanswered   a timeout, no responders, a lost connection, a lost race                       retried, logged later
 //
-// Invariant: a failure is permanent only if the same request cannot succeed until somebody changes a setting. Whoever
-// has no call to fail retries those, too (retries.ts).
+// Invariant: a failure is permanent only if the same request cannot succeed until an operator changes a setting. A
+// writer or feeder that has no waiting call to fail retries permanent failures, too (retries.ts).
 import { InvalidCall, words } from '../core/errors.ts'
 import { Unusable } from './server.ts'
 
 export interface Diagnosis {
   readonly kind: 'permanent' | 'refused' | 'unanswered'
-  /** For the log or the caller, with the server's own text if there is one. */
+  /** A text for the log or the caller, with the server's own message if there is one. */
   readonly reason: string
 }
 
-/** Troupe itself cannot go on for the moment. The message says why, and is logged at once. */
+/** Thrown when Troupe itself cannot continue for now. The message gives the reason, and is logged at once. */
 export class Blocked extends Error {}
 
 /** Codes of nats-server's errors.json that ordinary operation causes. The next attempt usually succeeds. */
@@ -25,9 +25,9 @@ const RACES: ReadonlySet<number> = new Set([
   10058, // stream name already in use: another node has just created it
   10059, // stream not found: it was deleted, or another cluster has not emitted anything yet
   10071, // wrong last sequence: the writer asks for its last message
-  10164, // the same, while another message is in flight
+  10164, // wrong last sequence, while another message is in flight
 ])
-/** Codes with status 400 that pass without a change of settings. */
+/** Codes with status 400 that can clear without a change of settings. */
 const TEMPORARY: ReadonlySet<number> = new Set([
   10002, // resource limits exceeded for account
   10005, // no suitable peers
@@ -52,11 +52,11 @@ interface PermissionError extends Error {
 export function diagnose(error: unknown): Diagnosis {
   if (error instanceof Unusable) return { kind: 'permanent', reason: error.message }
   if (error instanceof Blocked) return { kind: 'refused', reason: error.message }
-  // the client is an optional package, so its errors are known by their shape; it wraps some of them
-  const chain = [error, (error as Error | undefined)?.cause].filter(one => one instanceof Error)
-  const denied = chain.find(one => one.name === 'PermissionViolationError')
+  // the client is an optional package, so its errors are recognized by their shape; it wraps some of them
+  const chain = [error, (error as Error | undefined)?.cause].filter(candidate => candidate instanceof Error)
+  const denied = chain.find(candidate => candidate.name === 'PermissionViolationError')
   if (denied !== undefined) return { kind: 'permanent', reason: missingPermission(denied as PermissionError) }
-  const answered = chain.find(one => 'apiError' in one) as ApiError | undefined
+  const answered = chain.find(candidate => 'apiError' in candidate) as ApiError | undefined
   if (answered !== undefined)
     return { kind: kindOf(answered), reason: `JetStream refuses: ${answered.message} (error ${answered.code})` }
   // the client reports each request without responders as "jetstream is not enabled"
@@ -77,7 +77,7 @@ function missingPermission({ operation, subject }: PermissionError): string {
   return `NATS does not let this node ${what} ${subject}: add ${key}: { allow: ["${pattern}"] } to the permissions of its user`
 }
 
-/** The error for a caller whose request has failed. */
+/** Converts the error of a failed JetStream request into the error for its caller. */
 export function callError(error: unknown): InvalidCall {
   return new InvalidCall(diagnose(error).reason, { cause: error })
 }

@@ -1,14 +1,14 @@
-// Actors of other clusters, as refs: `await system.remote('eu').lookup(orderDesk, 'desk')`.
+// Refs to actors of other clusters: `await system.remote('eu').lookup(orderDesk, 'desk')`. Such a ref is a key,
+// `<cluster>/<door>[/<key>]`, of a group. The group's proxy on each thread sends the request to expose.ts over there.
 //
-//     ref ──▶ this thread's gateway of a group whose keys are <cluster>/<door>[/<key>] ── a request ──▶ expose.ts, there
-//
-// Invariants: a ref is plain data, and works on every thread and node of this cluster. A call is one request, which is
-// never sent again: an error says whether it has run. `no` is said only where the server knows that nobody was there to
-// hear it, or this node has not sent it.
+// Invariants:
+// - A ref is plain data, and works on every thread and node of this cluster.
+// - A call is one request, which is never resent. Its error's `ran` tells whether it has run.
+// - This node reports `ran: 'no'` only if the server found no responders, or the request was not sent.
 import type { NatsConnection } from '@nats-io/transport-node'
 import { type AnyBehavior, behavior, type Context } from '../api/behavior.ts'
 import type { AnyRef } from '../api/ref.ts'
-import { type Body, bodyOf, segmentOf } from '../client/call.ts'
+import { type Body, encodeArguments, encodeKey } from '../client/call.ts'
 import type { Problem } from '../client/door-types.ts'
 import { fromJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
@@ -24,33 +24,35 @@ import {
   words,
 } from '../core/errors.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
-import { keyed, patience } from '../hosting/hosted.ts'
+import { keyed, remainingTime } from '../hosting/hosted.ts'
 import { routesOwnKeys } from '../hosting/served-key.ts'
-import { ANY, type AnswerHead, type AskedHead, doorSubject, enclosed, opened } from './envelope.ts'
+import { ANY_DOOR, type ResponseHeadWire, type RequestHeadWire, doorSubject, encodeEnvelope, decodeEnvelope } from './envelope.ts'
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
 
-/** What ids of these refs begin with. */
+/** The name of the group, with which the ids of these refs begin. */
 const GROUP = 'remote'
-/** Asks whether the door is there. */
-const IS_THERE = '~isThere'
-/** ms that a call may take: no gateway lets one run for longer. And that it takes to ask who is there. */
-const [LONGEST, LOOK] = [30_000, 1_000]
+/** The pseudo-method that checks whether the door exists. */
+const CHECK_DOOR = '~isThere'
+/** The longest timeout of a call. No gateway lets one run for longer. */
+const MAX_CALL_TIMEOUT_MS = 30_000
+/** The timeout of a request that checks for a door or a cluster. */
+const LOOKUP_TIMEOUT_MS = 1_000
 
-interface Answer {
-  readonly head: AnswerHead
+interface RemoteResponse {
+  readonly head: ResponseHeadWire
   readonly body: Uint8Array<ArrayBuffer>
 }
 
-/** This thread's connection. */
-class Way {
+/** One thread's client for calls to other clusters, with its own NATS connection. */
+class RemoteClusterClient {
   readonly #ctx: Context
   readonly #from: string
   readonly #settings: NatsSettings
   #connection: Promise<NatsConnection> | undefined
-  #isThere = true
-  /** What ends the calls that wait. */
+  #isConnected = true
+  /** The reject functions of the requests in flight. */
   readonly #waiting = new Set<(lost: Error) => void>()
 
   constructor(ctx: Context) {
@@ -73,13 +75,13 @@ class Way {
     }
     const nc = await connectTo(this.#settings, identityOf(receiver(this.#ctx).core.platform.node!), refuse)
     watchServer(nc, {
-      lost: () => {
-        this.#isThere = false
+      onDisconnect: () => {
+        this.#isConnected = false
         for (const end of this.#waiting) end(unreachable('the NATS server was lost', 'unknown'))
       },
-      back: () => void (this.#isThere = true),
-      deaf() {},
-      denied() {}, // whoever has asked hears of it
+      onReconnect: () => void (this.#isConnected = true),
+      onGap() {},
+      onError() {}, // the denied request rejects by itself
     })
     return nc
   }
@@ -93,46 +95,46 @@ class Way {
       path,
     )
   }
-  async look(cluster: string, door: string): Promise<void> {
-    await this.#request(cluster, door, {}, LOOK)
+  async checkDoor(cluster: string, door: string): Promise<void> {
+    await this.#request(cluster, door, {}, LOOKUP_TIMEOUT_MS)
   }
 
   async #request(
     cluster: string,
     door: string,
-    head: AskedHead,
+    head: RequestHeadWire,
     wait: number,
     body?: string | Uint8Array,
-  ): Promise<Answer> {
+  ): Promise<RemoteResponse> {
     const nc = await this.#open()
-    if (!this.#isThere) throw unreachable('this node has no NATS server now')
-    const bytes = enclosed(head, body)
-    const most = nc.info?.max_payload ?? Infinity
-    if (bytes.length > most)
+    if (!this.#isConnected) throw unreachable('this node has no NATS server now')
+    const bytes = encodeEnvelope(head, body)
+    const maxPayload = nc.info?.max_payload ?? Infinity
+    if (bytes.length > maxPayload)
       throw new InvalidCall(
-        `the arguments have ${bytes.length} bytes, and NATS takes ${most} in a message (max_payload)`,
+        `the arguments have ${bytes.length} bytes, and NATS takes ${maxPayload} in a message (max_payload)`,
       )
     const lost = Promise.withResolvers<never>()
     this.#waiting.add(lost.reject)
     try {
       const subject = doorSubject(cluster, door, this.#from)
       const { data } = await Promise.race([nc.request(subject, bytes, { timeout: Math.max(1, wait) }), lost.promise])
-      return opened<AnswerHead>(data)
+      return decodeEnvelope<ResponseHeadWire>(data)
     } catch (error) {
-      throw await this.#explained(error as Error, cluster, door)
+      throw await this.#translateError(error as Error, cluster, door)
     } finally {
       this.#waiting.delete(lost.reject)
     }
   }
-  async #explained(error: Error, cluster: string, door: string): Promise<Error> {
+  async #translateError(error: Error, cluster: string, door: string): Promise<Error> {
     if (error instanceof TroupeError) return error
-    const { name, subject } = [error, error.cause as Partial<Error> | undefined].findLast(one => one?.name) as {
+    const { name, subject } = [error, error.cause as Partial<Error> | undefined].findLast(candidate => candidate?.name) as {
       name: string
       subject?: string
     }
     switch (name) {
       case 'NoResponders':
-        return door === ANY ? error : await this.#nobody(cluster, door)
+        return door === ANY_DOOR ? error : await this.#noRespondersError(cluster, door)
       case 'TimeoutError':
         return new Expired(`cluster '${cluster}' has not answered in time`, { ran: 'unknown' })
       case 'PermissionViolationError': {
@@ -146,10 +148,10 @@ class Way {
         return unreachable(words(error), 'unknown')
     }
   }
-  /** Says whether the cluster is there, and what it has. */
-  async #nobody(cluster: string, door: string): Promise<Error> {
+  /** Builds the error for a request without responders: the cluster is unreachable, or it lacks this door. */
+  async #noRespondersError(cluster: string, door: string): Promise<Error> {
     try {
-      const { body } = await this.#request(cluster, ANY, {}, LOOK)
+      const { body } = await this.#request(cluster, ANY_DOOR, {}, LOOKUP_TIMEOUT_MS)
       const names = (JSON.parse(Buffer.from(body).toString()) as string[]).join(', ')
       const text = `cluster '${cluster}' exposes no door '${door}' now; there is ${names}. Add it to a gateway there, and expose that`
       return new TroupeError('not-found', text)
@@ -161,22 +163,22 @@ class Way {
   }
 
   close(): void {
-    this.#connection?.then(nc => nc.close()).catch(() => {}) // it was never opened
+    this.#connection?.then(nc => nc.close()).catch(() => {}) // the connection was never opened
   }
 }
 
-/** Throws InvalidCall where something is of use in this cluster only. */
+/** Encodes the arguments. Throws InvalidCall for a value that works only in this cluster, such as a ref. */
 function sendable(args: readonly unknown[]): Body {
   try {
-    return bodyOf(args)
+    return encodeArguments(args)
   } catch (cause) {
     const text = `these arguments cannot go to another cluster: send plain data, without refs, channels or streams (${words(cause)})`
     throw new InvalidCall(text, { cause })
   }
 }
 
-/** What the gateway there has answered. Throws what it says has gone wrong. */
-function replyOf({ head: { status, type }, body }: Answer, door: string, path: string): unknown {
+/** Decodes the reply of the remote gateway. Throws if the response is a problem document. */
+function replyOf({ head: { status, type }, body }: RemoteResponse, door: string, path: string): unknown {
   if (type === 'application/octet-stream') return body
   const text = Buffer.from(body).toString()
   if (type === 'application/problem+json') throw errorOf(fromJson(text) as Problem, door, path)
@@ -193,18 +195,18 @@ const unreachable = (why: string, ran: Ran = 'no'): TroupeError => new TroupeErr
 
 const clusters = behavior(import.meta, {
   name: 'other clusters',
-  state: (_group: string) => ({ way: undefined as Way | undefined }),
+  state: (_group: string) => ({ way: undefined as RemoteClusterClient | undefined }),
   handlers: {
     route(ctx, actor: string, method: string, ...args: unknown[]) {
       const [cluster, door, ...key] = actor.split('/') as [string, string, ...string[]]
       const reply = ctx.later<unknown>()
-      const way = (ctx.state.way ??= new Way(ctx as unknown as Context))
-      const wait = patience(ctx)
+      const client = (ctx.state.way ??= new RemoteClusterClient(ctx as unknown as Context))
+      const wait = remainingTime(ctx)
       const path = ['', ...key, encodeURIComponent(handlerIn(method))].join('/')
-      // who calls is somebody of this cluster, and nobody to the other one
-      const given = hasCaller(method) ? args.slice(1) : args
+      // a caller's identity has no meaning in the other cluster, so it is dropped
+      const callArgs = hasCaller(method) ? args.slice(1) : args
       const asked =
-        method === IS_THERE ? way.look(cluster, door) : way.call(cluster, door, path, given, Math.min(wait, LONGEST))
+        method === CHECK_DOOR ? client.checkDoor(cluster, door) : client.call(cluster, door, path, callArgs, Math.min(wait, MAX_CALL_TIMEOUT_MS))
       const { deadLetters } = receiver(ctx).core
       asked.then(
         value => reply.resolve(value),
@@ -226,11 +228,11 @@ const clusters = behavior(import.meta, {
 
 routesOwnKeys(clusters.name)
 
-/** Gives the ref of an actor behind a door, or rejects where there is no such door now. */
+/** Returns the ref of an actor behind another cluster's door. Rejects if that door is not exposed now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {
   if (!/^[\w-]+$/.test(door)) throw new InvalidCall(`remote: '${door}' is not the name of a door`)
-  const actor = [cluster, door, ...(key === undefined ? [] : [segmentOf(key)])].join('/')
+  const actor = [cluster, door, ...(key === undefined ? [] : [encodeKey(key)])].join('/')
   const ref = keyed(by, b, clusters, GROUP).at(actor)
-  await (ref as unknown as ActorRef).askUnknown(IS_THERE, [])
+  await (ref as unknown as ActorRef).askUnknown(CHECK_DOOR, [])
   return ref
 }

@@ -1,14 +1,15 @@
-// Back-off for requests to JetStream that keep failing, and the lines that the log gets meanwhile.
+// Backoff and logging for requests to JetStream that keep failing.
 //
-// Invariants: no failure lasts in silence, and none floods the log. A refusal is logged at once, a missing answer once it
-// has lasted. The same reason is then logged again only as a reminder.
+// Invariants:
+// - A lasting failure is always logged: a refusal at once, and a missing response after a grace period.
+// - The same reason is logged again only every REMINDER_MS.
 import type { Diagnosis } from './refusals.ts'
 
 const FIRST_DELAY_MS = 50
-/** A line that is back is noticed within a second. A refusal usually waits for an operator. */
+/** The backoff limits. A restored link is noticed within a second, whereas a refusal usually waits for an operator. */
 const MAX_DELAY_MS = { unanswered: 1_000, refused: 5_000, permanent: 5_000 } as const
 const REMINDER_MS = 300_000
-/** Reasons with numbers in them may all differ. */
+/** Bounds the remembered reasons, which may all differ if they contain numbers. */
 const MAX_REASONS = 100
 
 /** Logs each text once, and again as a reminder. All writers of a thread share one, as they fail alike. */
@@ -25,13 +26,13 @@ export class FailureLog {
     this.#loggedAt.set(text, now)
     this.#log(text)
   }
-  /** That failure is over, so it is news if it comes back. */
+  /** Forgets a failure that has ended, so that it is logged at once if it recurs. */
   forget(text: string): void {
     this.#loggedAt.delete(text)
   }
 }
 
-/** The failures in a row of one writer or feeder. */
+/** Tracks the consecutive failures of one writer or feeder. */
 export class Retries {
   readonly #log: FailureLog
   readonly #graceMs: number
@@ -39,7 +40,7 @@ export class Retries {
   #firstFailureAt = 0
   #reported: string | undefined
 
-  /** `graceMs`: for how long answers may be missing before the log says so. */
+  /** `graceMs` is how long requests may go unanswered before that is logged. */
   constructor(log: FailureLog, graceMs: number) {
     this.#log = log
     this.#graceMs = graceMs
@@ -52,7 +53,7 @@ export class Retries {
       this.#log.report(text, now)
     }
     const delay = Math.min(FIRST_DELAY_MS * 2 ** this.#failures++, MAX_DELAY_MS[kind])
-    return delay * (1 - Math.random() / 4) // thousands of writers must not retry in step
+    return delay * (1 - Math.random() / 4) // jitter, so that thousands of writers do not retry together
   }
   succeeded(): void {
     if (this.#reported !== undefined) this.#log.forget(this.#reported)

@@ -1,10 +1,11 @@
-// This node's connection to a NATS server: made with what the user has given, and watched.
+// Opens this node's connections to a NATS server, and monitors them.
 //
-// The client would take minutes to notice a server that stands still. So it is asked for a sign of life all the time.
-// For how long there was none is told, because a node that could hear nobody has learnt nothing about the others.
+// The client would take minutes to notice a stalled server, so it is pinged continuously. Gaps are reported, because a
+// node that could receive nothing has learned nothing about the other nodes.
 //
-// Invariants: once it was let in, the client never gives up, whatever a server says. Where no server can be reached, it
-// is waited for, so nodes may start before their server does.
+// Invariants:
+// - After the first successful login, the client never gives up, whatever a server answers.
+// - Connecting waits for an unreachable server, so nodes may start before their server does.
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type * as client from '@nats-io/transport-node'
@@ -15,49 +16,55 @@ import { decodeLogin } from './login.ts'
 import type { NatsSettings } from './options.ts'
 import { token } from './subjects.ts'
 
-/** ms between two attempts to reach a server: at first, and when a connection was lost. */
-const RETRY = 250
-const AGAIN = 50
-/** ms that a server has to answer a new connection. */
-const ANSWER_WITHIN = 3_000
-/** ms between two signs of life; more than twice that is a gap. */
-const EVERY = 200
+/** The delay between attempts to make the first connection. */
+const CONNECT_RETRY_DELAY_MS = 250
+/** The delay, and the jitter, before reconnecting after a lost connection. */
+const RECONNECT_DELAY_MS = 50
+/** How long a server may take to answer a new connection. */
+const CONNECT_TIMEOUT_MS = 3_000
+/** The interval between pings. Silence for more than twice this long is reported as a gap. */
+const PING_INTERVAL_MS = 200
+/** The longest wait for the reply to a ping, after which the client reconnects. */
+const MAX_PING_TIMEOUT_MS = 5_000
 /**
- * ms without one after which another connection is tried. Where there are several servers, that is soon enough for the
- * other nodes, which would take this one for lost; then twice as long each time, as the machine may be busy.
+ * The first such wait if there are several servers. It is short enough that other nodes do not declare this one lost.
+ * It doubles after each reconnect, because the machine may just be busy.
  */
-const [STUCK, SOON] = [5_000, 300]
-/** ms in which a thread that has computed meanwhile reads what has come. */
-const MOMENT = 50
+const FAILOVER_PING_TIMEOUT_MS = 300
+/** The extra wait after a ping has timed out, in which a thread that was busy can read the reply. */
+const PING_GRACE_MS = 50
 
 type Client = typeof client
 
-/** Who this process is, as its threads know it. */
+/** Converts the platform's description of this node into its cluster, name and incarnation. */
 export function identityOf({ id, cluster }: PlatformNode): NodeIdentity {
-  const [name, life] = id.split('~') as [string, string]
-  return { cluster: cluster!, name, incarnation: parseInt(life, 36) }
+  const [name, incarnation] = id.split('~') as [string, string]
+  return { cluster: cluster!, name, incarnation: parseInt(incarnation, 36) }
 }
 
-/** Somebody has to change something before NATS can be used; the message says what. */
+/** Thrown when NATS cannot be used until an operator changes something. The message says what. */
 export class Unusable extends Error {}
 
-/** `who` needs the package, which is not installed with this one. */
-export async function optional<T>(who: string, name: string, load: () => Promise<T>): Promise<T> {
+/** Loads an optional package. Throws Unusable, naming `feature`, if it is not installed. */
+export async function importOptional<T>(feature: string, name: string, load: () => Promise<T>): Promise<T> {
   try {
     return await load()
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw cause
-    throw new Unusable(`${who} needs the package ${name}: run npm install ${name}`, { cause })
+    throw new Unusable(`${feature} needs the package ${name}: run npm install ${name}`, { cause })
   }
 }
 
-/** Rejects where a server says no. `waits` is told why none has been reached yet, and may throw to end the wait. */
+/**
+ * Connects to a server. Rejects if the credentials are refused. After any other failure it passes the reason to
+ * `onWait`, which may throw to end the wait, and retries.
+ */
 export async function connectTo(
   settings: NatsSettings,
   self: NodeIdentity,
-  waits: (why: string) => void,
+  onWait: (why: string) => void,
 ): Promise<NatsConnection> {
-  const client = await optional('nats()', '@nats-io/transport-node', () => import('@nats-io/transport-node'))
+  const client = await importOptional('nats()', '@nats-io/transport-node', () => import('@nats-io/transport-node'))
   const options = optionsFor(client, settings, self)
   const at = settings.servers.join(', ')
   for (;;) {
@@ -72,19 +79,19 @@ export async function connectTo(
             : 'does not take these credentials'
         throw new Unusable(`the NATS server at ${at} ${what} (${message}): see nats({ credentials })`, { cause })
       }
-      waits(`no NATS server can be used at ${at} (${message}): see nats({ servers, tls })`)
+      onWait(`no NATS server can be used at ${at} (${message}): see nats({ servers, tls })`)
     }
-    await sleep(RETRY)
+    await sleep(CONNECT_RETRY_DELAY_MS)
   }
 }
 
 /** Whether a server has refused a login, or has ended one that expired or was revoked. */
 export function isAboutCredentials({ name, message }: Error): boolean {
-  // the client is an optional package, so its errors are known by their names; it has none for a revocation
+  // the client is an optional package, so its errors are recognized by name; it has no class for a revocation
   return name === 'AuthorizationError' || /authentication (expired|revoked)/i.test(message)
 }
 
-/** Where a node may hear, whoever answers it. */
+/** Returns the prefix of a node's reply subjects. It lies within the subjects that the node may subscribe to. */
 export const inboxPrefixOf = ({ cluster, name }: NodeIdentity): string =>
   `troupe.${token(cluster)}.n.${token(name)}.inbox`
 
@@ -100,14 +107,14 @@ function optionsFor(client: Client, settings: NatsSettings, self: NodeIdentity):
     noEcho: true,
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true,
-    reconnectTimeWait: AGAIN,
-    reconnectJitter: AGAIN,
-    reconnectJitterTLS: AGAIN,
-    timeout: ANSWER_WITHIN,
-    // by itself the client first tries the server that it has just left, which may stand still
-    reconnectToServer: all => all.reduce((best, one) => (one.lastConnect < best.lastConnect ? one : best)),
+    reconnectTimeWait: RECONNECT_DELAY_MS,
+    reconnectJitter: RECONNECT_DELAY_MS,
+    reconnectJitterTLS: RECONNECT_DELAY_MS,
+    timeout: CONNECT_TIMEOUT_MS,
+    // by default the client first tries the server that it has just left, which may be stalled
+    reconnectToServer: all => all.reduce((best, server) => (server.lastConnect < best.lastConnect ? server : best)),
     ...(secured && { tls: filesFor(tls) }),
-    ...(credentials !== undefined && { authenticator: client.credsAuthenticator(readAgain(credentials)) }),
+    ...(credentials !== undefined && { authenticator: client.credsAuthenticator(credentialsReader(credentials)) }),
     ...(login && ('token' in login ? { token: login.token } : { user: login.user, pass: login.password })),
   }
 }
@@ -119,74 +126,74 @@ function filesFor({ ca, cert, key }: NonNullable<NatsSettings['tls']> = {}): Non
   }
 }
 /**
- * Credentials may have been renewed since. Throws if they cannot be read now; later the last ones are used, as the
- * client would end.
+ * Returns a function that reads the credentials file on each call, as it may be renewed. Throws if the first read
+ * fails. Later failures return the last content, because an error would end the client.
  */
-function readAgain(path: string): () => Uint8Array {
+function credentialsReader(path: string): () => Uint8Array {
   let last: Uint8Array = readFileSync(path)
   return () => {
     try {
       last = readFileSync(path)
     } catch {
-      // it is being replaced
+      // the file is being replaced
     }
     return last
   }
 }
 
 export interface ServerEvents {
-  /** What was under way may be lost. */
-  lost(): void
-  /** Messages pass again. */
-  back(): void
-  /** For so many ms nothing could be heard. */
-  deaf(ms: number): void
-  /** The server does not allow something. */
-  denied(error: Error): void
+  /** Called when the connection is lost. Messages in flight may be lost, too. */
+  onDisconnect(): void
+  /** Called when the connection is restored. */
+  onReconnect(): void
+  /** Called when nothing could be received for `ms`. */
+  onGap(ms: number): void
+  /** Called when the server reports an error, such as a missing permission. */
+  onError(error: Error): void
 }
 
-/** Tells what becomes of the connection until it is closed. `isUrgent`: another server is there, and others wait. */
+/** Reports the state of a connection until it is closed. `isUrgent` shortens the time before a switch of servers. */
 export function watchServer(nc: NatsConnection, events: ServerEvents, isUrgent = false): void {
-  let heard = performance.now()
-  // told as it goes on: of two nodes the older one decides alone, and would not wait until a server is back
-  const tell = (): void => {
-    const gap = performance.now() - heard - 2 * EVERY
+  let lastContactAt = performance.now()
+  // report a gap while it lasts: of two nodes the older one decides alone, and would not wait for the server
+  const reportGap = (): void => {
+    const gap = performance.now() - lastContactAt - 2 * PING_INTERVAL_MS
     if (gap <= 0) return
-    heard += gap
-    events.deaf(gap)
+    lastContactAt += gap
+    events.onGap(gap)
   }
-  const clock = setInterval(tell, EVERY).unref()
+  const clock = setInterval(reportGap, PING_INTERVAL_MS).unref()
   const closed = nc.closed().then(() => clearInterval(clock))
-  const hear = (): void => {
-    tell()
-    heard = performance.now()
+  const recordContact = (): void => {
+    reportGap()
+    lastContactAt = performance.now()
   }
-  const listen = async (): Promise<void> => {
-    const least = isUrgent ? SOON : STUCK
-    let patience = least
-    const change = (): void => {
-      patience = Math.min(2 * patience, STUCK)
+  const pingLoop = async (): Promise<void> => {
+    const minTimeoutMs = isUrgent ? FAILOVER_PING_TIMEOUT_MS : MAX_PING_TIMEOUT_MS
+    let timeoutMs = minTimeoutMs
+    const reconnect = (): void => {
+      timeoutMs = Math.min(2 * timeoutMs, MAX_PING_TIMEOUT_MS)
       void nc.reconnect()
     }
     while (!nc.isClosed()) {
-      let late = setTimeout(() => void (late = setTimeout(change, MOMENT)), patience)
-      // a flush is rejected where the connection was lost meanwhile, and has no end where it was closed
-      await Promise.race([nc.flush().then(hear, () => {}), closed])
-      patience = Math.max(least, patience * 0.95)
-      clearTimeout(late)
-      await sleep(EVERY, undefined, { ref: false })
+      let timer = setTimeout(() => void (timer = setTimeout(reconnect, PING_GRACE_MS)), timeoutMs)
+      // a flush rejects if the connection is lost, and never settles if it is closed
+      await Promise.race([nc.flush().then(recordContact, () => {}), closed])
+      timeoutMs = Math.max(minTimeoutMs, timeoutMs * 0.95)
+      clearTimeout(timer)
+      await sleep(PING_INTERVAL_MS, undefined, { ref: false })
     }
   }
-  const follow = async (): Promise<void> => {
+  const statusLoop = async (): Promise<void> => {
     for await (const status of nc.status()) {
-      if (status.type === 'disconnect') events.lost()
-      else if (status.type === 'error') events.denied(status.error)
+      if (status.type === 'disconnect') events.onDisconnect()
+      else if (status.type === 'error') events.onError(status.error)
       else if (status.type === 'reconnect') {
-        hear()
-        events.back()
+        recordContact()
+        events.onReconnect()
       }
     }
   }
-  void listen()
-  void follow()
+  void pingLoop()
+  void statusLoop()
 }

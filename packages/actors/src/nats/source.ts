@@ -1,70 +1,73 @@
-// A stream of events as a reader finds it: in this cluster, or in another one, maybe behind a leaf node.
+// Reads a stream of events for a reader: in this cluster, or in another one, possibly behind a leaf node.
 //
-// Invariants: a reader gets whole messages. Parts are joined, and count as stored where their last part is. A message that
-// cannot be brought here is named in its place, so reading never stops before it. All else that goes wrong ends the
-// reading, and the reader's feeder begins again where the reader is.
+// Invariants:
+// - A reader gets whole messages. Parts are joined, and take the sequence of their last part.
+// - A message that cannot be fetched is replaced by an OmittedMessage, so it never blocks the reading.
+// - Any other failure ends the reading, and the feeder restarts at the reader's position.
 import type { StreamInfo } from '@nats-io/jetstream'
-import { Cursor, type CursorOptions, type Delivery, Interrupted, type Site, TooLarge } from './cursor.ts'
+import { Cursor, type CursorOptions, type Delivery, Interrupted, type JetStreamEndpoint, TooLarge } from './cursor.ts'
 import { isUnfinished, type Part, readLabels } from './labels.ts'
-import type { Stored, StreamName } from './streams.ts'
+import type { StoredMessageWire, StreamName } from './streams.ts'
 
-/** A link between nodes takes 64 MiB at once, and the reader may be on another node. */
+/** The largest message that a reader gets. The reader may be on another node, and a link takes 64 MiB at once. */
 export const MAX_MESSAGE_BYTES = 60 * 2 ** 20
-/** What a pull request counts besides the body: headers and subjects. */
+/** The bytes that a pull request counts besides the body: headers and subjects. */
 const MAX_OVERHEAD_BYTES = 2_048
-/** A server on the way may have a limit that nobody here knows. It shows as a large message that never arrives. */
+/**
+ * After this many interruptions before one large message, it is assumed to exceed the limit of a server on the route.
+ */
 const MAX_LOSSES = 3
 const MIN_SUSPECT_BYTES = 40 * 1024
 
-/** A message whose events a reader cannot get. */
-export interface Omitted {
+/** The placeholder for a message whose events a reader cannot get. */
+export interface OmittedMessage {
   readonly seq: number
   readonly time: number
-  /** How many events it has; undefined if release 8 has stored it. */
+  /** The number of events in the message. Undefined if release 8 has stored it. */
   readonly events: number | undefined
   readonly reason: string
 }
-/** Where reading was last interrupted, and how often in a row. It outlasts a source, so the feeder keeps it. */
-export interface Losses {
+/** The sequence at which reading was last interrupted, and how often in a row. The feeder keeps it across sources. */
+export interface ReadInterruptions {
   seq: number
   count: number
 }
 
 export class Source {
-  readonly #site: Site
+  readonly #endpoint: JetStreamEndpoint
   readonly #stream: StreamName
   readonly #info: StreamInfo
   readonly #maxBytes: number
 
-  /** `maxBytes`: of a message that can get here. */
-  constructor(site: Site, stream: StreamName, info: StreamInfo, maxBytes: number) {
-    this.#site = site
+  /** `maxBytes` is the size of the largest message that can reach this node. */
+  constructor(endpoint: JetStreamEndpoint, stream: StreamName, info: StreamInfo, maxBytes: number) {
+    this.#endpoint = endpoint
     this.#stream = stream
     this.#info = info
     this.#maxBytes = maxBytes
   }
-  /** The numbers of the oldest message that is kept, and of the last one that there was. */
+  /** The sequence of the oldest retained message. `last` is that of the newest message ever stored. */
   get first(): number {
     return this.#info.state.first_seq
   }
   get last(): number {
     return this.#info.state.last_seq
   }
-  /** When it was made, in ms since 1970, as the server says that leads it now. */
-  get made(): number {
+  /** When the stream was created, in ms since 1970, according to its current leader. */
+  get createdAt(): number {
     return Date.parse(this.#info.created)
   }
-  /** A copy of another stream has the same messages with the same numbers, some of them later. */
-  get isCopy(): boolean {
+  /** True if the stream mirrors another one. It has the same messages and sequences, but may lag behind. */
+  get isMirror(): boolean {
     return this.#info.config.mirror !== undefined
   }
 
-  /** When a message was stored, in ms since 1970; undefined if it is not there. */
+  /** Returns when a message was stored, in ms since 1970, or undefined if the stream lacks it. */
   async timeOf(seq: number): Promise<number | undefined> {
     const found = await this.#next(seq)
     return found?.seq === seq ? found.time : undefined
   }
-  /** The number of the first message that was stored after that time, or that the next one will have. */
+  /** Returns the sequence of the first message stored after that time, or the next sequence if there is none. */
   async after(time: number): Promise<number> {
     let [from, to] = [this.first, this.last + 1]
     while (from < to) {
@@ -76,14 +79,14 @@ export class Source {
     return to
   }
   async #next(seq: number): Promise<{ seq: number; time: number } | undefined> {
-    // the answer below holds the whole message in base64, which a leaf node's link may not take
-    if (this.#site.isRemote) return await this.#peek(seq)
-    // the client does not know of it, and passes it on
+    // the response below holds the whole message in base64, which may exceed the limit of a leaf node's link
+    if (this.#endpoint.isRemote) return await this.#peek(seq)
+    // the client's types lack `next_by_subj`, but it passes the field on
     const query = { seq, next_by_subj: `${this.#stream.subject}.>` } as { seq: number }
-    const found = await this.#site.ask(() => this.#site.manager.streams.getMessage(this.#info.config.name, query))
+    const found = await this.#endpoint.ask(() => this.#endpoint.manager.streams.getMessage(this.#info.config.name, query))
     return found === null ? undefined : { seq: found.seq, time: found.time.getTime() }
   }
-  /** The first message from that number on, without its body. */
+  /** Returns the first message at or after that sequence, without its body. */
   async #peek(from: number): Promise<Delivery | undefined> {
     if (from > this.last && !(await this.#hasGrownTo(from))) return undefined
     const cursor = await this.#open({ from, maxBytes: this.#maxBytes, isPeek: true })
@@ -94,20 +97,20 @@ export class Source {
       cursor.close()
     }
   }
-  /** Some servers start a consumer earlier than it asks for, if the stream is shorter. */
+  /** Returns true if the stream has reached `seq`. In a shorter stream, some servers start a consumer too early. */
   async #hasGrownTo(seq: number): Promise<boolean> {
-    const { state } = await this.#site.ask(() => this.#site.manager.streams.info(this.#info.config.name))
+    const { state } = await this.#endpoint.ask(() => this.#endpoint.manager.streams.info(this.#info.config.name))
     return state.last_seq >= seq
   }
   #open(options: CursorOptions): Promise<Cursor> {
-    return Cursor.open(this.#site, this.#info, options)
+    return Cursor.open(this.#endpoint, this.#info, options)
   }
 
   /**
-   * All messages from that number on, in order, as they come; an empty list is a sign of life. Rejects when the server,
-   * the way there or the stream is lost, and when `signal` aborts.
+   * Yields all messages from that sequence on, in order, as they arrive. An empty list is a heartbeat. Rejects when the
+   * server, the link to it or the stream is lost, and when `signal` aborts.
    */
-  async *read(from: number, losses: Losses, signal?: AbortSignal): AsyncGenerator<(Stored | Omitted)[], never> {
+  async *read(from: number, losses: ReadInterruptions, signal?: AbortSignal): AsyncGenerator<(StoredMessageWire | OmittedMessage)[], never> {
     for (let suspect = await this.#suspect(losses); ;) {
       const maxBytes = suspect === undefined ? this.#maxBytes : sizeOf(suspect)
       const cursor = await this.#open({ from, maxBytes })
@@ -115,11 +118,12 @@ export class Source {
       signal?.addEventListener('abort', close)
       try {
         signal?.throwIfAborted()
-        for (;;) yield* this.#whole(await cursor.take())
+        for (;;) yield* this.#joinParts(await cursor.take())
       } catch (error) {
         if (error instanceof Interrupted) countLoss(losses, cursor.nextSeq)
         const large = error instanceof TooLarge ? await this.#peek(cursor.nextSeq) : undefined
-        if (large === undefined || sizeOf(large) + MAX_OVERHEAD_BYTES < maxBytes) throw error // or it was deleted since
+        // the large one may be deleted
+        if (large === undefined || sizeOf(large) + MAX_OVERHEAD_BYTES < maxBytes) throw error
         const reason = suspect === undefined ? this.#exceeds(sizeOf(large)) : neverArrives(sizeOf(large))
         if (!isUnfinished(readLabels(large.headers))) yield [omitted(large, reason)]
         from = large.seq + 1
@@ -130,9 +134,9 @@ export class Source {
       }
     }
   }
-  /** The large message before which the line has broken again and again. */
-  async #suspect({ seq, count }: Losses): Promise<Delivery | undefined> {
-    const next = this.#site.isRemote && count >= MAX_LOSSES ? await this.#peek(seq) : undefined
+  /** Returns the large message at which the link has broken repeatedly, if there is one. */
+  async #suspect({ seq, count }: ReadInterruptions): Promise<Delivery | undefined> {
+    const next = this.#endpoint.isRemote && count >= MAX_LOSSES ? await this.#peek(seq) : undefined
     const isSuspect = next !== undefined && sizeOf(next) >= MIN_SUSPECT_BYTES && sizeOf(next) <= this.#maxBytes
     return isSuspect ? next : undefined
   }
@@ -142,9 +146,9 @@ export class Source {
     return `its message has ${bytes} bytes, and the NATS server of this cluster takes ${this.#maxBytes} (max_payload): raise that`
   }
 
-  /** A joined message comes by itself, so that memory holds one at a time. */
-  async *#whole(deliveries: readonly Delivery[]): AsyncGenerator<(Stored | Omitted)[]> {
-    let messages: Stored[] = []
+  /** Joins messages that were stored in parts. Each is yielded alone, so that only one is in memory at a time. */
+  async *#joinParts(deliveries: readonly Delivery[]): AsyncGenerator<(StoredMessageWire | OmittedMessage)[]> {
+    let messages: StoredMessageWire[] = []
     for (const delivery of deliveries) {
       const { seq, bytes, time, headers } = delivery
       if (headers?.has('Troupe-Part') !== true) {
@@ -159,8 +163,8 @@ export class Source {
     }
     if (messages.length > 0 || deliveries.length === 0) yield messages
   }
-  /** Fetches the parts again, as the reader's place may lie between them. */
-  async #join(last: Delivery, { digest, total, firstSeq }: Part): Promise<Stored | Omitted> {
+  /** Fetches all parts of a message and joins them. It reads them again, as reading may have started between them. */
+  async #join(last: Delivery, { digest, total, firstSeq }: Part): Promise<StoredMessageWire | OmittedMessage> {
     if (total > MAX_MESSAGE_BYTES) return omitted(last, this.#exceeds(total))
     const cursor = await this.#open({ from: firstSeq || last.seq, maxBytes: this.#maxBytes, subject: last.subject })
     const bytes = new Uint8Array(total)
@@ -185,8 +189,8 @@ export class Source {
     }
   }
 
-  /** The message with that number, if it was stored at that time. Rejects as `read` does. */
-  async message(seq: number, time: number): Promise<Stored | Omitted | undefined> {
+  /** Returns the message with that sequence, if it was stored at that time. Rejects as `read` does. */
+  async message(seq: number, time: number): Promise<StoredMessageWire | OmittedMessage | undefined> {
     const storedAt = await this.timeOf(seq)
     if (storedAt === undefined || !isSameTime(storedAt, time)) return undefined
     for await (const [found] of this.read(seq, { seq: 0, count: 0 })) return found?.seq === seq ? found : undefined
@@ -194,18 +198,18 @@ export class Source {
   }
 }
 
-/** The client rounds some of the times that it gives. */
+/** Compares two times with a tolerance of 1 ms, because the client rounds some of them. */
 export const isSameTime = (one: number, other: number): boolean => Math.abs(one - other) <= 1
 
-/** Of a message that `#peek` has found, in bytes. */
+/** Returns the size in bytes of a message that `#peek` has found. */
 const sizeOf = ({ headers }: Delivery): number => Number(headers?.get('Nats-Msg-Size'))
 const neverArrives = (bytes: number): string =>
   `its message has ${bytes} bytes, and the line broke each time it was sent: see max_payload of the NATS servers on the way`
 
-function omitted({ seq, time, headers }: Delivery, reason: string): Omitted {
+function omitted({ seq, time, headers }: Delivery, reason: string): OmittedMessage {
   return { seq, time, events: readLabels(headers).events, reason }
 }
-function countLoss(losses: Losses, seq: number): void {
+function countLoss(losses: ReadInterruptions, seq: number): void {
   losses.count = losses.seq === seq ? losses.count + 1 : 1
   losses.seq = seq
 }

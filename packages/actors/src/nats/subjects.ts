@@ -1,3 +1,3 @@
-// Names as parts of NATS' subjects: a dot would make two of one. No name has `=`.
+// Escapes names as tokens of NATS subjects. A dot would split the token, so it becomes `=`, which no name contains.
 export const token = (name: string): string => name.replaceAll('.', '=')
 export const nameOf = (part: string): string => part.replaceAll('=', '.')

@@ -1,41 +1,47 @@
-// The way to other nodes over NATS, and the finding of them.
+// The transport between nodes over NATS, and their discovery. The subjects are listed above the class.
 //
-//     troupe.<cluster>.n.<to>.<from>.<life of to>.<connection there>    with the head of the message as its reply subject:
-//     troupe.<cluster>.n.<from>.<to>.<life of from>.<connection here>.<kind>.<at>.<received>
-//     troupe.<cluster>.hello.all.<from>.<life of from>                  who is there?
-//
-// Invariants: the sender's name is in the subject, so a permission of NATS proves it. An address is that of one life of
-// a node, and no other one answers there. That nobody subscribes is no proof of an end: a node that changes its server
-// looks the same. When this node loses its server, all its connections end; those that it was asking for, it asks for
-// again.
+// Invariants:
+// - The sender's name is in the subject, so a NATS permission authenticates it.
+// - An address names one incarnation of a node, and no other incarnation answers there.
+// - "No responders" does not prove that a node has ended: a node that is switching servers looks the same.
+// - When this node loses its server, its open connections end. Pending ones are requested again after the reconnect.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import { InvalidCall } from '../core/errors.ts'
 import { nodeId, type NodeIdentity } from '../core/links/errors.ts'
 import { NO_EVENTS } from '../runtime/net/socket.ts'
-import type { Accept, Carrier, CarrierEvents, ConnectionEvents, Found } from '../runtime/net/transport.ts'
+import type { Accept, Carrier, CarrierEvents, ConnectionEvents, DiscoveredNodes } from '../runtime/net/transport.ts'
 import type { Connection, Listener, ListenLimits } from '../runtime/net/transport.ts'
-import { type Kind, NatsLine, type Way, type Word } from './connection.ts'
+import { type PacketKind, NatsNodeConnection, type PacketRoute, type Packet } from './connection.ts'
 import { isAboutCredentials, type ServerEvents, watchServer } from './server.ts'
 import { nameOf, token } from './subjects.ts'
 
 const KiB = 1024
 /**
- * Bytes under way to one node, from all others together: at 48 MiB a server slows senders down, at 64 it cuts the
- * reader off.
+ * The bytes in flight to one node, from all others together. At 48 MiB a server slows senders down, and at 64 MiB it
+ * disconnects the reader.
  */
-const SHARED = 16 * KiB * KiB
-const LEAST = 256 * KiB
-/** Bytes of a message, where the server takes so many: larger ones would hold up others. */
-const LARGEST = 128 * KiB
-/**
- * ms between two calls for others, while this node starts and later; and how long somebody who is there may take to
- * answer.
- */
-const [CALL, CALL_LATER, ANSWER] = [100, 5_000, 3_000]
-/** So often nobody must be there: news of a subscription takes its time from server to server. */
-const SURE = 3
+const TOTAL_WINDOW_BYTES = 16 * KiB * KiB
+/** The smallest window of one connection, however many share the total. */
+const MIN_WINDOW_BYTES = 256 * KiB
+/** The maximum size of a message, unless the server's limit is lower. Larger ones would delay other traffic. */
+const MAX_PACKET_BYTES = 128 * KiB
+/** The interval between hellos while this node starts. */
+const HELLO_INTERVAL_MS = 100
+/** The interval between hellos afterwards. */
+const IDLE_HELLO_INTERVAL_MS = 5_000
+/** How long discovery waits for other nodes to answer. */
+const DISCOVERY_TIMEOUT_MS = 3_000
+/** The consecutive "no responders" that prove this node is alone. Subscriptions take time to spread between servers. */
+const ALONE_CONFIRMATIONS = 3
 
+/**
+ * Carries connections over these subjects. A packet's head is encoded in its reply subject.
+ *
+ *     packet   troupe.<cluster>.n.<to>.<from>.<incarnation of to>.<connection id there>
+ *     reply    troupe.<cluster>.n.<from>.<to>.<incarnation of from>.<connection id here>.<kind>.<at>.<received>
+ *     hello    troupe.<cluster>.hello.all.<from>.<incarnation of from>
+ */
 export class NatsTransport implements Carrier {
   readonly scheme = 'nats'
   readonly address: string
@@ -43,48 +49,48 @@ export class NatsTransport implements Carrier {
   readonly #nc: NatsConnection
   readonly #cluster: string
   readonly #name: string
-  readonly #life: string
-  /** By this node's names for them. */
-  readonly #lines = new Map<string, { readonly peer: string; readonly line: NatsLine }>()
-  #names = 0
+  readonly #incarnation: string
+  /** The connections by their local ids. */
+  readonly #connections = new Map<string, { readonly peer: string; readonly connection: NatsNodeConnection }>()
+  #lastId = 0
   #accept: Accept | undefined
   #limit = 0
-  #isThere = true
+  #isConnected = true
   #isMember = false
   #isWithdrawn = false
   #isClosed = false
-  /** Whether a refusal of its credentials was reported since this node last had a server. */
+  /** True if a refusal of the credentials was reported since this node was last connected. */
   #isRefused = false
   #denied: Error | undefined
-  /** Who has answered, or looks for others as well; and whether one is in a cluster. */
+  /** The nodes that have answered or sent a hello. `#isFounded` is true if one of them is a cluster member. */
   readonly #found = new Set<string>()
   #isFounded = false
-  /** How often a server has said that nobody else is there. */
-  #alone = 0
+  /** How often the server has answered a hello with "no responders". */
+  #noResponders = 0
   readonly #timer: NodeJS.Timeout
 
-  /** `isOneOf`: there are other servers to go to. */
-  constructor(nc: NatsConnection, self: NodeIdentity, isOneOf = false) {
+  /** `hasOtherServers` is true if the client can fail over to another server. */
+  constructor(nc: NatsConnection, self: NodeIdentity, hasOtherServers = false) {
     this.#nc = nc
     this.#cluster = `troupe.${token(self.cluster)}`
     this.#name = token(self.name)
-    this.#life = self.incarnation.toString(36)
+    this.#incarnation = self.incarnation.toString(36)
     this.address = `nats:${nodeId(self)}`
-    this.#subscribe(`${this.#cluster}.n.${this.#name}.*.${this.#life}.>`, message => this.#take(message))
-    this.#subscribe(`${this.#cluster}.hello.>`, message => this.#answer(message))
+    this.#subscribe(`${this.#cluster}.n.${this.#name}.*.${this.#incarnation}.>`, message => this.#receive(message))
+    this.#subscribe(`${this.#cluster}.hello.>`, message => this.#answerHello(message))
     const events: ServerEvents = {
-      lost: () => this.#lost(),
-      back: () => this.#back(),
-      deaf: ms => this.events.deaf(ms),
-      denied: error => this.#deny(error),
+      onDisconnect: () => this.#onDisconnect(),
+      onReconnect: () => this.#onReconnect(),
+      onGap: ms => this.events.deaf(ms),
+      onError: error => this.#deny(error),
     }
-    watchServer(nc, events, isOneOf)
+    watchServer(nc, events, hasOtherServers)
     void nc.closed().then(error => {
       if (!this.#isClosed) fatal(new Error(`the NATS client has given up${error ? `: ${error.message}` : ''}`))
     })
-    this.#timer = setInterval(() => this.#call(), CALL_LATER)
+    this.#timer = setInterval(() => this.#sendHello(), IDLE_HELLO_INTERVAL_MS)
   }
-  /** The client swallows what is thrown here. */
+  /** Subscribes to a subject. An error in `take` ends the thread, because the client would swallow it. */
   #subscribe(subject: string, take: (message: Msg) => void): void {
     const callback = (error: Error | null, message: Msg): void => {
       try {
@@ -98,27 +104,27 @@ export class NatsTransport implements Carrier {
 
   // ── permissions ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Rejects where the server does not let this node say or hear what it must. */
+  /** Rejects if the server denies this node a publish or subscribe permission that it needs. */
   async check(): Promise<void> {
-    this.#call()
-    this.#nc.publish(`${this.#cluster}.n.${this.#name}.${this.#name}.${this.#life}.none`)
+    this.#sendHello()
+    this.#nc.publish(`${this.#cluster}.n.${this.#name}.${this.#name}.${this.#incarnation}.none`)
     await this.#nc.flush()
-    await sleep(0) // for what the server said before
+    await sleep(0) // lets earlier permission errors be dispatched
     if (this.#denied !== undefined) throw this.#denied
   }
   #deny(error: Error): void {
     const { operation, subject } = error as Partial<{ operation: string; subject: string }>
     if (subject === undefined) return this.#reportCredentials(error) // the client connects again
-    const [what, line] =
+    const [what, permission] =
       operation === 'publish'
         ? ['publish to', `publish: { allow: ["${this.#cluster}.*.*.${this.#name}.>"] }`]
         : ['subscribe to', `subscribe: { allow: ["${this.#cluster}.n.${this.#name}.>", "${this.#cluster}.hello.>"] }`]
-    const text = `NATS does not let this node ${what} ${subject}: add ${line} to the permissions of its user`
+    const text = `NATS does not let this node ${what} ${subject}: add ${permission} to the permissions of its user`
     if (this.#denied !== undefined) return
     this.#denied = new Error(text, { cause: error })
     if (this.#isMember) process.emitWarning(text, 'TroupeWarning')
   }
-  /** Without this, the node would look like one behind a broken network. */
+  /** Warns once that the server refuses the credentials. Otherwise it would look like a network failure. */
   #reportCredentials(error: Error): void {
     if (this.#isRefused || !isAboutCredentials(error)) return
     this.#isRefused = true
@@ -128,26 +134,26 @@ export class NatsTransport implements Carrier {
     process.emitWarning(text, 'TroupeWarning')
   }
 
-  // ── who is there ────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── discovery ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Calls until all who are there have answered, or a server has said for sure that nobody is. */
-  async find(): Promise<Found> {
+  /** Broadcasts hellos until the set of answering nodes is stable, or the server has confirmed that there are none. */
+  async find(): Promise<DiscoveredNodes> {
     this.#found.clear()
     this.#isFounded = false
     const begin = performance.now()
-    let sure = 0
-    for (let known = -1; sure < SURE && performance.now() - begin < ANSWER;) {
-      const alone = this.#alone
-      this.#call()
-      await sleep(CALL)
-      sure = this.#alone > alone ? sure + 1 : 0
+    let confirmations = 0
+    for (let known = -1; confirmations < ALONE_CONFIRMATIONS && performance.now() - begin < DISCOVERY_TIMEOUT_MS;) {
+      const alone = this.#noResponders
+      this.#sendHello()
+      await sleep(HELLO_INTERVAL_MS)
+      confirmations = this.#noResponders > alone ? confirmations + 1 : 0
       if (this.#found.size > 0 && this.#found.size === known) break
       known = this.#found.size
     }
     return {
       addresses: [...this.#found].map(peer => `nats:${peer}`),
       isFounded: this.#isFounded,
-      isAlone: sure === SURE,
+      isAlone: confirmations === ALONE_CONFIRMATIONS,
     }
   }
   settle(): void {
@@ -156,20 +162,20 @@ export class NatsTransport implements Carrier {
   withdraw(): void {
     this.#isWithdrawn = true
   }
-  #call(): void {
-    if (!this.#isThere || this.#isWithdrawn) return
-    const reply = `${this.#cluster}.n.${this.#name}.${this.#name}.${this.#life}.hello`
-    this.#nc.publish(`${this.#cluster}.hello.all.${this.#name}.${this.#life}`, undefined, { reply })
+  #sendHello(): void {
+    if (!this.#isConnected || this.#isWithdrawn) return
+    const reply = `${this.#cluster}.n.${this.#name}.${this.#name}.${this.#incarnation}.hello`
+    this.#nc.publish(`${this.#cluster}.hello.all.${this.#name}.${this.#incarnation}`, undefined, { reply })
   }
-  /** Whoever is connected with this node knows of it. */
-  #answer({ subject }: Msg): void {
+  /** Answers a hello, unless its sender is already connected to this node. */
+  #answerHello({ subject }: Msg): void {
     if (this.#isWithdrawn) return
-    const [, , , , from, life] = subject.split('.')
-    const peer = `${nameOf(from!)}~${life}`
-    if ([...this.#lines.values()].some(one => one.peer === peer && one.line.isOpen)) return
+    const [, , , , from, incarnation] = subject.split('.')
+    const peer = `${nameOf(from!)}~${incarnation}`
+    if ([...this.#connections.values()].some(entry => entry.peer === peer && entry.connection.isOpen)) return
     this.#found.add(peer)
-    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#life}.${this.#isMember ? 'member' : 'starts'}`
-    this.#nc.publish(`${this.#cluster}.n.${from}.${this.#name}.${life}.here`, undefined, { reply })
+    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#incarnation}.${this.#isMember ? 'member' : 'starts'}`
+    this.#nc.publish(`${this.#cluster}.n.${from}.${this.#name}.${incarnation}.here`, undefined, { reply })
   }
   #meet(peer: string, isMember: boolean): void {
     this.#found.add(peer)
@@ -183,92 +189,93 @@ export class NatsTransport implements Carrier {
     if (address !== this.address) throw new InvalidCall(`"${address}" is not this node's address, ${this.address}`)
     this.#accept = accept
     this.#limit = limits.connections
-    await this.#nc.flush() // from now on a server knows where this node is
+    await this.#nc.flush() // after the flush, the server has this node's subscriptions
     return { address, close: async () => void (this.#accept = undefined) }
   }
   connect(address: string, events: ConnectionEvents): Connection {
-    const [, name, life] = /^nats:([\w.-]+)~([\da-z]+)$/.exec(address) ?? []
+    const [, name, incarnation] = /^nats:([\w.-]+)~([\da-z]+)$/.exec(address) ?? []
     if (name === undefined) throw new InvalidCall(`"${address}" is not the address of a node: write nats:name~life`)
-    const line = this.#add(name, life!, events)
-    line.ask()
-    return line
+    const connection = this.#add(name, incarnation!, events)
+    connection.ask()
+    return connection
   }
-  #add(name: string, life: string, events: ConnectionEvents, theirs?: string): NatsLine {
-    const id = (++this.#names).toString(36)
-    const [to, own] = [
-      this.#to(token(name), life),
-      `${this.#cluster}.n.${this.#name}.${token(name)}.${this.#life}.${id}`,
+  #add(name: string, incarnation: string, events: ConnectionEvents, remoteId?: string): NatsNodeConnection {
+    const id = (++this.#lastId).toString(36)
+    const [to, replyPrefix] = [
+      this.#to(token(name), incarnation),
+      `${this.#cluster}.n.${this.#name}.${token(name)}.${this.#incarnation}.${id}`,
     ]
-    const way: Way = {
-      send: (connection, kind, at, received, bytes) => {
-        if (this.#isThere && !this.#nc.isClosed())
-          this.#nc.publish(`${to}.${connection}`, bytes, { reply: `${own}.${kind}.${at}.${received}` })
+    const route: PacketRoute = {
+      send: (targetId, kind, at, received, bytes) => {
+        if (this.#isConnected && !this.#nc.isClosed())
+          this.#nc.publish(`${to}.${targetId}`, bytes, { reply: `${replyPrefix}.${kind}.${at}.${received}` })
       },
-      gone: () => void this.#lines.delete(id),
-      most: Math.min(LARGEST, this.#nc.info?.max_payload ?? LARGEST),
-      isThere: () => this.#isThere,
-      room: () => Math.max(LEAST, SHARED / this.#lines.size),
+      onEnd: () => void this.#connections.delete(id),
+      maxBytes: Math.min(MAX_PACKET_BYTES, this.#nc.info?.max_payload ?? MAX_PACKET_BYTES),
+      isConnected: () => this.#isConnected,
+      windowBytes: () => Math.max(MIN_WINDOW_BYTES, TOTAL_WINDOW_BYTES / this.#connections.size),
     }
-    // who may speak as that node is decided by the server, as the operating system does it for a socket
-    const line = new NatsLine(way, { by: 'user', names: [name] }, events, theirs)
-    this.#lines.set(id, { peer: `${name}~${life}`, line })
-    return line
+    // the server's permissions authenticate the node, as the operating system does for a Unix socket
+    const connection = new NatsNodeConnection(route, { by: 'user', names: [name] }, events, remoteId)
+    this.#connections.set(id, { peer: `${name}~${incarnation}`, connection })
+    return connection
   }
-  #to(name: string, life: string): string {
-    return `${this.#cluster}.n.${name}.${this.#name}.${life}`
+  #to(name: string, incarnation: string): string {
+    return `${this.#cluster}.n.${name}.${this.#name}.${incarnation}`
   }
 
-  #take({ subject, reply = '', headers, data }: Msg): void {
+  #receive({ subject, reply = '', headers, data }: Msg): void {
     const [, , , , from, , id, failed] = subject.split('.')
     if (headers?.code === 503) {
-      if (id === 'hello') this.#alone++
-      else this.#lines.get(id!)?.line.end(failed === 'open' ? 'absent' : 'closed', 'that node cannot be reached now')
+      if (id === 'hello') this.#noResponders++
+      else this.#connections.get(id!)?.connection.end(failed === 'open' ? 'absent' : 'closed', 'that node cannot be reached now')
       return
     }
-    const [, , , , , life, by, kind, at, received] = reply.split('.')
-    const peer = `${nameOf(from!)}~${life}`
+    const [, , , , , incarnation, by, kind, at, received] = reply.split('.')
+    const peer = `${nameOf(from!)}~${incarnation}`
     if (id === 'here') return this.#meet(peer, by === 'member')
-    if (id === 'open') return this.#welcome(nameOf(from!), life!, by!)
-    const known = this.#lines.get(id!)
-    const word: Word = { by: by!, kind: kind as Kind, at: Number(at), received: Number(received), bytes: data }
-    if (known?.peer === peer) known.line.take(word)
-    else if (kind !== 'end') this.#refuse(from!, life!, by!) // it does not know yet that this one is over
+    if (id === 'open') return this.#acceptConnection(nameOf(from!), incarnation!, by!)
+    const known = this.#connections.get(id!)
+    const packet: Packet = { by: by!, kind: kind as PacketKind, at: Number(at), received: Number(received), bytes: data }
+    if (known?.peer === peer) known.connection.take(packet)
+    // the peer does not know yet that this connection has ended
+    else if (kind !== 'end') this.#refuse(from!, incarnation!, by!)
   }
-  #welcome(name: string, life: string, theirs: string): void {
-    if (this.#accept === undefined || this.#lines.size >= this.#limit) return this.#refuse(token(name), life, theirs)
-    const line = this.#add(name, life, NO_EVENTS, theirs)
-    line.welcome()
-    this.#accept(line)
+  #acceptConnection(name: string, incarnation: string, remoteId: string): void {
+    if (this.#accept === undefined || this.#connections.size >= this.#limit) return this.#refuse(token(name), incarnation, remoteId)
+    const connection = this.#add(name, incarnation, NO_EVENTS, remoteId)
+    connection.welcome()
+    this.#accept(connection)
   }
-  #refuse(from: string, life: string, theirs: string): void {
-    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#life}.none.end.0.0`
-    this.#nc.publish(`${this.#to(from, life)}.${theirs}`, undefined, { reply })
+  #refuse(from: string, incarnation: string, remoteId: string): void {
+    const reply = `${this.#cluster}.n.${this.#name}.${from}.${this.#incarnation}.none.end.0.0`
+    this.#nc.publish(`${this.#to(from, incarnation)}.${remoteId}`, undefined, { reply })
   }
 
   // ── the server ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #lost(): void {
-    this.#isThere = false
-    for (const { line } of [...this.#lines.values()]) {
-      if (line.isOpen) line.end('closed', 'this node has lost its NATS server')
+  #onDisconnect(): void {
+    this.#isConnected = false
+    for (const { connection } of [...this.#connections.values()]) {
+      if (connection.isOpen) connection.end('closed', 'this node has lost its NATS server')
     }
   }
-  #back(): void {
-    this.#isThere = true
+  #onReconnect(): void {
+    this.#isConnected = true
     this.#isRefused = false
-    for (const { line } of [...this.#lines.values()]) line.ask()
-    this.#call()
+    for (const { connection } of [...this.#connections.values()]) connection.ask()
+    this.#sendHello()
   }
   async close(): Promise<void> {
     this.#isClosed = true
     clearInterval(this.#timer)
-    // what was said last has gone out then; without a server there is nobody to hear it
-    if (this.#isThere) await Promise.race([this.#nc.flush().catch(() => {}), sleep(CALL, undefined, { ref: false })])
+    // flush the last messages; without a server that would be pointless
+    if (this.#isConnected) await Promise.race([this.#nc.flush().catch(() => {}), sleep(HELLO_INTERVAL_MS, undefined, { ref: false })])
     await this.#nc.close()
   }
 }
 
-/** Ends the thread, as what is thrown in an event of a socket does. */
+/** Ends the thread with an uncaught error, as a throw in a socket's event handler does. */
 function fatal(error: unknown): void {
   setImmediate(() => {
     throw error

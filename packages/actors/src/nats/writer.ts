@@ -1,31 +1,32 @@
-// Stores the events of one sender in a stream: one message at a time, each with all turns that have waited meanwhile.
+// Stores the events of one sender in a stream: one message at a time, each with all turns that have queued meanwhile.
+// Each message names its predecessor, and the server refuses it after any other one. After a failure, the writer reads
+// the sender's last message, and resends only the turns after it (duplicates.ts).
 //
-// Nobody knows what has become of a message whose confirmation is lost. So the writer asks for the last one that the
-// stream has of this sender, and sends again what is behind that (duplicates.ts). Each message says which one it follows,
-// and the server refuses it behind another one.
-//
-// Invariants: a turn is stored once and in order, however long the server is away, and whoever writes for the same sender
-// meanwhile. A turn whose caller waits is stored, or fails with the reason. A turn of a replicated actor has been
-// answered already, so it never fails: it is retried for ever, and stored in parts if it is too large for one message.
+// Invariants:
+// - A turn is stored once and in order, however long the server is down, and even with other writers for the same
+//   sender.
+// - A turn whose caller waits is stored, or fails with the reason.
+// - A turn of a replicated actor has been answered already, so it never fails. It is retried for ever, and stored in
+//   parts if it is too large for one message.
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidCall, SystemClosed } from '../core/errors.ts'
-import { countStored, nextSpan, type Sent, type Turn } from './duplicates.ts'
+import { countStored, nextSpan, type SentMessage, type EmittingTurn } from './duplicates.ts'
 import { isUnfinished, TIME_BYTES } from './labels.ts'
 import { Blocked, callError, diagnose } from './refusals.ts'
 import { type FailureLog, Retries } from './retries.ts'
 import type { SizeLimit, StreamName, Streams } from './streams.ts'
 
 const MAX_EVENTS_PER_BATCH = 1_000
-/** What msgpack needs to list one event, at most. */
+/** The maximum bytes that msgpack adds for each event in a list. */
 const EVENT_OVERHEAD_BYTES = 5
 const MIN_PART_BYTES = 128
 /** A larger turn is stored in parts even if it fits: a request for a message's headers returns its body, too. */
 const MAX_WHOLE_BYTES = 8 * 2 ** 20
-/** For how long answers may be missing before the log says so. It is less than the default deadline of an ask. */
+/** How long requests may go unanswered before that is logged. It is less than the default deadline of an ask. */
 const GRACE_MS = 2_000
 
-export interface WaitingTurn extends Turn {
+export interface WaitingTurn extends EmittingTurn {
   stored(): void
   /** Fails the turn's call. Undefined for a replicated actor. */
   readonly fail: ((why: Error) => void) | undefined
@@ -46,7 +47,7 @@ export class Writer {
   readonly #retries: Retries
   #waiting: WaitingTurn[] = []
   /** The sender's last message, if this writer has sent it and nothing has failed since. */
-  #last: Sent | undefined
+  #last: SentMessage | undefined
   #isRunning = false
 
   constructor(deps: WriterDeps, event: string, stream: StreamName, sender: string) {
@@ -60,7 +61,7 @@ export class Writer {
   get isIdle(): boolean {
     return !this.#isRunning
   }
-  /** Gives a promise where it begins to write: until all is stored, or refused. It does not reject. */
+  /** Queues a turn. If that starts the write loop, returns a promise for the loop's end, which never rejects. */
   take(turn: WaitingTurn): Promise<void> | undefined {
     this.#waiting.push(turn)
     if (this.#isRunning) return undefined
@@ -93,12 +94,12 @@ export class Writer {
     for (const turn of this.#waiting.splice(0, count)) turn.stored()
   }
 
-  /** Settles the first turns that wait, or finds that a limit was raised, or rejects. */
+  /** Stores or fails the first queued turns. May return without progress if a size limit was raised. */
   async #storeNext(streams: Streams): Promise<void> {
-    const limit = await streams.make(this.#stream)
+    const limit = await streams.ensure(this.#stream)
     const last = this.#last ?? (await streams.last(this.#stream, this.#sender))
     const first = this.#waiting[0]!
-    // a turn behind a new one is new as well
+    // no duplicate check is needed for a turn that follows this writer's own last message
     if (last !== this.#last || first.number <= last.number) {
       const stored = await countStored(this.#waiting, last, seq => streams.sentFrom(this.#stream, this.#sender, seq))
       if (stored > 0) return this.#confirm(stored)
@@ -107,14 +108,14 @@ export class Writer {
     if (fits && (sizeOf(first) <= MAX_WHOLE_BYTES || !this.#deps.canReadParts()))
       return await this.#storeBatch(streams, last, limit)
     if (fits || first.fail === undefined) return await this.#storeInParts(streams, last, limit)
-    const current = await streams.refreshLimit(this.#stream) // somebody may have followed the advice below
+    const current = await streams.refreshLimit(this.#stream) // an operator may have raised the limit
     if (sizeOf(first) <= current.bytes) return
     this.#waiting.shift()
     const text = `the events of a turn have ${sizeOf(first)} bytes, and ${describe(current)}`
     first.fail(new InvalidCall(`${text}: emit less in a turn, or raise that`))
   }
 
-  async #storeBatch(streams: Streams, last: Sent, limit: SizeLimit): Promise<void> {
+  async #storeBatch(streams: Streams, last: SentMessage, limit: SizeLimit): Promise<void> {
     const turns = batchOf(this.#waiting, Math.min(streams.batchBytes, limit.bytes))
     const events = turns.flatMap(turn => turn.events)
     const labels = { number: turns.at(-1)!.number, events: events.length, span: nextSpan(turns, last) }
@@ -122,8 +123,8 @@ export class Writer {
     this.#confirm(turns.length)
   }
 
-  /** Continues behind the parts that an earlier attempt, or an earlier leader, has stored of the same body. */
-  async #storeInParts(streams: Streams, last: Sent, limit: SizeLimit): Promise<void> {
+  /** Stores the first turn in parts. Resumes after the parts that an earlier attempt or leader has stored. */
+  async #storeInParts(streams: Streams, last: SentMessage, limit: SizeLimit): Promise<void> {
     const turn = this.#waiting[0]!
     const tooLarge = `a turn has emitted ${sizeOf(turn)} bytes, and ${describe(limit)}`
     if (limit.bytes < MIN_PART_BYTES || !this.#deps.canReadParts()) {
@@ -133,11 +134,11 @@ export class Writer {
     }
     const body = this.#deps.pack(turn.events)
     const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22)
-    const begun = isUnfinished(last) && last.part!.digest === digest ? last.part! : undefined
-    let firstSeq = begun === undefined ? 0 : begun.firstSeq || last.seq
-    // until its last part is stored, the turn does not count; one time is all that the headers have room for
+    const resumed = isUnfinished(last) && last.part!.digest === digest ? last.part! : undefined
+    let firstSeq = resumed === undefined ? 0 : resumed.firstSeq || last.seq
+    // the turn counts only with its last part; the headers have room for just one log time
     const unchanged = { number: last.number, span: last.span && { ...last.span, times: last.span.times.slice(-1) } }
-    for (let start = begun?.end ?? 0; start < body.length;) {
+    for (let start = resumed?.end ?? 0; start < body.length;) {
       const end = Math.min(start + Math.min(streams.batchBytes, limit.bytes), body.length)
       const { number, span } = end < body.length ? unchanged : { number: turn.number, span: nextSpan([turn], last) }
       const labels = { number, span, events: turn.events.length, part: { digest, end, total: body.length, firstSeq } }
@@ -149,12 +150,14 @@ export class Writer {
   }
 }
 
-const sizeOf = ({ events }: Turn): number => events.reduce((sum, { length }) => sum + length + EVENT_OVERHEAD_BYTES, 0)
+const sizeOf = ({ events }: EmittingTurn): number => events.reduce((sum, { length }) => sum + length + EVENT_OVERHEAD_BYTES, 0)
 const describe = ({ bytes, setting }: SizeLimit): string =>
   `the ${setting === 'max_payload' ? 'NATS server' : 'stream'} takes ${bytes} (${setting})`
 
-/** The first turn, and those behind it that fit. A leader that is elected again repeats turns, which ends the batch. */
-function batchOf(waiting: readonly Turn[], maxBytes: number): readonly Turn[] {
+/**
+ * Returns the first turn and the following ones that fit. A repeated turn, from a re-elected leader, ends the batch.
+ */
+function batchOf(waiting: readonly EmittingTurn[], maxBytes: number): readonly EmittingTurn[] {
   let [count, bytes, events] = [1, sizeOf(waiting[0]!), waiting[0]!.events.length]
   for (; count < waiting.length; count++) {
     const [previous, turn] = [waiting[count - 1]!, waiting[count]!]

@@ -1,11 +1,13 @@
 // A feed as an external store of React: an immutable snapshot, and the components that subscribe to it.
 //
-// Invariants: a feed runs exactly while it has subscribers, and rendering never starts one. Each run begins with an empty
-// snapshot, so past events are not doubled. A feed that is refused keeps nothing of what it had.
+// Invariants:
+// - A feed runs exactly while it has subscribers, and rendering never starts one.
+// - Each run starts with an empty snapshot, so past events are not duplicated.
+// - A refused feed drops its data.
 import type { CallOptions, FeedState, Stop } from '../client/door-types.ts'
 
 export interface Snapshot<Value> {
-  /** Undefined until the feed has delivered something. */
+  /** The feed's data. Undefined until the feed has delivered something. */
   readonly value: Value | undefined
   readonly state: FeedState | 'connecting'
   readonly error: Error | undefined

@@ -1,30 +1,34 @@
 // `useLive` and `useEvents`: feeds of a client as React state.
 //
-// Invariants: a hook follows by what its arguments mean (client, actor, name, values), so they may be new objects in each
-// render. No render shows the data of other arguments. On a server nothing is followed, and each hook is loading.
+// Invariants:
+// - A hook compares its arguments by value (client, actor, name, values), so they may be new objects in each render.
+// - No render shows data that belongs to other arguments.
+// - During server rendering no feed starts, and each hook is loading.
 import { useCallback, useEffect, useId, useMemo, useRef, useSyncExternalStore } from 'react'
 import type { Target } from '../client/client.ts'
 import type { FeedState, Remote } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
 
-/** What both hooks return about their feed. */
+/** The status of a feed, which both hooks return. */
 export interface FeedResult {
-  /** Whether the feed has neither begun nor been refused. */
+  /** True until the feed has started or been refused. */
   readonly loading: boolean
   /** Why the feed is `'waiting'` or `'refused'`, if that is known: usually a CallError. */
   readonly error: Error | undefined
-  /** `'connecting'` at first, then that of the feed. `'idle'` without an actor. */
+  /** `'connecting'` at first, then the state of the feed. `'idle'` without an actor. */
   readonly state: FeedState | 'connecting' | 'idle'
-  /** Starts a refused feed again. A login that the client notices does that, too. Other interruptions mend themselves. */
+  /**
+   * Restarts a refused feed. A login that the client notices does that, too. Other interruptions recover by themselves.
+   */
   readonly retry: () => void
 }
-/** What `useLive` returns. */
+/** The result of `useLive`. */
 export interface LiveResult<Answer> extends FeedResult {
   /** The newest answer. It stays while the feed is `'waiting'`. Undefined while it loads, and once it is refused. */
   readonly data: Answer | undefined
 }
-/** What `useEvents` returns. */
+/** The result of `useEvents`. */
 export interface EventsResult<Event> extends FeedResult {
   /** The events so far, oldest first. */
   readonly events: readonly Event[]
@@ -33,7 +37,7 @@ export interface EventsResult<Event> extends FeedResult {
 }
 /** The options of `useEvents`. */
 export interface EventsOptions<Event> {
-  /** How many past events to begin with, as far as they are kept. @default 0 */
+  /** How many past events to deliver first, as far as they are retained. @default 0 */
   past?: number
   /** How many events the list holds. Older ones are dropped. With 0, an event causes no render. @default 1,000 */
   keep?: number
@@ -45,8 +49,8 @@ type ArgumentsOf<F> = F extends (...args: infer A) => unknown ? A : never
 type AnswerOf<F> = F extends (...args: never[]) => infer T ? T : never
 
 /**
- * The answer of a read, now and each time that it changes: `const { data } = useLive(api.room.at(id), 'topic')`.
- * Components that ask the same share one feed. Without an actor it follows nothing.
+ * Returns the reply of a read, and renders again each time that it changes: `const { data } = useLive(api.room.at(id),
+ * 'topic')`. Components with the same arguments share one feed. Without an actor it follows nothing.
  */
 export function useLive<Calls, Reads extends keyof Calls, Events, M extends Reads>(
   remote: Remote<Calls, Reads, Events> | null | undefined,
@@ -54,7 +58,7 @@ export function useLive<Calls, Reads extends keyof Calls, Events, M extends Read
   ...args: ArgumentsOf<Calls[M]>
 ): LiveResult<AnswerOf<Calls[M]>> {
   type Answer = AnswerOf<Calls[M]>
-  // in a box, as undefined is an answer, too
+  // boxed, because undefined is a valid answer
   const { value, ...feed } = useFeed<{ readonly data: Answer }>(remote, toJson([read, args]), (options, update) =>
     remote!.with(options).live(read, data => update(() => ({ data })), ...args),
   )
@@ -62,8 +66,8 @@ export function useLive<Calls, Reads extends keyof Calls, Events, M extends Read
 }
 
 /**
- * The events of an actor as a list: `const { events } = useEvents(api.room.at(id), 'said', { past: 50 })`. Without an
- * actor it follows nothing.
+ * Returns the events of an actor as a list: `const { events } = useEvents(api.room.at(id), 'said', { past: 50 })`.
+ * Without an actor it follows nothing.
  */
 export function useEvents<Calls, Reads extends keyof Calls, Events, N extends keyof Events>(
   remote: Remote<Calls, Reads, Events> | null | undefined,
@@ -77,36 +81,36 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
     latest.current = options
   })
   const key = toJson([useId(), event, past])
-  const { value, ...feed } = useFeed<List>(remote, key, (own, update) => {
+  const { value, ...feed } = useFeed<List>(remote, key, (callOptions, update) => {
     const change = (next: (list: List) => Partial<List>): void =>
       update((list = NO_EVENTS) => ({ ...list, ...next(list) }))
-    const hear = (data: Events[N]): void => {
+    const onData = (data: Events[N]): void => {
       const { keep = 1_000, onEvent } = latest.current
       if (keep > 0) change(({ events }) => ({ events: [...events, data].slice(-keep) }))
-      queueMicrotask(() => onEvent?.(data)) // what it throws is an error of the page, as in any event handler
+      queueMicrotask(() => onEvent?.(data)) // a throw becomes an uncaught error of the page, as in any event handler
     }
-    const state: typeof own.state = (next, error) => {
-      own.state!(next, error)
+    const state: typeof callOptions.state = (next, error) => {
+      callOptions.state!(next, error)
       if (next === 'open') change(() => ({}))
     }
-    return remote!.with({ ...own, state }).on(event, hear, { past, missed: () => change(() => ({ missed: true })) })
+    return remote!.with({ ...callOptions, state }).on(event, onData, { past, missed: () => change(() => ({ missed: true })) })
   })
   return { ...feed, ...(value ?? NO_EVENTS), loading: isPending(feed.state) && value === undefined }
 }
 const NO_EVENTS = { events: [], missed: false }
 const isPending = (state: FeedResult['state']): boolean => state !== 'idle' && state !== 'refused'
 
-/** The stores that have subscribers: by client, then by what they follow. */
+/** The stores that have subscribers: by client, then by actor path and feed key. */
 const stores = new WeakMap<object, Map<string, FeedStore<unknown>>>()
 
-/** `question` must change whenever `follow` would follow something else of this actor. */
+/** Subscribes to a shared feed. `feedKey` must change whenever `follow` would follow something else of this actor. */
 function useFeed<Value>(
   remote: object | null | undefined,
-  question: string,
+  feedKey: string,
   follow: Follow<Value>,
 ): Omit<FeedResult, 'loading'> & Pick<Snapshot<Value>, 'value'> {
   const [client, path] = remote ? (remote as { readonly '~target': Target })['~target'] : []
-  const key = `${path} ${question}`
+  const key = `${path} ${feedKey}`
   const current = useCallback(() => client && stores.get(client)?.get(key), [client, key])
   const subscribe = useMemo(
     () => (notify: () => void) => (client ? subscribeTo(client, key, follow as Follow<unknown>, notify) : () => {}),
@@ -122,13 +126,13 @@ function useFeed<Value>(
 }
 
 function subscribeTo(client: Target[0], key: string, follow: Follow<unknown>, notify: () => void): () => void {
-  const own = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
-  const store = own.get(key) ?? new FeedStore(follow)
-  stores.set(client, own.set(key, store))
-  client.onLogin ??= () => own.forEach(one => one.retry())
+  const clientStores = stores.get(client) ?? new Map<string, FeedStore<unknown>>()
+  const store = clientStores.get(key) ?? new FeedStore(follow)
+  stores.set(client, clientStores.set(key, store))
+  client.onLogin ??= () => clientStores.forEach(other => other.retry())
   const unsubscribe = store.subscribe(notify)
   return () => {
     unsubscribe()
-    if (store.isUnused) own.delete(key)
+    if (store.isUnused) clientStores.delete(key)
   }
 }

@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Outlet, STALL_TIMEOUT_MS } from './outlet.ts'
+import { EventSink, STALL_TIMEOUT_MS } from './event-sink.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-function connected(): { outlet: Outlet; hangUp: () => void } {
-  const outlet = new Outlet(':')
+function connected(): { outlet: EventSink; hangUp: () => void } {
+  const outlet = new EventSink(':')
   const hangUp = (outlet.onCut = vi.fn<() => void>())
   return { outlet, hangUp }
 }
-function push(outlet: Outlet, count: number, chars: number): void {
+function push(outlet: EventSink, count: number, chars: number): void {
   const text = 'x'.repeat(chars)
   for (let n = 0; n < count; n++) outlet.push(text)
 }
@@ -35,7 +35,7 @@ test('a reader that is behind and takes nothing loses its connection', () => {
   const { outlet, hangUp } = connected()
   push(outlet, 300, 10)
   vi.advanceTimersByTime(STALL_TIMEOUT_MS)
-  expect(outlet.isOver).toBe(true)
+  expect(outlet.hasEnded).toBe(true)
   expect(hangUp).toHaveBeenCalledOnce()
 })
 
@@ -51,7 +51,7 @@ test('so does one that never reads up to the end', () => {
 
 test('so does one that reads, but falls ever further behind', async () => {
   const { outlet, hangUp } = connected()
-  for (let second = 0; second < 20 && !outlet.isOver; second++) {
+  for (let second = 0; second < 20 && !outlet.hasEnded; second++) {
     push(outlet, 20, 100_000)
     await outlet.take()
     vi.advanceTimersByTime(1_000)
