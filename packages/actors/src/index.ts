@@ -1,6 +1,6 @@
-// The public names of @troupe/actors: all that a program may import from it. What stands here is a contract, and each
-// name is documented where it is defined. No file inside the package imports this one, so that what is inside can be
-// read, and loaded, without the whole.
+// The public API of @troupe/actors. Every export is a contract, and is documented where it is defined.
+//
+// Invariant: no file inside the package imports this one, so each part can be read and loaded without the rest.
 import './node-version.ts'
 export { behavior } from './api/behavior.ts'
 export type {

@@ -1,7 +1,7 @@
-// What a user writes to say what an actor does: `behavior()`, and the types of what its handlers get.
+// `behavior()`, with which a user defines an actor, and the types that its handlers use.
 //
-// A behavior is a module-level value. `import.meta` says which module other threads load to get it, and its name is its
-// identity, so calling `behavior()` remembers the definition under both.
+// A behavior is a module-level value. Other threads load it from the module that `import.meta` names, and identify it
+// by its name, so `behavior()` registers the definition under both.
 import { type BehaviorValue, checkParts, define, type OnFault, source } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import type { Identity } from '../core/actors/caller.ts'
@@ -39,7 +39,7 @@ export type BehaviorFor<P, Init extends unknown[] = [], State = unknown> = Behav
   { [K in keyof P]: P[K] extends (...args: infer A) => infer R ? (ctx: any, ...args: A) => R : never }
 >
 
-/** What happens when a handler throws anything but a Refusal. */
+/** The policy for faults: errors other than a Refusal that a handler throws. */
 export interface Supervision {
   /**
    * `'restart'`, `'resume'`, `'stop'` or `'escalate'`, or a function that chooses by the error.
@@ -103,9 +103,12 @@ export interface MailboxRules {
 
 /** The parts of a behavior: the second argument of `behavior`. */
 export interface Definition<Init extends unknown[], State, Names extends string, Handlers> {
-  /** Its identity: two behaviors of a system cannot have the same name. @default required */
+  /** The behavior's identity: two behaviors of a system cannot have the same name. @default required */
   name: string
-  /** The version of its code, for `system.upgrade` and for clusters with nodes of several versions. @default 1 */
+  /**
+   * The version of the behavior's code, for `system.upgrade` and for clusters with nodes of several versions. @default
+   * 1
+   */
   version?: number
   /** Makes the state of a new or restarted actor from the init, which is no argument or one. @default required */
   state: (...init: Init) => State
@@ -175,8 +178,8 @@ export interface Timer {
   readonly timer: number
 }
 /**
- * Writes lines for the system's `log` event. They are printed on standard error if nobody listens. `data` can be any
- * value that can travel.
+ * Writes lines for the system's `log` event. Without a listener they are printed on standard error. `data` can be any
+ * sendable value.
  */
 export interface Log {
   /** Writes a line of level `info`. */
@@ -190,8 +193,8 @@ export interface Log {
 export type Self<Names extends string> = Ref<{ readonly [N in Names]: (...args: any[]) => any }>
 
 /**
- * `ctx`, the first argument of each handler. It can be used until the actor's current life ends; after that, each use
- * throws TurnEnded.
+ * `ctx`, the first argument of each handler. It can be used until the actor stops, restarts or moves; after that, each
+ * use throws TurnEnded.
  */
 export interface Context<State = any, Names extends string = string> extends Scope {
   /** The actor's state. Change it, or assign a new one. */
@@ -201,8 +204,8 @@ export interface Context<State = any, Names extends string = string> extends Sco
   /** The actor that sent this message; `undefined` if the sender is not an actor. */
   readonly sender: AnyRef | undefined
   /**
-   * Who calls: somebody outside of the system, such as whoever is signed in to a page; otherwise `undefined`. Read it
-   * by its kind, `user.of(ctx)`. To call another actor in the same name, write `ref.with({ caller: ctx.caller })`.
+   * The identity of an external caller, such as the user who is signed in to a page; otherwise `undefined`. Read it by
+   * its kind, `user.of(ctx)`. To call another actor with the same identity, write `ref.with({ caller: ctx.caller })`.
    */
   readonly caller: Identity | undefined
   /** The key of an actor of a sharded group; otherwise `undefined`. */
@@ -250,9 +253,9 @@ export interface Context<State = any, Names extends string = string> extends Sco
   /** The time of day, in ms since 1970. It jumps when the clock is set. */
   now(): number
   /**
-   * The ms since the first call of `elapsed` in this actor, with a fraction, on a clock that nobody can set. Use it to
-   * measure how long something takes. It continues when the actor moves, and starts at 0 again when the actor starts
-   * again without a checkpoint. In a replicated actor it counts from the actor's start, by the time of its log.
+   * The ms since the first call of `elapsed` in this actor, with a fraction, on a monotonic clock. Use it to measure
+   * how long something takes. It continues when the actor moves, and starts at 0 again when the actor starts again
+   * without a checkpoint. In a replicated actor it counts from the actor's start, by the time of its log.
    */
   elapsed(): number
   /** A random number from 0 up to, but not including, 1. */
@@ -262,7 +265,8 @@ export interface Context<State = any, Names extends string = string> extends Sco
 const reserved = new Set(['then', 'constructor', '__proto__', 'toJSON', 'asymmetricMatch', 'nodeType', '$$typeof'])
 
 /**
- * Throws InvalidCall when a definition cannot be one; JavaScript callers have no types to tell them. Gives the module.
+ * Validates a definition for JavaScript callers, who have no type checks, and returns the URL of its module. Throws
+ * InvalidCall.
  */
 export function checkDefinition(kind: string, meta: unknown, definition: unknown): string {
   const url = urlOfModule(meta, `${kind}: the first argument must be import.meta, followed by the definition`)
@@ -287,16 +291,16 @@ function checkHandlers(what: string, handlers: unknown): void {
 }
 
 const hooks = ['started', 'stopping', 'snapshot', 'restore', 'upgrade', 'merge'] as const
-const parts = ['name', 'version', 'state', 'handlers', ...hooks, 'options', 'mailbox', 'supervision', 'checkpoint']
+const definitionKeys = ['name', 'version', 'state', 'handlers', ...hooks, 'options', 'mailbox', 'supervision', 'checkpoint']
 const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave', 'presence']
 const mailboxRules = ['capacity', 'bytes', 'overflow']
 const supervisionRules = ['onFault', 'max', 'within', 'backoff']
 const overflows = ['refuse', 'dropOldest', 'dropNewest']
-const ways = ['restart', 'resume', 'stop', 'escalate']
+const faultDecisions = ['restart', 'resume', 'stop', 'escalate']
 
-/** Checks the parts that only a behavior has. */
+/** Validates the options that behaviors have and wrappers do not. */
 function checkRules(what: string, definition: Definition<any, any, any, any>): void {
-  checkParts(what, definition, parts)
+  checkParts(what, definition, definitionKeys)
   for (const hook of hooks) {
     if (definition[hook] !== undefined && typeof definition[hook] !== 'function')
       throw new InvalidCall(`${what}: ${hook} must be a function`)
@@ -329,9 +333,9 @@ function checkMailbox(what: string, mailbox: MailboxRules): void {
 function checkSupervision(what: string, supervision: Supervision): void {
   checkParts(`${what}: supervision`, supervision, supervisionRules)
   const { onFault = 'restart', max = 0, within, backoff } = supervision
-  if (typeof onFault !== 'function' && !ways.includes(onFault))
+  if (typeof onFault !== 'function' && !faultDecisions.includes(onFault))
     throw new InvalidCall(
-      `${what}: supervision.onFault is ${onFault}; it must be one of ${ways.join(', ')}, or a function`,
+      `${what}: supervision.onFault is ${onFault}; it must be one of ${faultDecisions.join(', ')}, or a function`,
     )
   if (!(typeof max === 'number' && max >= 0))
     throw new InvalidCall(`${what}: supervision.max is ${inWords(max)}; it must be a number, 0 or more`)

@@ -1,9 +1,8 @@
-// Channels, as users see them: types and rules. What they do is in core/ (core/channels/channel.ts,
-// core/channels/home.ts).
+// The public types of channels. The implementation is in core/channels/channel.ts and core/channels/home.ts.
 //
-// A channel has Go's semantics, wherever its ends stand: `send` waits while it is full, `receive` while it is empty;
-// with capacity 0 the two meet. Values are the receiver's own, as in messages. An end can be sent anywhere, over
-// channels too.
+// A channel has Go's semantics, on whichever threads its ends are. `send` waits while it is full, and `receive` while
+// it is empty. With capacity 0 the two rendezvous. Values are copied, as in messages. An end can be sent anywhere, also
+// over a channel.
 import type { Moved } from './transfer.ts'
 import type { Case } from './select.ts'
 
@@ -33,7 +32,7 @@ export interface Receiver<T> extends AsyncIterable<T> {
 
 /** The sending end of a channel. */
 export interface Sender<T> {
-  // properties, not methods: so that a Sender<Dog> is no Sender<Animal>
+  // These are properties, not methods, so that a Sender<Dog> is not assignable to a Sender<Animal>.
   /**
    * Sends a value. Waits until there is room, or for a receiver if the capacity is 0. Rejects with ChannelClosed or
    * NotSendable, with ThreadLost when no receiver is left, and as `receive` does when the waiting code ends.
@@ -45,7 +44,7 @@ export interface Sender<T> {
   readonly trySend: (value: T | Moved<T>) => boolean
   /** A case for `select`. The value is copied when the select begins, and sent if the case is chosen. */
   readonly sending: (value: T | Moved<T>) => Case<{}>
-  /** Whether this thread knows that the channel is closed. */
+  /** True if this thread knows that the channel is closed. */
   readonly closed: boolean
   /**
    * Closes the channel. Values that were sent before can still be received. Throws ChannelClosed if it is closed

@@ -1,9 +1,11 @@
-// Events of an actor: `event<Line>('said')`. A handler emits them, and whoever follows the actor hears them: pages by a
-// door, programs, other actors.
+// Events of an actor, declared as `event<Line>('said')`. A handler emits them, and the actor's followers receive them:
+// pages through a door, programs, and other actors.
 //
-// Invariants: there is nothing to subscribe to but an actor, and no other way to publish. What a turn emits is heard
-// once that has ended without a fault, in order; the last 100 events are kept with the actor for those who come back.
-// A durable event is stored before anybody hears that the turn has ended, and can be read from there as well.
+// Invariants:
+// - Only actors publish, and a subscription is always to one actor.
+// - A turn's events are delivered in order, after the turn has ended without a fault.
+// - The actor retains its last 100 events for followers that reconnect.
+// - A durable event is stored before the end of its turn is visible, and can also be read from the store.
 import { ActorRef } from '../core/actors/ref.ts'
 import { checkParts } from '../core/behaviors/definition.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
@@ -20,7 +22,9 @@ export type { Stop }
 
 /** Stores durable events: `jetstream`, from `@troupe/actors/nats`. */
 export interface EventStore {
-  /** Who takes the events of that name; nobody, where nothing is to be stored. Throws InvalidCall. */
+  /**
+   * Returns the actor that stores the events with this name, or undefined if they are not stored. Throws InvalidCall.
+   */
   readonly '~takes': (by: Turn, event: string) => AnyRef | undefined
 }
 /** The options of `event`. */
@@ -28,18 +32,18 @@ export interface EventOptions {
   /**
    * Stores each event until actors have read it: `jetstream`, from `@troupe/actors/nats`. The turn that emits it ends
    * once it is stored.
-   * @default only those who follow the actor hear it
+   * @default only the actor's followers receive it
    */
   durable?: EventStore
 }
 
 /** A kind of event, made by `event`. */
 export interface EventKind<Data> {
-  /** Its name inside the system. A door may give it another one. */
+  /** The event's name inside the system. A door may expose it under another name. */
   readonly name: string
-  /** What stores it, if it is durable. */
+  /** The store of a durable event; otherwise `undefined`. */
   readonly durable: EventStore | undefined
-  /** In a handler: sends the event to everybody who follows this actor, once this turn has ended without a fault. */
+  /** In a handler: sends the event to all followers of this actor, once this turn has ended without a fault. */
   emit(ctx: Turn, data: Data): void
   /**
    * In a handler: calls the handler `then` of this actor with `args` and the data of each event of another actor, from
@@ -50,8 +54,8 @@ export interface EventKind<Data> {
   on(system: Pick<Scope, 'channel'>, of: AnyRef, listener: (data: Data) => void): Stop
 }
 
-/** ms after which an actor that could not be reached is tried again. */
-const AGAIN = 1_000
+/** The delay before a follower retries an actor that it could not reach. */
+const RETRY_DELAY_MS = 1_000
 
 /**
  * Declares a kind of event: `const said = event<{ text: string }>('said')`. Then a handler calls
@@ -61,7 +65,7 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
   if (typeof name !== 'string' || name === '')
     throw new InvalidCall(`event: the name must be a string that is not empty, and not ${inWords(name)}`)
   const durable = storeOf(name, options)
-  const followed = (of: AnyRef): ActorRef => {
+  const checkRef = (of: AnyRef): ActorRef => {
     const ref: unknown = of
     if (ref instanceof ActorRef) return ref
     throw new InvalidCall(`event '${name}': pass the ref of the actor to follow, and not ${inWords(of)}`)
@@ -70,36 +74,37 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
     name,
     durable,
     emit(ctx, data) {
-      const own = ctx as unknown as CoreContext
+      const context = ctx as unknown as CoreContext
       const store = durable?.['~takes'](ctx, name) as ActorRef | undefined
-      threadOf(own[host]()).feeds.say(own, name, data, store)
+      threadOf(context[host]()).feeds.say(context, name, data, store)
     },
     follow(ctx, of, then, ...args) {
       const cell = (ctx as unknown as CoreContext)[host]()
-      threadOf(cell).feeds.followBy(cell, { to: followed(of), name, method: then, args, at: '' })
+      threadOf(cell).feeds.followBy(cell, { to: checkRef(of), name, method: then, args, at: '' })
     },
     on(system, of, listener) {
       const core = threadOf((system as unknown as { [host](): Receiver })[host]())
       const { feeds } = core
       const following = feeds.follow(
-        followed(of),
+        checkRef(of),
         0,
         ({ events }) => {
           const errors: unknown[] = []
-          for (const [said, data] of events) {
-            if (said !== name) continue
+          for (const [eventName, data] of events) {
+            if (eventName !== name) continue
             try {
               listener(core.copyFor(data, core) as Data)
             } catch (error) {
               errors.push(error)
             }
           }
-          if (errors.length > 0) throw errors[0] // a fault of the system's listener, once all have been heard
+          // Report the listener's error only after all events have been delivered.
+          if (errors.length > 0) throw errors[0]
         },
         error => {
-          // one that has stopped says nothing any more; those of a group start again when they are asked
+          // A stopped actor emits no more events. Other errors are retried, which also restarts the actor of a key.
           if (error instanceof ActorStopped) feeds.end(following)
-          else core.later(AGAIN, () => void following.begin())
+          else core.later(RETRY_DELAY_MS, () => void following.begin())
         },
       )
       void following.begin()

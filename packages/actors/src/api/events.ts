@@ -1,14 +1,14 @@
-// What a system tells of, by the name of the event: `system.on('deadLetter', …)`.
+// The events that a system emits, by name: `system.on('deadLetter', …)`.
 //
-// Invariant: each is plain data, and names whom it is about.
+// Invariant: each event is plain data, and names the actor, thread or node that it concerns.
 import type { DeadLetter } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
 import type { MemberState } from '../core/membership/events.ts'
 import type { Place, Spot } from './scope.ts'
 
 /**
- * The events of a system, for `system.on`. All are plain data. docs/errors.md says which are printed when nobody
- * listens. An event about the actor of a key also has that `key`.
+ * The events of a system, for `system.on`. All are plain data. docs/errors.md says which are printed if they have no
+ * listener. An event about the actor of a key also has that `key`.
  */
 export interface Events {
   /** Messages could not be delivered: `count` with the same actor, method and reason. */
@@ -45,15 +45,15 @@ export interface Events {
    * `createSystem({ vault })`.
    */
   vaultFull: { actor: ActorId; key?: string; thread: number; bytes: number }
-  /** A host thread has ended although nobody told it to: it crashed, could not start, or was blocked for too long. */
+  /** A host thread has ended unexpectedly: it crashed, could not start, or was blocked for too long. */
   threadLost: { thread: number; error: unknown }
   /** The new thread `by` has taken the place of a lost thread. `thread(n)` means the new one from now on. */
   threadReplaced: { thread: number; by: number }
   /** A lost thread is not replaced; `why` says the reason. */
   threadNotReplaced: { thread: number; why: string }
   /**
-   * A thread has done nothing else for `ms` milliseconds. `actor` and `method` are set if they can be known. For thread
-   * 0 the event comes when it continues, for others while they are blocked.
+   * A thread has been blocked for `ms` milliseconds. `actor` and `method` are set if they are known. For thread 0 the
+   * event comes when it continues, for others while they are blocked.
    */
   threadBlocked: { thread: number; ms: number; actor: ActorId | undefined; method: string | undefined }
   /**
@@ -67,19 +67,19 @@ export interface Events {
   threadStuck: { thread: number }
   /** A node has joined or left the cluster, or its state has changed. `from` is `undefined` for a new node. */
   nodeChanged: { node: string; id: string; from: MemberState | undefined; to: MemberState; why: string }
-  /** This node is in touch with a majority of the nodes that vote, again or for the first time: `heard` of `of`. */
+  /** This node can reach a majority of the voting nodes, again or for the first time: `heard` of `of` nodes. */
   majority: { heard: number; of: number }
-  /** This node is in touch with no majority. The others may continue without it, and declare it down. */
+  /** This node cannot reach a majority. The others may continue without it, and declare it down. */
   minority: { heard: number; of: number; why: string }
   /** The other nodes have declared this node down, or its own connection thread failed. Its system closes. */
   expelled: { by: string | undefined; why: string; error: Error }
   /** Another node has sent invalid data. The connection with it was ended. */
   linkFailed: { node: string; error: Error }
-  /** While two parts of the cluster were apart, both gave the same name to an actor. This actor has lost it. */
+  /** During a network partition, both sides gave the same name to an actor. This actor has lost the name. */
   nameLost: { actor: ActorId; name: string; error: unknown }
   /**
-   * A replicated group with a replica on this node has another leader, none, or other voters. All are given by their
-   * nodes.
+   * The leader or the voters of a replicated group with a replica on this node have changed. All are given as node
+   * names.
    */
   groupChanged: { group: string; leader: string | undefined; voters: readonly string[] }
   /** A handler has called `ctx.log`. `trace` is set if its message belongs to one (docs/metrics.md). */

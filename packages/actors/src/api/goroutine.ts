@@ -1,8 +1,9 @@
-// Goroutines, as users see them: `goroutine()`, and what `go` gives. What they do is in core/context/goroutine-run.ts.
+// The public API of goroutines: `goroutine()`, and the task that `go` returns. The implementation is in
+// core/context/goroutine-run.ts.
 //
-// A goroutine is an async function that any thread can run, known like a behavior by its module and its name. It has no
-// deadline and no turn limit: it lives until it returns, throws, or is stopped. It takes and gives values over
-// channels, asks actors through the refs that it holds, and has a mailbox of its own.
+// A goroutine is an async function that any thread can run. Like a behavior, it is identified by its module and its
+// name. It has no deadline and no turn limit: it runs until it returns, throws, or is stopped. It exchanges values over
+// channels, asks actors through refs, and has its own mailbox.
 import type { Log } from './behavior.ts'
 import type { Receiver, Sender } from './channel.ts'
 import { define } from '../core/behaviors/definition.ts'
@@ -42,7 +43,7 @@ export interface Start<R, M = never> {
 
 /** A goroutine that was started: what `go` returns. */
 export interface Task<R, M = never> {
-  /** Names the goroutine for ever. */
+  /** The goroutine's unique id, which is never reused. */
   readonly id: ActorId
   /**
    * Resolves with what the function returns, once all that it has spawned has stopped. Rejects with what it throws, or

@@ -1,8 +1,9 @@
-// Who calls from outside of the system: `identity<User>('user')` is a kind of people, as programs name it in doors and
-// in handlers.
+// The identities of external callers. `identity<User>('user')` declares a kind of caller, for use in doors and
+// handlers.
 //
-// Invariants: who somebody is says the gateway, or whoever calls by `ref.with({ caller })`; handlers read it, and it is
-// their own copy. A kind is known by its name alone, so that all threads and nodes mean the same.
+// Invariants:
+// - The HTTP gateway or `ref.with({ caller })` sets the identity. A handler reads its own copy.
+// - A kind is identified by its name alone, so it means the same on all threads and nodes.
 import type { Identity } from '../core/actors/caller.ts'
 import { host } from '../core/context/scope.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
@@ -15,7 +16,7 @@ export type { Identity }
 export interface Turn {
   readonly self: AnyRef
 }
-/** What a caller wants at a door. The handler itself judges the arguments. */
+/** An access request at a door. It has no arguments: the handler itself must check those. */
 export interface Knock {
   /** The name of the door. */
   readonly door: string
@@ -24,23 +25,25 @@ export interface Knock {
   /** The name of the handler or the event. */
   readonly name: string
 }
-/** Whom a door lets in. */
+/** An access rule of a door: returns true to admit the caller. */
 export type Rule = (who: Identity | undefined, knock: Knock) => boolean
-/** Which actor of a group a caller reaches. */
+/** A rule that maps a caller to the key of the one actor that it may reach. */
 export interface KeyRule {
   readonly '~key': (who: Identity | undefined) => string
 }
 
 /** A kind of caller, made by `identity`. */
 export interface IdentityKind<Who> {
-  /** In `identify` of a gateway: this is who it is. */
+  /** In `identify` of a gateway: makes the identity of a caller. */
   (who: Who): Identity
   readonly '~kind': string
-  /** In a handler: who calls. Throws a Refusal with the code `unauthorized` if it is nobody of this kind. */
+  /**
+   * In a handler: returns the caller. Throws a Refusal with the code `unauthorized` if the caller is not of this kind.
+   */
   of(ctx: Turn): Who
-  /** In a handler: who calls, if it is somebody of this kind. */
+  /** In a handler: returns the caller, or `undefined` if it is not of this kind. */
   maybe(ctx: Turn): Who | undefined
-  /** In a handler: who follows this actor now, once for each of their pages. */
+  /** In a handler: returns the callers of this kind that follow this actor now, once for each of their pages. */
   here(ctx: Turn): Who[]
   /**
    * In a handler: ends the feeds of the callers for whom `test` returns true. Their clients connect again at once,
@@ -59,31 +62,31 @@ export function identity<Who>(kind: string): IdentityKind<Who> {
     throw new InvalidCall(`identity: the name must be a string that does not begin with '~', and not ${inWords(kind)}`)
   const whoOf = (by: Identity | undefined): Who | undefined =>
     by?.['~identity'] === kind ? (by.who as Who) : undefined
-  const known = (by: Identity | undefined): Who => {
+  const requireCaller = (by: Identity | undefined): Who => {
     if (by?.['~identity'] === kind) return by.who as Who
     throw new Refusal('unauthorized', undefined, { message: `only a ${kind} can do this` })
   }
   const feedOf = (ctx: Turn) => {
-    const own = ctx as unknown as CoreContext
-    return { own, feed: own[host]().extra?.feed }
+    const context = ctx as unknown as CoreContext
+    return { own: context, feed: context[host]().extra?.feed }
   }
   return Object.assign((who: Who): Identity => ({ '~identity': kind, who }), {
     '~kind': kind,
-    of: (ctx: Turn): Who => known((ctx as unknown as CoreContext).caller),
+    of: (ctx: Turn): Who => requireCaller((ctx as unknown as CoreContext).caller),
     maybe: (ctx: Turn): Who | undefined => whoOf((ctx as unknown as CoreContext).caller),
     here(ctx: Turn): Who[] {
-      const { own, feed } = feedOf(ctx)
-      const { core } = own[host]()
-      return (feed?.here(kind) ?? []).map(({ who }) => core.copyFor(who, own[host]()) as Who)
+      const { own: context, feed } = feedOf(ctx)
+      const { core } = context[host]()
+      return (feed?.here(kind) ?? []).map(({ who }) => core.copyFor(who, context[host]()) as Who)
     },
     dismiss(ctx: Turn, test: (who: Who) => boolean): void {
-      const { own, feed } = feedOf(ctx)
-      feed?.dismiss(own.turn, by => by['~identity'] === kind && test(by.who as Who))
+      const { own: context, feed } = feedOf(ctx)
+      feed?.dismiss(context.turn, by => by['~identity'] === kind && test(by.who as Who))
     },
     if:
       (test: (who: Who, knock: Knock) => boolean): Rule =>
       (by, knock) =>
         by?.['~identity'] === kind && test(by.who as Who, knock),
-    key: (of: (who: Who) => string): KeyRule => ({ '~key': by => of(known(by)) }),
+    key: (of: (who: Who) => string): KeyRule => ({ '~key': by => of(requireCaller(by)) }),
   })
 }

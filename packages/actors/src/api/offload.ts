@@ -1,6 +1,6 @@
-// `offload(import.meta, name, work)`: a plain function that may block its thread, to be run beside the actors.
+// `offload(import.meta, name, work)` declares a function that may block, and so runs on a separate thread pool.
 //
-// Like a behavior it is a module-level value: `import.meta` and its name say where the threads of the pool find it.
+// Like a behavior it is a module-level value: the pool's threads find it by `import.meta` and its name.
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import { defineOffload, type Work } from '../core/offload/offload.ts'
@@ -12,14 +12,14 @@ export interface Offload<A extends unknown[], R> {
   readonly '~run': (...args: A) => R
 }
 
-/** What a run gives: the function's result, and where that is `moved(bytes)`, the bytes. */
+/** The result type of `run`: the function's result, with `moved(bytes)` unwrapped to the bytes. */
 export type ResultOf<R> = Awaited<R> extends infer V ? (V extends Moved<infer T> ? T : V) : never
 
 /**
  * Declares a function that may block its thread, for `run`: `export const resize = offload(import.meta, 'resize',
  * (image: Uint8Array, width: number) => …)`. Call it at module level and above `await createSystem`. The function may
- * be async. Its arguments and its result are copied; refs, late replies and channels cannot be passed. Bytes that it
- * returns as `moved(bytes)` are not copied. Throws InvalidCall when the declaration is wrong.
+ * be async. Its arguments and its result are copied; refs, deferred replies and channels cannot be passed. Bytes that
+ * it returns as `moved(bytes)` are not copied. Throws InvalidCall when the declaration is wrong.
  */
 export function offload<A extends unknown[], R>(
   meta: Module,

@@ -1,8 +1,10 @@
-// The type of a ref: what can be asked of an actor, inferred from its behavior or written as an interface. Types only;
-// the running ref is core/actors/ref.ts.
+// The type of a ref: the methods of an actor, inferred from its behavior or written as an interface. This file has only
+// types; the implementation is core/actors/ref.ts.
 //
-// Invariants: a method's arguments are those of its handler without `ctx`, its reply the handler's with promises and
-// late replies unwrapped; an argument that cannot travel makes the method one that cannot be called.
+// Invariants:
+// - A method takes the arguments of its handler, without `ctx`.
+// - A method's reply is the handler's result, with promises and deferred replies unwrapped.
+// - A method with an argument that is not sendable cannot be called.
 import type { Identity } from '../core/actors/caller.ts'
 import type { ActorId } from '../core/errors.ts'
 import type { Behavior, Later } from './behavior.ts'
@@ -19,7 +21,7 @@ export type ProtocolOf<B> =
           : never
       }
     : B
-/** What an ask of a handler gives: its result without promises and late replies. */
+/** The result type of an ask: the handler's result, with promises and deferred replies unwrapped. */
 export type ReplyOf<R> = Awaited<R> extends infer V ? (V extends Later<infer T> ? T : V) : never
 
 type Unsendable = ((...args: any[]) => unknown) | symbol | PromiseLike<unknown> | AbortSignal
@@ -30,7 +32,7 @@ type Sends<A extends unknown[], R> =
     : [Extract<A[number], Unsendable>] extends [never]
       ? (...args: A) => R
       : CannotBeSent<Extract<A[number], Unsendable>>
-/** The type of a method that cannot be called through a ref, because one of its arguments cannot travel. */
+/** The type of a method that cannot be called through a ref, because one of its arguments is not sendable. */
 export interface CannotBeSent<T> {
   readonly 'this argument cannot travel in a message': T
 }
@@ -41,7 +43,7 @@ export type Asks<P> = {
 /** The type of `ref.tell`. */
 export type Tells<P> = { readonly [K in keyof P]: P[K] extends (...args: infer A) => unknown ? Sends<A, void> : never }
 
-/** What a method of a ref takes; nothing where it cannot be called. */
+/** The argument types of a ref's method. If the method cannot be called, no arguments match this type. */
 export type ArgumentsOf<B, M extends keyof ProtocolOf<B>> = Tells<ProtocolOf<B>>[M] extends (
   ...args: infer A
 ) => unknown
@@ -54,7 +56,7 @@ export interface AskOptions {
   deadline?: number | undefined
   /** Aborting it ends the wait: the ask is rejected with Aborted. @default none */
   signal?: AbortSignal | undefined
-  /** Who calls, as handlers see it in `ctx.caller`: `ref.with({ caller: user({ name: 'ann' }) })`. @default nobody */
+  /** The identity that handlers see as `ctx.caller`: `ref.with({ caller: user({ name: 'ann' }) })`. @default none */
   caller?: Identity | undefined
 }
 
@@ -63,7 +65,7 @@ export interface AskOptions {
  * messages and in state. A ref to more methods fits where one to fewer is wanted.
  */
 export interface Ref<B> {
-  /** Names the actor for ever. Compare refs by it. */
+  /** The actor's unique id, which is never reused. Compare refs by it. */
   readonly id: ActorId
   /**
    * `ref.tell.add(1)` sends a message and does not wait. Throws only NotSendable. A message that cannot be delivered

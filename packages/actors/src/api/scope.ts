@@ -1,8 +1,8 @@
-// What a system, a simulation, a turn and a goroutine offer alike, and how one says where something shall stand. What
-// it does is in core/context/scope.ts.
+// The operations that a system, a simulation, a turn and a goroutine share, and the types that name a thread or node.
+// The implementation is in core/context/scope.ts.
 //
-// In a turn or a goroutine, what is spawned or started is a child: it stands beside its parent unless told otherwise,
-// and ends with it. A system's has no parent, and stands on the least loaded thread.
+// An actor or goroutine that is started in a turn or a goroutine is a child. By default it runs on its parent's thread,
+// and it ends with its parent. One that a system starts has no parent, and runs on the least loaded thread.
 import type { AnyBehavior, Behavior } from './behavior.ts'
 import type { Channel, ChannelOptions } from './channel.ts'
 import type { Goroutine, Start, Task } from './goroutine.ts'
@@ -82,7 +82,7 @@ export interface Scope {
    */
   go<R, M>(start: Start<R, M>, options?: SpawnOptions): Task<R, M>
   go<A extends unknown[], R, M>(goroutine: Goroutine<A, R, M>, ...args: A): Task<R, M>
-  /** Runs a function that may block, on threads of its own beside the actors. Rejects with what the function throws. */
+  /** Runs a function that may block, on a separate thread pool. Rejects with what the function throws. */
   run<A extends unknown[], R>(work: Offload<A, R>, ...args: { [K in keyof A]: A[K] | Moved<A[K]> }): Promise<Awaited<R>>
   /**
    * Starts a child, and returns its ref at once: `ctx.spawn(counter, 5, { name: 'visits' })`. Messages to the child

@@ -1,7 +1,6 @@
-// `select`, as users see it: waits for several things at once and lets exactly one of them happen.
+// The public API of `select`, which waits for several cases at once and lets exactly one of them happen.
 //
-// Invariant: nothing here decides anything: cases are in core/channels/cases.ts, how one of them is chosen in
-// core/channels/select.ts.
+// Invariant: this file holds no logic. The cases are in core/channels/cases.ts, and core/channels/select.ts picks one.
 import { type Cases, PromiseCase, TimeCase } from '../core/channels/cases.ts'
 import { selectFrom, tryFrom } from '../core/channels/select.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'

@@ -1,8 +1,10 @@
-// `takes(schema, handler)`: a handler that says what it takes, so that it can stand at a door (http/door.ts). The
-// schema gives the arguments their types.
+// `takes(schema, handler)` attaches argument schemas to a handler, so that a door can expose it (http/door.ts). The
+// schemas also give the arguments their types.
 //
-// Invariants: schemas are checked at doors alone: refs inside the system are typed, and pay nothing. Any schema will do
-// that keeps to Standard Schema, as those of zod, valibot and arktype do. Wrappers keep what the handler in them says.
+// Invariants:
+// - Only doors validate arguments. Calls inside the system are typed, and pay nothing.
+// - Any Standard Schema works, such as those of zod, valibot and arktype.
+// - A wrapper keeps the schemas of the handlers that it wraps.
 import type { Handler } from '../core/behaviors/definition.ts'
 import { InvalidCall, inWords, Refusal, TroupeError } from '../core/errors.ts'
 
@@ -15,9 +17,9 @@ export interface Schema<Input = unknown, Output = Input> {
     readonly types?: { readonly input: Input; readonly output: Output } | undefined
   }
 }
-/** What a schema says of a value. */
+/** The result of validating a value against a schema. */
 export type Validated<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
-/** What is wrong with a value, and where. */
+/** A validation error, with the path of the invalid part. */
 export interface Issue {
   readonly message: string
   readonly path?: readonly unknown[] | undefined
@@ -30,74 +32,74 @@ type OutputOf<S> = TypesOf<S> extends { readonly output: infer O } ? O : never
 export type Schemas = Schema<any, any> | readonly Schema<any, any>[]
 type Outputs<S> = S extends readonly unknown[] ? { -readonly [I in keyof S]: OutputOf<S[I]> } : [OutputOf<S>]
 
-/** A handler that says what it takes. Refs inside the system see a handler like any other. */
+/** A handler with argument schemas. Refs inside the system see a handler like any other. */
 export interface Taking<C, S, A extends unknown[], R, G> {
-  // (as an intersection this would cost `ctx` its type)
+  // A call signature, because an intersection with a function type would lose the type of `ctx`.
   (this: void, ctx: C, ...args: A): R
   readonly '~takes': S
   readonly '~gives': G
 }
 
 /**
- * Says what a handler takes, so that a door can let others call it:
- * `say: takes(z.string().max(500), (ctx, text) => …)`. For several arguments, pass a list of schemas. `gives` is a
- * schema of the reply: only what it leaves goes out through a door.
+ * Declares the schemas of a handler's arguments, so that a door can expose it: `say: takes(z.string().max(500), (ctx,
+ * text) => …)`. For several arguments, pass a list of schemas. `gives` is a schema of the reply: a door sends only the
+ * output of that schema.
  */
 export function takes<
   C,
   const S extends Schemas,
-  // it is there for the names of the handler's parameters, which callers then see
+  // This type parameter keeps the names of the handler's parameters visible to callers.
   A extends Outputs<S>,
   R,
   G extends Schema<any, any> | undefined = undefined,
 >(schemas: S, handler: (this: void, ctx: C, ...args: A) => R, gives?: G): Taking<C, S, A, R, G> {
   if (typeof handler !== 'function')
     throw new InvalidCall(`takes: the second argument must be the handler, and not ${inWords(handler)}`)
-  const all: readonly unknown[] = [schemas].flat()
-  for (const schema of gives === undefined ? all : [...all, gives]) {
+  const schemaList: readonly unknown[] = [schemas].flat()
+  for (const schema of gives === undefined ? schemaList : [...schemaList, gives]) {
     if (typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate !== 'function')
       throw new InvalidCall(`takes: ${inWords(schema)} is not a schema (zod, valibot, arktype: any Standard Schema)`)
   }
-  const own = all.some(isStreamed) ? reading(all, handler as Handler) : (handler as Handler)
-  // the function itself, as one around it would cost each message a call; one that says something else already is
-  // another handler
-  const said = '~takes' in own ? own.bind(undefined) : own
-  return Object.assign(said, { '~takes': schemas, '~gives': gives }) as unknown as Taking<C, S, A, R, G>
+  const streaming = schemaList.some(isStreamed) ? withCheckedStreams(schemaList, handler as Handler) : (handler as Handler)
+  // Annotate the function itself, because a wrapper would cost a call per message. A function that already has schemas
+  // is copied first.
+  const annotated = '~takes' in streaming ? streaming.bind(undefined) : streaming
+  return Object.assign(annotated, { '~takes': schemas, '~gives': gives }) as unknown as Taking<C, S, A, R, G>
 }
 interface Described extends Handler {
   readonly '~takes'?: Schemas
   readonly '~gives'?: Schema | undefined
 }
-/** What a handler says that it takes, and gives. */
-export function described(handler: Handler): {
+/** Returns the schemas of a handler's arguments and of its reply. */
+export function schemasOf(handler: Handler): {
   readonly takes: readonly Schema[] | undefined
   readonly gives: Schema | undefined
 } {
   const { '~takes': schemas, '~gives': gives } = handler as Described
   return { takes: schemas === undefined ? undefined : ([schemas].flat() as readonly Schema[]), gives }
 }
-/** The second handler says what the first one does. */
-export function describedAs(handler: Handler, around: Handler): Handler {
+/** Copies the schemas of `handler` to `around`, and returns `around`. */
+export function copySchemas(handler: Handler, around: Handler): Handler {
   const { '~takes': schemas, '~gives': gives } = handler as Described
   return schemas === undefined ? around : Object.assign(around, { '~takes': schemas, '~gives': gives })
 }
 
 // ── bytes ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** A schema for raw bytes, which doors know. */
+/** A schema for raw bytes, which doors treat specially. */
 export interface RawSchema {
   readonly '~raw': 'bytes' | 'chunks'
-  /** In bytes. */
+  /** The size limit, in bytes. */
   readonly max: number
 }
 export const rawIn = (schema: unknown): RawSchema | undefined =>
   (schema as Partial<RawSchema> | undefined)?.['~raw'] === undefined ? undefined : (schema as RawSchema)
 const isStreamed = (schema: unknown): boolean => rawIn(schema)?.['~raw'] === 'chunks'
 
-function raw<I, O>(kind: RawSchema['~raw'], max: number, isOne: (value: unknown) => boolean): Schema<I, O> & RawSchema {
+function raw<I, O>(kind: RawSchema['~raw'], max: number, isValid: (value: unknown) => boolean): Schema<I, O> & RawSchema {
   if (!(max > 0)) throw new InvalidCall(`${kind}: the limit must be a number of bytes above 0, and not ${inWords(max)}`)
   const validate = (value: unknown): Validated<O> =>
-    isOne(value) ? { value: value as O } : { issues: [{ message: `this must be at most ${max} bytes` }] }
+    isValid(value) ? { value: value as O } : { issues: [{ message: `this must be at most ${max} bytes` }] }
   return { '~raw': kind, max, '~standard': { version: 1, vendor: 'troupe', validate } }
 }
 /** A schema for a file, or any bytes, in one piece: `setIcon: takes(bytes(64_000), (ctx, icon) => …)`. */
@@ -112,19 +114,21 @@ export function bytes(max: number): Schema<Uint8Array | Blob, Uint8Array<ArrayBu
 export function chunks(max: number): Schema<Blob | ReadableStream<Uint8Array>, AsyncIterable<Uint8Array<ArrayBuffer>>> {
   return raw('chunks', max, value => Symbol.asyncIterator in Object(value) || isListOfBytes(value, max))
 }
-/** Pieces as JSON or msgpack can have them. */
+/** True if the value is an array of byte chunks within the limit, which is how JSON and msgpack carry a stream. */
 const isListOfBytes = (value: unknown, max: number): boolean =>
   Array.isArray(value) &&
   value.every(piece => piece instanceof Uint8Array) &&
   value.reduce((sum, piece) => sum + piece.length, 0) <= max
 
-/** The same handler, which gets what comes in pieces as a loop that ends well only with the whole. */
-function reading(schemas: readonly unknown[], handler: Handler): Handler {
+/** Wraps a handler so that each of its streamed arguments throws if the stream is cut off. */
+function withCheckedStreams(schemas: readonly unknown[], handler: Handler): Handler {
   return (ctx, ...args) =>
-    handler(ctx, ...args.map((arg, at) => (isStreamed(schemas[at]) ? whole(arg as AsyncIterable<unknown>) : arg)))
+    handler(ctx, ...args.map((arg, at) => (isStreamed(schemas[at]) ? readChunks(arg as AsyncIterable<unknown>) : arg)))
 }
-/** In place of a piece comes the reason why there are no more. */
-async function* whole(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
+/**
+ * Yields the chunks of an upload, and throws a Refusal if it is cut off. A string in the stream is the Refusal's code.
+ */
+async function* readChunks(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array> {
   try {
     for await (const part of parts) {
       if (typeof part === 'string') throw new Refusal(part, undefined, { message: `the data was cut off: ${part}` })
@@ -132,7 +136,7 @@ async function* whole(parts: AsyncIterable<unknown>): AsyncGenerator<Uint8Array>
     }
   } catch (error) {
     if (error instanceof Refusal || !(error instanceof TroupeError)) throw error
-    // whoever sent it is lost: that is no fault of the actor's
+    // The sender was lost, which must not count as a fault of the receiving actor.
     throw new Refusal('interrupted', undefined, { message: `the data was cut off: ${error.message}` })
   }
 }

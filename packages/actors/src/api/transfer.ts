@@ -1,7 +1,7 @@
-// `moved(bytes)`: hands bytes to whoever gets them, instead of a copy.
+// `moved(bytes)` transfers bytes to their receiver instead of copying them.
 //
-// Invariant: a Moved stands for its bytes as a whole argument of `run`, or a whole value sent over a channel; anywhere
-// else (in an object, an array, a message) it is refused with NotSendable.
+// Invariant: a Moved is valid only as a whole argument of `run`, or a whole value sent over a channel. Anywhere else
+// (in an object, an array or a message) it is refused with NotSendable.
 import { MovedBytes } from '../core/values/transfer.ts'
 
 /** Bytes that are handed over instead of copied. */

@@ -1,10 +1,12 @@
-// A wrapper is a module-level value that, applied to any behavior, gives one with the same protocol, plus methods of
-// its own if it has any. The result is data (wrapper, options, inner behavior), so that it can be spawned on any
-// thread.
+// A wrapper is middleware for behaviors. It is declared at module level, and turns any behavior into one with the same
+// protocol, plus the wrapper's own methods. The result is plain data (wrapper, options, inner behavior), so it can be
+// spawned on any thread.
 //
-// Invariants: the wrapper and what it wraps each see their own state and no other; every call of an inner method,
-// timers and notices included, goes through `around`; the wrapper's own methods come first where names meet. A turn is
-// readonly only where neither of the two changes its state.
+// Invariants:
+// - The wrapper and the inner behavior each see only their own state.
+// - Every call of an inner method goes through `around`, including timers and notifications.
+// - The wrapper's own methods override inner methods of the same name.
+// - A turn is readonly only if neither the wrapper nor the inner behavior changes its state.
 import {
   type BehaviorValue,
   checkParts,
@@ -37,13 +39,13 @@ import {
   type InitOf,
   type StateOf,
 } from './behavior.ts'
-import { describedAs } from './takes.ts'
+import { copySchemas } from './takes.ts'
 
 /** The call that `around` gets: `method`, `args`, and whether it is an `'ask'` or a `'tell'`. */
 export interface Call {
   /** The name of the method. */
   readonly method: string
-  /** Its arguments. */
+  /** The arguments of the call. */
   readonly args: readonly unknown[]
   /** `'ask'` or `'tell'`. */
   readonly kind: 'ask' | 'tell'
@@ -51,7 +53,7 @@ export interface Call {
 
 /** The parts of a wrapper: the second argument of `wrapper`. */
 export interface WrapperDefinition<State, Options, Names extends string, Extra> {
-  /** Its identity, like the name of a behavior. @default required */
+  /** The wrapper's identity, like the name of a behavior. @default required */
   name: string
   /**
    * Makes the wrapper's own state from its options. `before` is the state that it had before a fault.
@@ -71,8 +73,8 @@ export interface WrapperDefinition<State, Options, Names extends string, Extra> 
    */
   readonly?: (method: string, options: Options) => boolean
   /**
-   * Whether each copy of an `available` actor has a wrapper's state of its own, which the others never see: for a cache
-   * or a rate limit. Any other wrapper needs a state that merges there.
+   * Whether each replica of an `available` actor keeps its own, unshared state of this wrapper, as for a cache or a
+   * rate limit. Any other wrapper needs a state that merges there.
    * @default `false`
    */
   perCopy?: boolean
@@ -111,14 +113,14 @@ export function wrapper<
 export interface AnyWrapper {
   name: string
   state: (options?: unknown, before?: unknown) => unknown
-  /** Without it, the inner handlers run as they are. */
+  /** Intercepts each call. If it is absent, the inner handlers run directly. */
   around?: (ctx: unknown, call: Call, next: (call: Call) => Promise<unknown>) => unknown
   readonly?: (method: string, ...options: unknown[]) => boolean
   perCopy?: boolean
   handlers?: Record<string, Handler>
 }
 
-/** The contexts of the inner behavior, and of the wrapper. */
+/** `inside` returns the context of the inner behavior, and `outside` that of the wrapper. */
 export const inside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(INNER)
 export const outside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(OWN)
 
@@ -127,7 +129,7 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
   const handlers: Record<string, Handler> = {}
   const { around } = definition
   for (const [method, handler] of Object.entries(inner.handlers)) {
-    handlers[method] = describedAs(handler, (ctx, ...args) => {
+    handlers[method] = copySchemas(handler, (ctx, ...args) => {
       if (around === undefined) return handler(inside(ctx), ...args)
       const context = ctx as CoreContext
       const call: Call = { method, args, kind: context.asked ? 'ask' : 'tell' }
@@ -137,7 +139,7 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
   for (const [method, handler] of Object.entries(definition.handlers ?? {})) {
     handlers[method] = (ctx, ...args) => handler(outside(ctx), ...args)
   }
-  // How the inner behavior merges its state says nothing about the composed one's, so that is left out.
+  // `merge` is left out, because the inner behavior's function cannot merge the combined state.
   const {
     version,
     options: rules,
@@ -176,7 +178,7 @@ export function wrapped(url: string, definition: AnyWrapper, inner: BehaviorValu
   return value
 }
 
-/** `name` is the wrapper's. Throws InvalidCall. */
+/** Throws InvalidCall if the wrapper called `name` cannot wrap `inner`. */
 function checkWrappable(name: string, inner: BehaviorValue): void {
   if (inner?.[source] === undefined) {
     throw new InvalidCall(`${name}(…): the first argument must be a behavior, made by behavior() or another wrapper`)
@@ -195,25 +197,25 @@ function checkWrappable(name: string, inner: BehaviorValue): void {
 /** A wrapper around a behavior, or the behavior itself, with its part of a state. */
 export class Layer {
   readonly name: string
-  /** Each copy of an `available` actor has its own. */
+  /** True if each replica of an `available` actor keeps its own state of this layer. */
   readonly isPerCopy: boolean
-  readonly #all: Record<string, unknown>
+  readonly #combinedState: Record<string, unknown>
   readonly #part: string
   constructor(name: string, isPerCopy: boolean, all: Record<string, unknown>, part: string) {
     this.name = name
     this.isPerCopy = isPerCopy
-    this.#all = all
+    this.#combinedState = all
     this.#part = part
   }
   get state(): unknown {
-    return this.#all[this.#part]
+    return this.#combinedState[this.#part]
   }
-  /** Replaces that part of the whole. */
+  /** Replaces this layer's part of the combined state. */
   set state(state: unknown) {
-    this.#all[this.#part] = state
+    this.#combinedState[this.#part] = state
   }
 }
-/** The wrappers around a behavior, the outermost first, and the behavior itself last. */
+/** Splits a state into its layers: the wrappers from the outermost inwards, then the behavior itself. */
 export function layersOf(behavior: AnyBehavior, state: unknown): readonly Layer[] {
   const layers: Layer[] = []
   let all: Record<string, unknown> = { [INNER]: state }
@@ -226,7 +228,10 @@ export function layersOf(behavior: AnyBehavior, state: unknown): readonly Layer[
   return [...layers, new Layer(value.name, false, all, INNER)]
 }
 
-/** The rules of the inner handlers, as they are with the wrapper around them. */
+/**
+ * Returns the rules of the wrapped handlers. `readonly` weakens to `idempotent` if the wrapper may change its own
+ * state.
+ */
 function rulesAround(
   { readonly }: AnyWrapper,
   options: unknown[],
@@ -240,10 +245,10 @@ function rulesAround(
   return Object.fromEntries(around)
 }
 
-/** The wrapper's own state as it is, and what becomes of the other one's. */
-function withInner(state: unknown, become: (inner: unknown) => unknown): unknown {
-  const { [OWN]: own, [INNER]: inner } = state as Record<string, unknown>
-  return { [OWN]: own, [INNER]: become(inner) }
+/** Returns the combined state with the inner part transformed, and the wrapper's part unchanged. */
+function withInner(state: unknown, transform: (inner: unknown) => unknown): unknown {
+  const { [OWN]: wrapperState, [INNER]: inner } = state as Record<string, unknown>
+  return { [OWN]: wrapperState, [INNER]: transform(inner) }
 }
 
 function callInner(inner: BehaviorValue, ctx: CoreContext, call: Call): Promise<unknown> {

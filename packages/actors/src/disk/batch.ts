@@ -1,56 +1,57 @@
-// How records lie in a file. A batch is what one sync makes durable: a directory, which says whose records these are
-// and what they change, the values, and the directory again, so that a damaged one does not hide whose records were
-// lost.
+// The file format of batches. A batch is the unit that one sync makes durable. Its directory lists the records and
+// their replicas, and is stored twice, so that the affected replicas are still known if one copy is damaged.
 //
-//   mark · length of the directory · length of the values · crc32 of both lengths and the directory │ directory │ values │ directory │ the first 16 bytes again
+// Layout: header, directory, values, directory, header. The 16-byte header has the store's mark, the length of the
+// directory, the length of the values, and a CRC-32 of those three fields and the directory.
 //
-// Invariants: a batch is written only after the one in front of it has been synced, so that only the last one of a file
-// can be torn. The mark is the store's own secret: bytes that a user has stored are never taken for a batch.
+// Invariants:
+// - A batch is written only after the previous one is synced, so only the last batch of a file can be torn.
+// - The mark is a random number that is private to the store, so users' bytes are never mistaken for a batch.
 import { crc32 } from 'node:zlib'
 import { Packr } from 'msgpackr/pack'
 import type { DiskFile } from './disk.ts'
 
-const HEAD = 16
-/** Decoded bytes are copies: they would keep all that was read with them in memory. */
+const HEADER_BYTES = 16
+/** Copies decoded byte arrays, because a view would keep the whole read buffer in memory. */
 const packr = new Packr({ useRecords: false, copyBuffers: true })
 export const packStored = (value: unknown): Uint8Array => packr.pack(value)
 export const unpack = (bytes: Uint8Array): unknown => packr.unpack(bytes)
 
-/** What a replica has on disk once a record is done, beside its values. */
-export interface State {
+/** The metadata of a replica's log after a record has been applied. */
+export interface LogMetadata {
   promised: unknown
   decided: number
-  /** Of its votes. */
+  /** The first slot of the replica's votes. `end` is the last one. */
   first: number
   end: number
-  /** The last slot in its snapshot; 0 where it has none. */
+  /** The last slot that the snapshot covers, or 0 if there is no snapshot. */
   snapshot: number
-  /** It may have promised more than is known. */
+  /** True if a record may have been lost, so the replica may have promised more than is known. */
   isLost: boolean
 }
 export type RecordKind = 'state' | 'votes' | 'snapshot' | 'forget'
-export interface Record extends Readonly<State> {
+export interface Record extends Readonly<LogMetadata> {
   readonly replica: string
-  /** Counts its records, so that a lost one is noticed. */
+  /** The sequence number among this replica's records. A gap reveals a lost record. */
   readonly number: number
   readonly kind: RecordKind
-  /** Of votes: those of the slots from `from` on are in the value, behind `skip` others. */
+  /** For votes: the value holds the `count` slots starting at `from`, after `skip` other votes. */
   readonly from: number
   readonly count: number
   readonly skip: number
-  /** Of the value; 0 where it has none. */
+  /** The length of the value in bytes, or 0 if the record has none. */
   readonly length: number
   readonly crc: number
 }
 export interface Batch {
   readonly at: number
-  /** It has a record of every replica that there is. */
+  /** True if the batch has a record for every replica of the store. */
   readonly isComplete: boolean
   readonly end: number
   readonly records: readonly Record[]
-  /** Where the values begin. */
+  /** The file offset of the first value. */
   readonly values: number
-  /** It could be read from its end only: if what follows is torn, nobody will know where that is. */
+  /** True if only the batch's trailer was readable. If the next batch is torn, this one cannot be located any more. */
   readonly isDamaged: boolean
 }
 
@@ -82,45 +83,45 @@ const recordOf = (row: Row): Record => ({
   crc: row[13],
 })
 
-/** What is written in front of the values, and behind them. */
+/** Encodes the bytes that precede and follow the values of a batch. */
 export function frame(
   mark: number,
   records: readonly Record[],
   isComplete: boolean,
 ): { readonly front: Uint8Array; readonly back: Uint8Array } {
   const directory = packStored([isComplete, records.map(rowOf)])
-  const front = Buffer.allocUnsafe(HEAD + directory.length)
+  const front = Buffer.allocUnsafe(HEADER_BYTES + directory.length)
   front.writeUInt32LE(mark, 0)
   front.writeUInt32LE(directory.length, 4)
   front.writeUInt32LE(
     records.reduce((sum, { length }) => sum + length, 0),
     8,
   )
-  front.set(directory, HEAD)
+  front.set(directory, HEADER_BYTES)
   front.writeUInt32LE(checksum(front, directory), 12)
-  return { front, back: Buffer.concat([directory, front.subarray(0, HEAD)]) }
+  return { front, back: Buffer.concat([directory, front.subarray(0, HEADER_BYTES)]) }
 }
 const checksum = (head: Uint8Array, directory: Uint8Array): number => crc32(directory, crc32(head.subarray(0, 12)))
 
-/** Reads a file in pieces, as what is needed lies close together. */
+/** Reads a file through a read-ahead buffer, because consecutive reads are usually close together. */
 export class Reader {
   readonly #file: DiskFile
-  readonly #piece: number
+  readonly #readAheadBytes: number
   #from = 0
   #bytes: Uint8Array = new Uint8Array()
-  constructor(file: DiskFile, piece = PIECE) {
+  constructor(file: DiskFile, piece = READ_AHEAD_BYTES) {
     this.#file = file
-    this.#piece = piece
+    this.#readAheadBytes = piece
   }
   get size(): number {
     return this.#file.size
   }
-  /** Undefined: the file ends before, or the disk cannot read it. */
+  /** Returns the bytes, or undefined if the file ends earlier or the disk cannot read them. */
   read(at: number, length: number): Buffer | undefined {
     if (at < 0 || at + length > this.size) return undefined
     if (at < this.#from || at + length > this.#from + this.#bytes.length) {
       this.#bytes =
-        readable(this.#file, at, Math.max(length, this.#piece)) ?? readable(this.#file, at, length) ?? new Uint8Array()
+        tryRead(this.#file, at, Math.max(length, this.#readAheadBytes)) ?? tryRead(this.#file, at, length) ?? new Uint8Array()
       this.#from = at
       if (this.#bytes.length < length) return undefined
     }
@@ -128,10 +129,10 @@ export class Reader {
     return Buffer.from(buffer, byteOffset + at - this.#from, length)
   }
 }
-/** How much is read at once, and how much is left out where the disk cannot read. */
-const PIECE = 1 << 20
-const SECTOR = 4_096
-function readable(file: DiskFile, at: number, length: number): Uint8Array | undefined {
+/** The default size of the read-ahead buffer. After a read error, a scan advances by one sector. */
+const READ_AHEAD_BYTES = 1 << 20
+const SECTOR_BYTES = 4_096
+function tryRead(file: DiskFile, at: number, length: number): Uint8Array | undefined {
   try {
     return file.read(at, length)
   } catch {
@@ -140,67 +141,68 @@ function readable(file: DiskFile, at: number, length: number): Uint8Array | unde
 }
 
 function batchAt(reader: Reader, mark: number, at: number): Batch | undefined {
-  const head = reader.read(at, HEAD)
-  return head === undefined ? undefined : batchOf(reader, mark, head, at, at + HEAD)
+  const head = reader.read(at, HEADER_BYTES)
+  return head === undefined ? undefined : batchOf(reader, mark, head, at, at + HEADER_BYTES)
 }
-/** The same from its end, which says as much. */
+/** Parses the batch that ends at the offset `end` from its trailer, which repeats the header and the directory. */
 function batchBefore(reader: Reader, mark: number, end: number): Batch | undefined {
-  const head = reader.read(end - HEAD, HEAD)
+  const head = reader.read(end - HEADER_BYTES, HEADER_BYTES)
   if (head === undefined || head.readUInt32LE(0) !== mark) return undefined
   const [directory, values] = [head.readUInt32LE(4), head.readUInt32LE(8)]
-  return batchOf(reader, mark, head, end - 2 * (HEAD + directory) - values, end - HEAD - directory)
+  return batchOf(reader, mark, head, end - 2 * (HEADER_BYTES + directory) - values, end - HEADER_BYTES - directory)
 }
 function batchOf(reader: Reader, mark: number, head: Buffer, at: number, from: number): Batch | undefined {
   if (head.readUInt32LE(0) !== mark) return undefined
   const [length, values, crc] = [head.readUInt32LE(4), head.readUInt32LE(8), head.readUInt32LE(12)]
-  const end = at + 2 * (HEAD + length) + values
-  // the next read may take the place of what `head` lies in
+  const end = at + 2 * (HEADER_BYTES + length) + values
+  // Copy the header, because the next read may replace the buffer that it points into.
   const lengths = Buffer.from(head)
   const directory = at < 0 || end > reader.size ? undefined : reader.read(from, length)
   if (directory === undefined || checksum(lengths, directory) !== crc) return undefined
   const [isComplete, rows] = unpack(directory) as [boolean, Row[]]
-  return { at, end, values: at + HEAD + length, records: rows.map(recordOf), isComplete, isDamaged: from > at + HEAD }
+  return { at, end, values: at + HEADER_BYTES + length, records: rows.map(recordOf), isComplete, isDamaged: from > at + HEADER_BYTES }
 }
 
-/** The same batch, both ends of which can be read: one of them could be. */
-export function mended(batch: Uint8Array, mark: number): Uint8Array {
+/** Returns a copy of a batch in which the intact header and directory overwrite the damaged ones at its other end. */
+export function repairBatch(batch: Uint8Array, mark: number): Uint8Array {
   const bytes = Buffer.from(batch)
   const isWhole = (head: Buffer, directory: Buffer): boolean =>
     head.readUInt32LE(0) === mark && head.readUInt32LE(12) === checksum(head, directory)
   const length = bytes.readUInt32LE(4)
-  const [head, directory] = [bytes.subarray(0, HEAD), bytes.subarray(HEAD, HEAD + length)]
+  const [head, directory] = [bytes.subarray(0, HEADER_BYTES), bytes.subarray(HEADER_BYTES, HEADER_BYTES + length)]
   if (isWhole(head, directory)) {
-    bytes.set(directory, bytes.length - HEAD - length)
-    bytes.set(head, bytes.length - HEAD)
+    bytes.set(directory, bytes.length - HEADER_BYTES - length)
+    bytes.set(head, bytes.length - HEADER_BYTES)
   } else {
-    const last = bytes.subarray(-HEAD)
+    const last = bytes.subarray(-HEADER_BYTES)
     const size = last.readUInt32LE(4)
-    bytes.copy(bytes, HEAD, bytes.length - HEAD - size, bytes.length - HEAD)
+    bytes.copy(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES - size, bytes.length - HEADER_BYTES)
     bytes.set(last, 0)
   }
   return bytes
 }
 
 /**
- * Where a file ends that may have room behind its last batch: zeros, although a batch may end with some of its own.
+ * Returns the offset at which a file's data ends, before its preallocated zeros. A batch's own trailing zeros count as
+ * data.
  */
 export function endOf(file: DiskFile, mark: number, from: number): number {
   let end = file.size
   for (;;) {
-    const at = Math.max(from, end - PIECE)
-    const piece = end > at ? readable(file, at, end - at) : undefined
+    const at = Math.max(from, end - READ_AHEAD_BYTES)
+    const piece = end > at ? tryRead(file, at, end - at) : undefined
     if (piece === undefined) break
     let length = piece.length
     while (length > 0 && piece[length - 1] === 0) length--
     end = at + length
     if (length > 0) break
   }
-  const reader = new Reader(file, SECTOR)
-  for (let own = 0; own < 4; own++) if (batchBefore(reader, mark, end + own) !== undefined) return end + own
+  const reader = new Reader(file, SECTOR_BYTES)
+  for (let zeros = 0; zeros < 4; zeros++) if (batchBefore(reader, mark, end + zeros) !== undefined) return end + zeros
   return end
 }
 
-/** What there is of a file up to `end`, in order; undefined where there is something that nobody can read. */
+/** Yields the batches between the offsets `from` and `last`, in order, and undefined for each unreadable stretch. */
 export function* batches(file: DiskFile, mark: number, from: number, last: number): Generator<Batch | undefined, void> {
   const reader = new Reader(file)
   for (let at = from; at < last;) {
@@ -224,16 +226,16 @@ export function* batches(file: DiskFile, mark: number, from: number, last: numbe
     at = next
   }
 }
-/** Where the next one begins that can be read. */
+/** Returns the offset of the next readable batch at or after `from`. */
 function nextBatch(reader: Reader, mark: number, from: number): number | undefined {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32LE(mark)
-  for (let at = from; at + HEAD < reader.size;) {
-    const length = Math.min(PIECE, reader.size - at)
-    const piece = reader.read(at, length) ?? reader.read(at, Math.min(SECTOR, length))
+  for (let at = from; at + HEADER_BYTES < reader.size;) {
+    const length = Math.min(READ_AHEAD_BYTES, reader.size - at)
+    const piece = reader.read(at, length) ?? reader.read(at, Math.min(SECTOR_BYTES, length))
     const found = piece?.indexOf(bytes) ?? -1
     if (found !== -1 && batchAt(reader, mark, at + found) !== undefined) return at + found
-    at += found !== -1 ? found + 1 : Math.max(1, (piece?.length ?? SECTOR) - 3)
+    at += found !== -1 ? found + 1 : Math.max(1, (piece?.length ?? SECTOR_BYTES) - 3)
   }
   return undefined
 }

@@ -1,10 +1,11 @@
-// What a store knows of each replica without reading a value: its promise, how far its log goes, and where its votes
-// and its snapshot lie. It is made of the records in their order, the same when they are written as when a store opens.
+// The in-memory index of a store. For each replica it has the promise, the range of the log, and the file locations of
+// the votes and the snapshot. It is built by applying records in order, both on writing and when a store opens.
 //
-// Invariants: extents are in the order of their slots, and none lies over another. A slot from `first` to `end` that is
-// in none has had a vote that is lost. A record that is missing may have written any slot that was not decided before
-// it, so what was there is not trusted any more.
-import type { Batch, Record, State } from './batch.ts'
+// Invariants:
+// - A replica's extents are sorted by slot, and do not overlap.
+// - A slot between `first` and `end` that is in no extent had a vote that is lost.
+// - A missing record may have overwritten any slot that was undecided before it, so those votes are discarded.
+import type { Batch, Record, LogMetadata } from './batch.ts'
 import type { DiskFile } from './disk.ts'
 
 export interface Segment {
@@ -12,31 +13,31 @@ export interface Segment {
   readonly file: DiskFile
   size: number
 }
-/** Where a value lies. */
-export interface Place {
+/** The location and checksum of a value in a segment file. */
+export interface ValueLocation {
   readonly segment: Segment
   readonly at: number
   readonly length: number
   readonly crc: number
 }
-/** Votes of the slots from `from` on, which lie in a value behind `skip` others. */
-export interface Extent extends Place {
+/** The votes of `count` slots starting at `from`. They are stored in one value, after `skip` other votes. */
+export interface Extent extends ValueLocation {
   readonly from: number
   readonly count: number
   readonly skip: number
 }
-/** What is known of one replica. */
-export interface ReplicaEntry extends State {
+/** The index entry of one replica. */
+export interface ReplicaEntry extends LogMetadata {
   readonly replica: string
-  /** Of its last record; 0 before the first one. */
+  /** The sequence number of the replica's last record, or 0 before the first one. */
   number: number
-  snapshotAt: Place | undefined
+  snapshotAt: ValueLocation | undefined
   extents: Extent[]
 }
 
 export class Catalog {
   readonly #entries = new Map<string, ReplicaEntry>()
-  /** There may have been replicas of which nothing is known any more. */
+  /** True if the store may have had replicas whose records are all lost. */
   isIncomplete = true
   get replicas(): string[] {
     return [...this.#entries.keys()]
@@ -47,7 +48,7 @@ export class Catalog {
   find(replica: string): ReplicaEntry | undefined {
     return this.#entries.get(replica)
   }
-  /** A replica that is not known gets an entry; on disk it is with its first record. */
+  /** Returns a replica's entry, and creates it if needed. A new entry becomes durable with its first record. */
   entry(replica: string): ReplicaEntry {
     const known = this.#entries.get(replica)
     if (known !== undefined) return known
@@ -57,23 +58,24 @@ export class Catalog {
     return entry
   }
 
-  /** A batch has been read. */
+  /** Applies a batch that was read from disk. */
   replay({ records, isComplete, values }: Batch, segment: Segment): void {
     for (const record of records) this.advance(record)
-    this.place(records, segment, values)
+    this.indexValues(records, segment, values)
     if (!isComplete) return
-    const there = new Set(records.map(({ replica }) => replica))
-    for (const replica of this.#entries.keys()) if (!there.has(replica)) this.#entries.delete(replica)
+    const listed = new Set(records.map(({ replica }) => replica))
+    for (const replica of this.#entries.keys()) if (!listed.has(replica)) this.#entries.delete(replica)
     this.isIncomplete = false
   }
   /**
-   * Something cannot be read, whoever it belonged to. Who has no record behind it may have promised more than is known.
+   * Handles an unreadable stretch whose replicas are unknown. Marks all replicas as lost until a later record restates
+   * them.
    */
-  lose(): void {
+  markAllLost(): void {
     this.isIncomplete = true
     for (const entry of this.#entries.values()) entry.isLost = true
   }
-  /** What a record says of its replica, beside its value. */
+  /** Applies a record's metadata to the entry of its replica. */
   advance(record: Record): void {
     if (record.kind === 'forget') {
       this.#entries.delete(record.replica)
@@ -90,8 +92,8 @@ export class Catalog {
     entry.snapshot = record.snapshot
     entry.isLost = record.isLost
   }
-  /** Their values lie in a segment, one behind the other, from `at` on. */
-  place(records: readonly Record[], segment: Segment, at: number): void {
+  /** Indexes the values of these records, which are stored consecutively in `segment` from the offset `at`. */
+  indexValues(records: readonly Record[], segment: Segment, at: number): void {
     let next = at
     for (const { replica, kind, from, count, skip, length, crc } of records) {
       const begin = next
@@ -104,8 +106,8 @@ export class Catalog {
     }
   }
 
-  /** Bytes of all values that are needed. */
-  get live(): number {
+  /** The total size of all values that are still needed, in bytes. */
+  get liveBytes(): number {
     let sum = 0
     for (const { extents, snapshotAt } of this.#entries.values()) {
       sum += snapshotAt?.length ?? 0
@@ -129,7 +131,7 @@ function put(entry: ReplicaEntry, extent: Extent): void {
   const at = entry.extents.findIndex(({ from }) => from > extent.from)
   entry.extents.splice(at === -1 ? entry.extents.length : at, 0, extent)
 }
-/** Forgets the votes of these slots, both ends among them. */
+/** Removes the votes of the slots `from` to `to`, inclusive, from the index. */
 export function clear(entry: ReplicaEntry, from: number, to: number): void {
   entry.extents = entry.extents.flatMap(extent => {
     const end = extent.from + extent.count - 1

@@ -1,64 +1,65 @@
-// Keeps a store small: what is still needed of its oldest file is written again, a little with each batch, and then the
-// file goes.
+// Compacts a store. It rewrites the live values of the oldest segment, a few with each batch, and then deletes that
+// file.
 //
-// Invariants: a file goes only when nothing lies in it, and what was written again is on disk. Every later file begins
-// with a record of each replica, so nothing else of it is needed. A store has about twice the bytes that are needed,
-// and two files, at most.
+// Invariants:
+// - A file is deleted only when it holds no live value, and the rewritten values are on disk.
+// - Every later file begins with a record of each replica, so no metadata of the deleted file is needed.
+// - A store takes at most about twice the size of its live values, plus two segments.
 import type { ReplicaEntry, Segment } from './catalog.ts'
 import { clear } from './catalog.ts'
 import type { Segments } from './segments.ts'
-import type { Item } from './journal.ts'
+import type { JournalItem } from './journal.ts'
 
-/** Bytes that are written again with one batch. */
-const PIECE = 1 << 18
+/** The number of bytes that one batch rewrites. */
+const REWRITE_BYTES_PER_BATCH = 1 << 18
 
 export class Cleaner {
   readonly #segments: Segments
   readonly #limit: number
   #victim: Segment | undefined = undefined
-  /** The last file when it was found that nothing is to be done. */
-  #seen = 0
+  /** The number of the newest segment at the last check that found nothing to compact. */
+  #lastCheckedSegment = 0
 
   constructor(segments: Segments, limit: number) {
     this.#segments = segments
     this.#limit = limit
   }
-  /** What is to be written again now. All that it has given before is on disk. */
-  take(): Item[] {
+  /** Returns the next records to rewrite. All records that it has returned before must be on disk. */
+  take(): JournalItem[] {
     const victim = (this.#victim ??= this.#choose())
     if (victim === undefined) return []
-    const items = this.#needed(victim)
+    const items = this.#nextLiveItems(victim)
     if (items.length > 0) return items
     this.#segments.remove(victim)
     this.#victim = undefined
     return this.take()
   }
-  /** The disk was full: what it has given last is not there. */
+  /** Abandons the current compaction, because the disk was full and the last records were not stored. */
   stop(): void {
     this.#victim = undefined
-    this.#seen = 0
+    this.#lastCheckedSegment = 0
   }
 
   #choose(): Segment | undefined {
     const { oldest, last, size, catalog } = this.#segments
-    if (oldest === undefined || oldest === last || last?.number === this.#seen) return undefined
-    if (size > 2 * (catalog.live + this.#limit)) return oldest
-    this.#seen = last!.number
+    if (oldest === undefined || oldest === last || last?.number === this.#lastCheckedSegment) return undefined
+    if (size > 2 * (catalog.liveBytes + this.#limit)) return oldest
+    this.#lastCheckedSegment = last!.number
     return undefined
   }
-  #needed(victim: Segment): Item[] {
-    const items: Item[] = []
+  #nextLiveItems(victim: Segment): JournalItem[] {
+    const items: JournalItem[] = []
     let bytes = 0
     for (const entry of this.#segments.catalog.entries) {
-      for (const item of this.#of(entry, victim)) {
+      for (const item of this.#liveItemsOf(entry, victim)) {
         items.push(item)
         bytes += item.value!.length
-        if (bytes >= PIECE) return items
+        if (bytes >= REWRITE_BYTES_PER_BATCH) return items
       }
     }
     return items
   }
-  *#of(entry: ReplicaEntry, victim: Segment): Generator<Item, void> {
+  *#liveItemsOf(entry: ReplicaEntry, victim: Segment): Generator<JournalItem, void> {
     const { replica, snapshotAt, first, snapshot } = entry
     if (snapshotAt?.segment === victim) {
       const value = this.#segments.read(snapshotAt)
@@ -69,7 +70,7 @@ export class Cleaner {
       if (extent.segment !== victim) continue
       const { from, count, skip, crc } = extent
       const value = this.#segments.read(extent)
-      // damaged: a replica that begins here will see that it is missing
+      // The value is damaged. A replica that starts from this store will find these votes missing.
       if (value === undefined) clear(entry, from, from + count - 1)
       else yield { replica, kind: 'votes', from, count, skip, value, crc }
     }

@@ -1,7 +1,8 @@
-// Reads and writes single files for a copy of a `dataDir`.
+// Reads and writes single files for a backup of a `dataDir`.
 //
-// Invariants: a written file is synced, with its name. Its path may come from another node, and never leads out of the
-// folder.
+// Invariants:
+// - A written file is synced, and so is its directory entry.
+// - A path may come from another node, and cannot escape the target folder.
 import { open, readFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
@@ -11,7 +12,7 @@ export async function readWhole(folder: string, path: string): Promise<Uint8Arra
   return new Uint8Array(await readFile(join(folder, path)))
 }
 
-/** `chunkAt` gives the bytes from an offset on, and none at the end. */
+/** Writes and syncs a file inside `folder`. `chunkAt` returns the bytes at an offset, and an empty chunk at the end. */
 export async function writeWithin(
   folder: string,
   path: string,

@@ -1,9 +1,9 @@
-// Whether the files of a directory were written there, or are a copy: restored from a backup, or brought from another
-// disk. A copy may be older than what was acknowledged.
+// Detects whether a directory is a copy: restored from a backup, or brought from another disk. A copy may lack writes
+// that were acknowledged.
 //
-// A file notes when it was made, which no copy has in common with it. Where the file system does not keep that, or
-// restores all of it at once, nothing is noticed here, and the other replicas have to (log/rollback.ts). A directory
-// without the file is taken for the original: earlier releases made none.
+// A marker file contains its own creation time, which differs in any copy. If the file system does not keep that time,
+// or is restored as a whole, this check finds nothing, and the other replicas must detect the rollback
+// (log/rollback.ts). A directory without the file counts as the original, because earlier releases stored none.
 import { closeSync, constants, fstatSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -15,23 +15,23 @@ export class CopyMark {
 
   constructor(directory: string) {
     this.#fd = openSync(join(directory, 'place'), constants.O_RDWR | constants.O_CREAT, 0o600)
-    const noted = readFileSync(this.#fd, 'latin1').trim()
-    this.isCopy = noted !== '' && noted !== UNKNOWN && noted !== this.#made
-    if (noted === '') this.adopt()
+    const stored = readFileSync(this.#fd, 'latin1').trim()
+    this.isCopy = stored !== '' && stored !== UNKNOWN && stored !== this.#createdAt
+    if (stored === '') this.adopt()
   }
-  get #made(): string {
+  get #createdAt(): string {
     return String(fstatSync(this.#fd, { bigint: true }).birthtimeNs)
   }
-  /** From now on this is the original. */
+  /** Marks this directory as the original. */
   adopt(): void {
-    const made = this.#made
-    this.#note(made)
-    // some file systems give the time of the last change instead
-    if (this.#made !== made) this.#note(UNKNOWN)
+    const createdAt = this.#createdAt
+    this.#write(createdAt)
+    // Some file systems report the modification time as the creation time.
+    if (this.#createdAt !== createdAt) this.#write(UNKNOWN)
     fsyncSync(this.#fd)
     this.isCopy = false
   }
-  #note(text: string): void {
+  #write(text: string): void {
     writeSync(this.#fd, `${text.padEnd(24)}\n`, 0, 'latin1')
   }
   close(): void {

@@ -1,31 +1,32 @@
-// What a store asks of whatever keeps its files. node-disk.ts has real ones; tests have one that tears writes, loses
-// what was not synced, flips bits, is full, and fails.
+// The file interface that a store uses. node-disk.ts implements it with real files. Tests have an implementation that
+// tears writes, loses unsynced data, flips bits, fills up and fails.
 //
-// Reading, and what is rare, is synchronous: it happens when a store opens, and a replica begins. Writing calls back,
-// so that all that comes meanwhile shares the next sync, and so that a simulation can say when.
+// Reads and rare operations are synchronous, because they happen only when a store opens or a replica starts. Writes
+// take a callback, so that records that arrive meanwhile share the next sync, and so that a simulation controls the
+// timing.
 
 export interface Disk {
-  /** Names of its files, in any order. */
+  /** Returns the names of all files, in any order. */
   list(): string[]
-  /** Makes the file if it is not there. That it is there survives a power cut as soon as something in it does. */
+  /** Opens a file, and creates it if needed. The file's existence is durable as soon as any of its data is. */
   open(name: string): DiskFile
   remove(name: string): void
-  /** Whether nobody else has opened it since; absent where nobody can. */
+  /** False if another owner has opened the disk since. Absent if that cannot happen. */
   readonly isOurs?: boolean
-  /** Its files are a copy, which may be older than what was stored; absent where nobody can know. */
+  /** True if the files are a restored copy, which may lack acknowledged writes. Absent if that cannot be detected. */
   readonly isCopy?: boolean
-  /** Whose they are knows that by now: they are the original from here on. */
+  /** Clears `isCopy`, once the store has durably recorded which logs were restored. */
   adopt?(): void
-  /** Calls back a little later, for what can wait. */
+  /** Calls `run` after a short delay, for work that is not urgent. */
   whenQuiet(run: () => void): void
 }
 export interface DiskFile {
   readonly size: number
-  /** Less than `length` bytes where the file ends before. Throws where the disk cannot read them. */
+  /** Returns fewer than `length` bytes if the file ends earlier. Throws if the disk cannot read them. */
   read(at: number, length: number): Uint8Array
   /**
-   * Writes these one behind the other, and calls back when they are on disk, or at once if that need not be. After an
-   * error any part of them may be there.
+   * Writes the chunks consecutively from the offset `at`. With `isSynced`, it calls `done` only when they are durable.
+   * After an error, any part of them may have been written.
    */
   write(chunks: readonly Uint8Array[], at: number, isSynced: boolean, done: (error?: Error) => void): void
   truncate(size: number): void

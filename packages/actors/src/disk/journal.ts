@@ -1,30 +1,28 @@
-// Writes batches behind each other, and lets the catalog know what they say.
+// Appends batches to the last segment, and applies their records to the catalog. When the store is idle, an empty
+// batch, the *commit marker*, follows the last batch. The next batch overwrites it. Small batches go into space that
+// was preallocated with zeros, because a sync is faster if the file has not grown.
 //
-//   append ─▶ batch, synced ─▶ note, not synced ─▶ the next batch takes the place of the note
-//
-// Small batches go into room that was written with zeros before. A sync of a file that has not grown is faster, as the
-// file system has nothing else to store.
-//
-// Invariants: nothing is written before what was written last has called back. A note says that the batch in front of
-// it was synced, so that it is not taken for torn if it is damaged. What a new file follows upon is on disk, note and
-// all, and has no room behind it: there, zeros are damage.
+// Invariants:
+// - A write starts only after the previous one has called back.
+// - A commit marker proves that the batch before it was synced, so damage there is not mistaken for a torn write.
+// - A segment is fully on disk before the next one starts, and has no preallocated space left. Zeros in it are damage.
 import { crc32 } from 'node:zlib'
-import { frame, mended, packStored, type Record, type RecordKind } from './batch.ts'
+import { frame, repairBatch, packStored, type Record, type RecordKind } from './batch.ts'
 import type { Catalog, Segment } from './catalog.ts'
 import type { Segments } from './segments.ts'
 import type { LogEffect } from './stored-log.ts'
 
-/** A record that is to be written; what is left out stays as it was. */
-export interface Item {
+/** A record to be written. Omitted fields keep their previous values. */
+export interface JournalItem {
   readonly replica: string
   readonly kind: RecordKind
   readonly promised?: unknown
   readonly decided?: number
-  /** Of votes. */
+  /** For votes: the first slot, the number of votes, and the votes to skip in the value. */
   readonly from?: number
   readonly count?: number
   readonly skip?: number
-  /** Of a snapshot: the first vote that is kept, and the last slot that it covers. */
+  /** For a snapshot: `first` is the first vote that is kept, and `slot` the last slot that the snapshot covers. */
   readonly first?: number
   readonly slot?: number
   readonly value?: Uint8Array
@@ -33,103 +31,108 @@ export interface Item {
 type Done = (error?: Error) => void
 
 /**
- * Bytes of a batch that is worth room. A larger one would cost the disk more in zeros than it saves: where a file grows,
- * the file system stores some 12 KiB with each sync.
+ * The largest batch for which space is preallocated. For a larger one, writing the zeros would cost more than it saves:
+ * a sync of a grown file writes about 12 KiB of file system metadata.
  */
-const SMALL = 1 << 14
-/** How many times room is made for one file. */
-const ROOMS = 16
+const MAX_PREALLOCATED_BATCH_BYTES = 1 << 14
+/** The number of steps in which a segment is preallocated. */
+const PREALLOCATIONS_PER_SEGMENT = 16
 
 export class Journal {
   readonly #segments: Segments
   readonly #limit: number
-  /** There is a note behind the last batch. */
-  isNoted = false
-  #noteEnd = 0
+  /** True if a commit marker follows the last batch. */
+  hasCommitMarker = false
+  #markerEnd = 0
 
-  /** `limit`: bytes after which a file is full. */
+  /** `limit` is the size in bytes at which a segment is full. */
   constructor(segments: Segments, limit: number) {
     this.#segments = segments
     this.#limit = limit
   }
 
-  /** Once a store has been opened, or cut: what can be read may be in memory only. */
+  /**
+   * Makes the end of the log durable after the store was opened or rolled back. Readable data may be only in the page
+   * cache.
+   */
   begin(done: Done): void {
-    this.#segments.introduce(error => (error === undefined ? this.#resume(done) : done(error)))
+    this.#segments.storeIdentity(error => (error === undefined ? this.#resume(done) : done(error)))
   }
   #resume(done: Done): void {
-    const { last, unsure } = this.#segments
-    this.isNoted = false
+    const { last, unsyncedAt: unsure } = this.#segments
+    this.hasCommitMarker = false
     if (last === undefined || last.size === 0) {
       if (last !== undefined && last.file.size > 0) last.file.truncate(0)
       return this.append([], done)
     }
-    const again: Done = error => {
+    const onSynced: Done = error => {
       if (error !== undefined || !this.#segments.isClosed) return done(error)
       this.append([], done)
     }
     if (unsure !== undefined) {
-      // there is nothing but room behind it
+      // Only preallocated zeros follow the last batch.
       if (last.file.size > last.size) last.file.truncate(last.size)
-      last.file.write([mended(last.file.read(unsure, last.size - unsure), this.#segments.mark)], unsure, true, again)
+      last.file.write([repairBatch(last.file.read(unsure, last.size - unsure), this.#segments.mark)], unsure, true, onSynced)
       return
     }
-    // what is torn goes only once there is a note in front of it: until then it says that all before it was synced
-    this.note(error => {
-      if (error === undefined && last.file.size > this.#noteEnd) last.file.truncate(this.#noteEnd)
-      again(error)
+    // Write the marker before truncating the torn tail, because until then that tail proves that earlier batches were
+    // synced.
+    this.writeCommitMarker(error => {
+      if (error === undefined && last.file.size > this.#markerEnd) last.file.truncate(this.#markerEnd)
+      onSynced(error)
     }, true)
   }
-  append(items: readonly Item[], done: Done): void {
+  append(items: readonly JournalItem[], done: Done): void {
     const { last, catalog, mark, isClosed } = this.#segments
     const isFull = last === undefined || last.size >= this.#limit || (last.size > 0 && isClosed)
     const segment = isFull ? this.#segments.begin() : last
     const isNew = segment.size === 0
     if (isNew) {
       catalog.isIncomplete = false
-      // nothing is left of what it had
+      // The segment is empty, so it can be written even if its former content was damaged.
       this.#segments.isClosed = false
     }
     const records = items.map(item => recordOf(item, catalog))
-    // who is not among them is restated, so that older files can go
-    const rest = isNew ? catalog.replicas.map(replica => recordOf({ replica, kind: 'state' }, catalog)) : []
-    const { front, back } = frame(mark, [...records, ...rest], isNew)
+    // A new segment restates the metadata of all replicas, so that older files can be deleted.
+    const restated = isNew ? catalog.replicas.map(replica => recordOf({ replica, kind: 'state' }, catalog)) : []
+    const { front, back } = frame(mark, [...records, ...restated], isNew)
     const values = items.flatMap(({ value }) => (value === undefined ? [] : [value]))
     const chunks = [front, ...values, back]
-    // it is made of words each time, which is for new files alone
+    // The header is encoded on each access, so read it only for a new file.
     const header = isNew ? this.#segments.header : undefined
     const at = header?.length ?? segment.size
-    catalog.place(records, segment, at + front.length)
+    catalog.indexValues(records, segment, at + front.length)
     segment.size = chunks.reduce((sum, { length }) => sum + length, at)
-    this.isNoted = false
+    this.hasCommitMarker = false
     this.#segments.writing = { at: at + front.length, values }
     const written: Done = error => {
-      if (error === undefined) this.#segments.writing = undefined // else the catalog has them until it is made anew
+      // After an error, the catalog points to these values until it is rebuilt.
+      if (error === undefined) this.#segments.writing = undefined
       done(error)
     }
     if (header !== undefined) this.#write(segment, [header, ...chunks], 0, written)
     else this.#write(segment, chunks, at, written)
   }
-  /** Writes what the segment ends with now. */
+  /** Writes and syncs the chunks that now end the segment. For a small batch it first preallocates space if needed. */
   #write({ file, size: end }: Segment, chunks: readonly Uint8Array[], at: number, done: Done): void {
     const write = (): void => file.write(chunks, at, true, done)
-    const isSmall = end - at <= SMALL
+    const isSmall = end - at <= MAX_PREALLOCATED_BATCH_BYTES
     if (end <= file.size || end >= this.#limit || !isSmall) return write()
-    const room = Math.min(end + Math.ceil(this.#limit / ROOMS), this.#limit) - file.size
-    // if the disk has no place for all of it, there may still be enough for the batch
+    const room = Math.min(end + Math.ceil(this.#limit / PREALLOCATIONS_PER_SEGMENT), this.#limit) - file.size
+    // Ignore an error of the preallocation: the disk may still have room for the batch itself.
     file.write([new Uint8Array(room)], file.size, false, write)
   }
-  /** There is nothing more to write for now. */
-  note(done: Done, isSynced = false): void {
+  /** Writes a commit marker after the last batch. The store calls this when it is idle. */
+  writeCommitMarker(done: Done, isSynced = false): void {
     const last = this.#segments.last!
     const { front, back } = frame(this.#segments.mark, [], false)
-    this.isNoted = true
-    this.#noteEnd = last.size + front.length + back.length
+    this.hasCommitMarker = true
+    this.#markerEnd = last.size + front.length + back.length
     last.file.write([front, back], last.size, isSynced || last.size >= this.#limit, done)
   }
 }
 
-function recordOf(item: Item, catalog: Catalog): Record {
+function recordOf(item: JournalItem, catalog: Catalog): Record {
   const { replica, kind, promised, decided = 0, from = 0, count = 0, skip = 0, slot = 0, value, crc = 0 } = item
   const before = catalog.entry(replica)
   const first = item.first ?? before.first
@@ -153,7 +156,7 @@ function recordOf(item: Item, catalog: Catalog): Record {
   return record
 }
 
-export function itemOf(replica: string, effect: LogEffect): Item {
+export function itemOf(replica: string, effect: LogEffect): JournalItem {
   if (effect.do === 'snapshot') {
     const { snapshot, first } = effect
     const value = packStored(snapshot)

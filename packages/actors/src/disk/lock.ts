@@ -1,21 +1,20 @@
-// One owner of a directory at a time.
+// Gives a directory one owner at a time, with a file lock that the operating system releases when the owner dies.
+// Node.js offers such a lock only through SQLite, which holds it during a transaction and also excludes other threads
+// of the process. But the lock is dropped when the process closes that file for any reason, as when it copies the
+// folder. So the owner also writes a random token, and checks that it is still there.
 //
-// A lock of the operating system keeps others out, and ends with its owner, whatever ends that. Node.js reaches none
-// but by way of SQLite, which locks a file for as long as a transaction is open, and knows of its own connections in
-// other threads of the process too. But the system drops the lock as soon as its process closes the locked file for any
-// reason, as a program does that copies the folder from within. So the owner also leaves its mark, and looks whether
-// that is still there.
-// Invariants: the locked file is never removed, or two owners could each have a lock on a file of that name. Whoever
-// opens the directory writes its mark before it reads anything else: so what the owner before had stored when it last
-// found its own mark is there for the next one, and nothing that it stores later is acknowledged.
+// Invariants:
+// - The lock file is never removed, or two owners could each lock a file of that name.
+// - A new owner writes its token before it reads anything else. So it sees all that the previous owner stored before
+//   its last successful check, and no later write of that owner is acknowledged.
 import { randomBytes } from 'node:crypto'
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs'
 import { join, toNamespacedPath } from 'node:path'
 import { StoreError } from './store-error.ts'
 
-const BUSY = 5
+const SQLITE_BUSY = 5
 
-/** Gives what ends the lock. Throws `in-use` where somebody else has it. */
+/** Locks a directory, and returns the function that unlocks it. Throws `in-use` if it has another owner. */
 export async function lockDirectory(directory: string): Promise<() => void> {
   const unlock = await tryLock(join(directory, 'lock'))
   if (unlock !== undefined) return unlock
@@ -25,9 +24,11 @@ export async function lockDirectory(directory: string): Promise<() => void> {
   )
 }
 
-/** Locks a file, which it creates if need be. Gives what ends the lock, or undefined if somebody else has it. */
+/**
+ * Locks a file, and creates it if needed. Returns the function that unlocks it, or undefined if it is already locked.
+ */
 export async function tryLock(path: string): Promise<(() => void) | undefined> {
-  // only here, as Node.js 24 warns of it, and most of this package needs no disk
+  // Imported lazily, because Node.js 24 prints a warning for this module, and most programs need no disk.
   const { DatabaseSync } = await import('node:sqlite')
   // on Windows, SQLite opens a path of more than 260 characters only in this form
   const database = new DatabaseSync(toNamespacedPath(path), { timeout: 0 })
@@ -37,30 +38,29 @@ export async function tryLock(path: string): Promise<(() => void) | undefined> {
     database.close()
     const { errcode, message } = error as Error & { errcode?: number }
     // Deno gives only the message
-    if (errcode !== BUSY && message !== 'database is locked') throw error
+    if (errcode !== SQLITE_BUSY && message !== 'database is locked') throw error
     return undefined
   }
   return () => database.close()
 }
 
-/** Bytes of a mark. */
-const LENGTH = 16
+const TOKEN_BYTES = 16
 
-/** Who has opened a directory last. */
+/** The token that identifies the latest owner of a directory. */
 export class Owner {
   readonly #fd: number
-  readonly #mark = randomBytes(LENGTH)
-  readonly #found = Buffer.alloc(LENGTH)
+  readonly #token = randomBytes(TOKEN_BYTES)
+  readonly #found = Buffer.alloc(TOKEN_BYTES)
 
-  /** Becomes the owner. */
+  /** Takes ownership by writing a new token. */
   constructor(directory: string) {
     this.#fd = openSync(join(directory, 'owner'), constants.O_RDWR | constants.O_CREAT, 0o600)
-    writeSync(this.#fd, this.#mark, 0, LENGTH, 0)
+    writeSync(this.#fd, this.#token, 0, TOKEN_BYTES, 0)
   }
-  /** Whether nobody else has become the owner since. */
+  /** True if no other owner has written its token since. */
   get isLast(): boolean {
-    readSync(this.#fd, this.#found, 0, LENGTH, 0)
-    return this.#found.equals(this.#mark)
+    readSync(this.#fd, this.#found, 0, TOKEN_BYTES, 0)
+    return this.#found.equals(this.#token)
   }
   close(): void {
     closeSync(this.#fd)

@@ -1,8 +1,9 @@
-// A folder for something that users name, such as a group.
+// Maps a name that a user has chosen, such as a group's, to a folder.
 //
-// Invariants: two names never share a folder, even if the file system ignores case, as those of Windows and macOS do.
-// Any name works, also one that the file system refuses. A folder is found by its exact spelling, so a `dataDir` that
-// was written on one operating system opens on another.
+// Invariants:
+// - Two names never share a folder, even if the file system ignores case, as on Windows and macOS.
+// - Any name works, even one that the file system refuses.
+// - A folder is found by its exact spelling, so a `dataDir` from one operating system opens on another.
 import { hash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +11,7 @@ import { makeDirectory } from './node-disk.ts'
 
 /** Names that only some programs on Windows can open: those of devices, and those that end in a dot. */
 const AWKWARD_ON_WINDOWS = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|\.$/i
-/** What systems answer to a name that is too long, or has a character that they forbid. */
+/** The error codes for a file name that is too long, or has a forbidden character. */
 const REFUSED_NAME_CODES = new Set(['ENAMETOOLONG', 'EINVAL', 'ENOENT'])
 
 /**
@@ -19,9 +20,9 @@ const REFUSED_NAME_CODES = new Set(['ENAMETOOLONG', 'EINVAL', 'ENOENT'])
  */
 export function namedFolder(parent: string, name: string): string {
   const readable = encodeURIComponent(name)
-  // no listing has these two, and stores of such names exist where they lead
+  // Listings never contain '.' or '..', and existing stores with these names are at the paths that they resolve to.
   if (readable === '.' || readable === '..') return join(parent, readable)
-  const hashed = `%-${hash('sha256', name).slice(0, 32)}` // no encoded name begins so
+  const hashed = `%-${hash('sha256', name).slice(0, 32)}` // No URL-encoded name begins with '%-'.
   makeDirectory(parent)
   const exists = (entry: string): boolean => readdirSync(parent).includes(entry)
   if (exists(hashed)) return join(parent, hashed)

@@ -1,8 +1,8 @@
-// A directory as a disk.
+// Implements `Disk` with a directory of real files.
 //
-// Little is written at once, which takes some µs, and more in the pool, so that the thread goes on. Syncs always run in
-// the pool: on the thread each would hold up all of its actors. The directory is synced when a file is new, or the file
-// could be gone after a power cut, with all that was synced in it.
+// Small writes are synchronous, and take microseconds. Large writes and all syncs run in the thread pool, so that they
+// do not block the thread's actors. The directory is synced when a file is created; otherwise a power cut could lose
+// the file with all its synced data.
 import {
   closeSync,
   constants,
@@ -23,10 +23,10 @@ import type { Disk, DiskFile } from './disk.ts'
 import { Owner } from './lock.ts'
 import { CopyMark } from './copy-mark.ts'
 
-/** Bytes that are written on the thread at most. */
-const LITTLE = 1 << 16
-/** ms */
-const QUIET = 20
+/** The largest write that is done synchronously. */
+const MAX_INLINE_WRITE_BYTES = 1 << 16
+/** The delay of `whenQuiet`. */
+const QUIET_DELAY_MS = 20
 
 export class NodeDisk implements Disk {
   readonly #directory: string
@@ -62,23 +62,23 @@ export class NodeDisk implements Disk {
     rmSync(join(this.#directory, name), { force: true })
   }
   whenQuiet(run: () => void): void {
-    setTimeout(run, QUIET)
+    setTimeout(run, QUIET_DELAY_MS)
   }
 }
 
-/** Makes a directory that is there after a power cut, with all that had to be made above it. */
+/** Creates a directory and its missing parents, so that they survive a power cut. */
 export function makeDirectory(path: string): void {
   const directory = resolve(path)
   const first = mkdirSync(directory, { recursive: true })
   // Windows syncs no directory, and spells `first` in a form that the loop would never reach
   if (first === undefined || process.platform === 'win32') return
-  for (let made = directory; ; made = dirname(made)) {
-    syncDirectory(dirname(made))
-    if (made === resolve(first)) return
+  for (let created = directory; ; created = dirname(created)) {
+    syncDirectory(dirname(created))
+    if (created === resolve(first)) return
   }
 }
 
-/** Windows has no such thing, and needs none. */
+/** Makes a directory's entries durable. Windows has no such operation, and needs none. */
 export function syncDirectory(directory: string): void {
   if (process.platform === 'win32') return
   const fd = openSync(directory, 'r')
@@ -114,12 +114,12 @@ class NodeFile implements DiskFile {
     const written = (error: Error | null, count: number): void => {
       if (error !== null) return done(error)
       this.#size = Math.max(this.#size, at + count)
-      // a disk that is nearly full takes a part, and says so only when it is asked for the rest
+      // A nearly full disk accepts a partial write, and reports the error only on the write of the rest.
       if (count < length) this.write([Buffer.concat(chunks).subarray(count)], at + count, isSynced, done)
       else if (isSynced) fdatasync(this.#fd, failure => done(failure ?? undefined))
       else done()
     }
-    if (length > LITTLE) {
+    if (length > MAX_INLINE_WRITE_BYTES) {
       writev(this.#fd, chunks, at, written)
       return
     }

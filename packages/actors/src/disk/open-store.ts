@@ -1,10 +1,10 @@
-// Opens the store of a node: its directory, for this owner alone.
+// Opens a store in a directory, with an exclusive lock.
 import type { Disk } from './disk.ts'
 import { lockDirectory } from './lock.ts'
 import { makeDirectory, NodeDisk } from './node-disk.ts'
 import { Store, type StoreOptions } from './store.ts'
 
-/** A class of stores: a `Store`, or one that knows more about what is in it. */
+/** The constructor of `Store`, or of a subclass that interprets the stored data. */
 export type StoreKind<S extends Store> = new (disk: Disk, options: StoreOptions, closed: () => void) => S
 
 /**
@@ -19,17 +19,17 @@ export async function openStore<S extends Store = Store>(
   makeDirectory(directory)
   const unlock = await lockDirectory(directory)
   let disk: NodeDisk | undefined
-  const leave = (): void => {
+  const release = (): void => {
     disk?.close()
     unlock()
   }
   try {
     disk = new NodeDisk(directory)
-    const store = new kind(disk, options, leave)
+    const store = new kind(disk, options, release)
     await store.sync()
     return store
   } catch (error) {
-    leave()
+    release()
     throw error
   }
 }

@@ -1,7 +1,7 @@
-// Tells the owner of a store that the cluster was recovered from this disk alone: the file `recover` in the store has the
-// lineage of that recovery, until the owner has converted the store.
+// Notifies the owner of a store that the cluster was recovered from this disk alone. The store's file `recover` holds
+// the lineage of that recovery until the owner has converted the store.
 //
-// Invariant: a marker with another lineage than the folder's is left over from an interrupted attempt, and means nothing.
+// Invariant: a marker whose lineage differs from the folder's is left over from an interrupted attempt, and is ignored.
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readIfPresent, readRecovery, replaceFile } from './recovery-record.ts'
@@ -15,14 +15,14 @@ export function markStore(dataDir: string, store: string, lineage: number): void
 
 /** A recovery from one disk that the owner of a store has yet to carry out. */
 export interface PendingRecovery {
-  /** When it began, in ms since 1970. */
+  /** The start of the recovery, in ms since 1970. */
   readonly at: number
   /** Call it when the converted store is synced. Until then each start finds the recovery pending. */
   finish(): void
 }
 /**
- * Tells the owner of the store `dataDir/store` that the cluster was recovered from this disk alone, so that what the store
- * says about other nodes is void. Undefined if there is nothing to do.
+ * Returns the recovery that the owner of the store `dataDir/store` must still apply, or undefined if there is none.
+ * After a recovery from this disk alone, the store's information about other nodes is invalid.
  */
 export function pendingRecovery(dataDir: string, store: string): PendingRecovery | undefined {
   const path = join(dataDir, store, MARKER_FILE)

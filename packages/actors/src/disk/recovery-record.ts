@@ -1,9 +1,10 @@
-// What a `dataDir` knows about recoveries from one disk (system/recovery.ts).
+// The record that a `dataDir` keeps of recoveries from one disk (system/recovery.ts).
 //
 //     recovery.json   { "format": 1, "lineage": 1798346500000, "ids": ["incident-42"], "alone": true }
 //
-// Invariants: replacing this file is the one step that makes a recovery count. A folder without it has never been part of
-// a recovery.
+// Invariants:
+// - Replacing this file is the atomic step that commits a recovery.
+// - A folder without this file has never been part of a recovery.
 import { closeSync, fsyncSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
@@ -16,13 +17,13 @@ const FORMAT = 1
 export interface RecoveryRecord {
   /** When the latest recovery of the cluster began, in ms since 1970. Each recovery has a higher one. */
   readonly lineage: number
-  /** The recoveries that were made from this folder. */
+  /** The ids of the recoveries that were made from this folder. */
   readonly ids: readonly string[]
-  /** The cluster was recovered from this folder, and no other node has connected since. */
+  /** True if the cluster was recovered from this folder, and no other node has connected since. */
   readonly alone: boolean
 }
 
-/** Throws InvalidCall if the file exists and makes no sense. */
+/** Reads the recovery record of a `dataDir`, if it has one. Throws InvalidCall if the file is invalid. */
 export function readRecovery(dataDir: string): RecoveryRecord | undefined {
   const path = join(dataDir, RECOVERY_FILE)
   const text = readIfPresent(path)
@@ -37,14 +38,14 @@ export function writeRecovery(dataDir: string, record: RecoveryRecord): void {
   replaceFile(join(dataDir, RECOVERY_FILE), `${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`)
 }
 
-/** Notes that the node, if it has a folder, is in a cluster of this lineage with other nodes. */
+/** Records in the `dataDir`, if there is one, that the node shares a cluster of this lineage with other nodes. */
 export function storeLineage(dataDir: string | undefined, lineage: number): void {
   if (dataDir !== undefined) writeRecovery(dataDir, { lineage, ids: readRecovery(dataDir)?.ids ?? [], alone: false })
 }
 
 /** `'source'`: the cluster was recovered from this folder. `'joined'`: the folder was empty, and joined that cluster. */
 export type RecoveryRole = 'source' | 'joined'
-/** The part of a `dataDir` in a recovery from one disk. Undefined if its cluster was never recovered. */
+/** Returns the role of a `dataDir` in a recovery from one disk, or undefined if its cluster was never recovered. */
 export function recoveryRole(dataDir: string): RecoveryRole | undefined {
   const record = readRecovery(dataDir)
   return record && (record.ids.length > 0 ? 'source' : 'joined')
@@ -66,7 +67,7 @@ export function readIfPresent(path: string): string | undefined {
     throw error
   }
 }
-/** After a crash the file is the old one or the new one. */
+/** Replaces a file atomically: after a crash it has either the old or the new content. */
 export function replaceFile(path: string, text: string): void {
   const next = `${path}.new`
   const fd = openSync(next, 'w', 0o600)

@@ -21,7 +21,10 @@ export async function renameWithRetry(from: string, to: string): Promise<void> {
   await rename(from, to)
 }
 
-/** The same for rare writes that must be on disk before their caller goes on. It blocks the thread while it waits. */
+/**
+ * Like `renameWithRetry`, but blocks the thread while it waits. It is for rare writes that must finish before their
+ * caller continues.
+ */
 export function renameWithRetrySync(from: string, to: string): void {
   for (const delay of retryDelays()) {
     try {

@@ -1,25 +1,26 @@
-// The files of a store, one after the other: only the last one grows. Opening them reads all directories, cuts off what
-// a crash has torn, and finds out what is damaged.
+// The segment files of a store, of which only the last one grows. Opening them reads the directory of every batch,
+// discards a torn tail, and detects damage.
 //
-// Invariants: a file is begun once all in front of it is on disk, with a record of every replica. So what cannot be
-// read at the end of the last file was never synced, and whatever else cannot be read is damage. All files have the
-// same header, twice, and it says which store they belong to.
+// Invariants:
+// - A segment is started only when all earlier data is on disk, and begins with a record of every replica.
+// - So unreadable data at the end of the last segment was never synced, and any other unreadable data is damage.
+// - Every segment starts with two copies of a header that identifies the store.
 import { randomBytes } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { type Batch, batches, endOf, Reader } from './batch.ts'
-import { Catalog, type Place, type Segment } from './catalog.ts'
+import { Catalog, type ValueLocation, type Segment } from './catalog.ts'
 import type { Disk, DiskFile } from './disk.ts'
 import { StoreError } from './store-error.ts'
 
 const MAGIC = 'troupe01'
-const HEADER = 24
-/** Values of one replica lie as close to each other as others let them: how much is read with one of them. */
-const NEARBY = 1 << 12
-/** Has nothing but the header. */
-const IDENTITY = 'identity'
-const NAME = /^(\d{10})\.log$/
+const HEADER_BYTES = 24
+/** The read-ahead for values. It is small because the values of different replicas are interleaved. */
+const VALUE_READ_AHEAD_BYTES = 1 << 12
+/** The name of the file that contains only the store's header. */
+const IDENTITY_FILE = 'identity'
+const SEGMENT_NAME = /^(\d{10})\.log$/
 
-/** Says whose files these are. */
+/** The id of a store, and the random mark that starts each of its batches. */
 interface Identity {
   readonly id: string
   readonly mark: number
@@ -29,30 +30,31 @@ export class Segments {
   readonly #disk: Disk
   readonly #all: Segment[] = []
   #identity: Identity
-  /** That is on disk. */
-  #isKnown: boolean
+  /** True if the identity file is up to date on disk. */
+  #isIdentityStored: boolean
   readonly #readers = new Map<Segment, Reader>()
   catalog = new Catalog()
-  /** What may not be on disk, although it can be read: the last batch, from here on. */
-  unsure: number | undefined = undefined
+  /** The offset of the last batch, if it is readable but may not have been synced. */
+  unsyncedAt: number | undefined = undefined
   /**
-   * The values of the batch that is on its way to the last file, and where the first one goes. The catalog has their places
-   * already, also of those that the cleaner writes again, which anybody may read at any time.
+   * The values of the batch that is being written, and the offset of the first one. The catalog already points to their
+   * new locations, so reads are served from here. That includes values that the cleaner rewrites, which may be read at
+   * any time.
    */
   writing: { readonly at: number; readonly values: readonly Uint8Array[] } | undefined = undefined
-  /** Nothing more is to be written to the last file. */
+  /** True if the last segment takes no more writes, so the next batch starts a new one. */
   isClosed = false
-  /** Where the disk has not given back what was written: `0000000001.log, byte 60`. Some of it is there twice. */
+  /** The locations of damaged data, such as `0000000001.log, byte 60`. An intact second copy may exist. */
   readonly damage = new Set<string>()
 
   constructor(disk: Disk) {
     this.#disk = disk
-    const numbers = disk.list().flatMap(name => (NAME.test(name) ? [Number.parseInt(name, 10)] : []))
+    const numbers = disk.list().flatMap(name => (SEGMENT_NAME.test(name) ? [Number.parseInt(name, 10)] : []))
     for (const number of numbers.sort((a, b) => a - b)) this.#all.push(segment(number, disk.open(nameOf(number))))
-    const own = disk.list().includes(IDENTITY) ? identityOf(disk.open(IDENTITY)) : undefined
-    const known = own ?? this.#all.map(({ file }) => identityOf(file)).findLast(identity => identity !== undefined)
-    this.#isKnown = own !== undefined
-    if (known === undefined && this.#all.some(({ size }) => size > 2 * HEADER))
+    const stored = disk.list().includes(IDENTITY_FILE) ? identityOf(disk.open(IDENTITY_FILE)) : undefined
+    const known = stored ?? this.#all.map(({ file }) => identityOf(file)).findLast(identity => identity !== undefined)
+    this.#isIdentityStored = stored !== undefined
+    if (known === undefined && this.#all.some(({ size }) => size > 2 * HEADER_BYTES))
       throw new StoreError(
         'failed',
         'none of its files begins as one of a store: this is another directory, or all is damaged',
@@ -76,38 +78,38 @@ export class Segments {
     return this.#all.reduce((sum, { size }) => sum + size, 0)
   }
 
-  /** Its identity is on disk before anything else is. */
-  introduce(done: (error?: Error) => void): void {
-    if (this.#isKnown) return done()
-    this.#isKnown = true
-    this.#disk.open(IDENTITY).write([this.header], 0, true, done)
+  /** Writes and syncs the identity file if needed. This must precede all other writes. */
+  storeIdentity(done: (error?: Error) => void): void {
+    if (this.#isIdentityStored) return done()
+    this.#isIdentityStored = true
+    this.#disk.open(IDENTITY_FILE).write([this.header], 0, true, done)
   }
-  /** To be written in front of the first batch of a file. */
+  /** The header that precedes the first batch of each segment. */
   get header(): Uint8Array {
     return headerOf(this.#identity)
   }
   begin(): Segment {
     const number = (this.last?.number ?? 0) + 1
-    const begun = { number, file: this.#disk.open(nameOf(number)), size: 0 }
-    this.#all.push(begun)
+    const created = { number, file: this.#disk.open(nameOf(number)), size: 0 }
+    this.#all.push(created)
     this.isClosed = false
-    return begun
+    return created
   }
-  /** Nothing in it is needed any more. */
-  remove(gone: Segment): void {
-    gone.file.close()
-    this.#disk.remove(nameOf(gone.number))
-    this.#all.splice(this.#all.indexOf(gone), 1)
-    this.#readers.delete(gone)
+  /** Deletes a segment that holds no live data. */
+  remove(obsolete: Segment): void {
+    obsolete.file.close()
+    this.#disk.remove(nameOf(obsolete.number))
+    this.#all.splice(this.#all.indexOf(obsolete), 1)
+    this.#readers.delete(obsolete)
   }
   close(): void {
     for (const { file } of this.#all) file.close()
   }
 
-  /** Undefined: damaged. */
-  read({ segment: from, at, length, crc }: Place): Uint8Array | undefined {
+  /** Reads a value, and returns undefined if it is damaged. */
+  read({ segment: from, at, length, crc }: ValueLocation): Uint8Array | undefined {
     if (from === this.last && this.writing !== undefined && at >= this.writing.at) return this.#unwritten(at)
-    const reader = this.#readers.get(from) ?? new Reader(from.file, NEARBY)
+    const reader = this.#readers.get(from) ?? new Reader(from.file, VALUE_READ_AHEAD_BYTES)
     this.#readers.set(from, reader)
     const value = reader.read(at, length)
     return value !== undefined && crc32(value) === crc ? value : undefined
@@ -116,62 +118,65 @@ export class Segments {
     let next = this.writing!.at
     return this.writing!.values.find(({ length }) => (next += length) > at)
   }
-  noteDamage({ segment: { number }, at }: Pick<Place, 'segment' | 'at'>): void {
+  noteDamage({ segment: { number }, at }: Pick<ValueLocation, 'segment' | 'at'>): void {
     this.damage.add(`${nameOf(number)}, byte ${at}`)
   }
-  /** What was read lately is not kept. */
+  /** Drops the read-ahead buffers. */
   forgetReads(): void {
     this.#readers.clear()
   }
 
-  /** Makes the catalog anew from what is on disk. */
+  /** Rebuilds the catalog from the files on disk. */
   replay(): void {
     this.catalog = new Catalog()
-    this.writing = this.unsure = undefined
+    this.writing = this.unsyncedAt = undefined
     this.isClosed = false
-    for (const one of this.#all) {
+    for (const current of this.#all) {
       let held: Batch | undefined
       let isTorn = false
-      one.size = 0
-      const end = one === this.last ? endOf(one.file, this.mark, 2 * HEADER) : one.file.size
-      for (const batch of batches(one.file, this.mark, 2 * HEADER, end)) {
-        if (held !== undefined) this.catalog.replay(held, one)
-        // the last batch of all may be torn by a crash, which is no damage
-        if (held?.isDamaged === true) this.noteDamage({ segment: one, at: held.at })
+      current.size = 0
+      const end = current === this.last ? endOf(current.file, this.mark, 2 * HEADER_BYTES) : current.file.size
+      for (const batch of batches(current.file, this.mark, 2 * HEADER_BYTES, end)) {
+        if (held !== undefined) this.catalog.replay(held, current)
+        // A batch counts as damaged only if something follows it: a crash may have torn the last one.
+        if (held?.isDamaged === true) this.noteDamage({ segment: current, at: held.at })
         held = batch
-        if (isTorn && batch !== undefined) this.#lose(one)
+        if (isTorn && batch !== undefined) this.#lose(current)
         isTorn = batch === undefined
-        // the next batch takes the place of a note, which may not be on disk itself
-        if (batch !== undefined) one.size = isNote(batch) ? batch.at : batch.end
-        if (one === this.last && batch?.isDamaged === true) this.isClosed = true
+        // The next batch overwrites a commit marker, which may not be durable itself.
+        if (batch !== undefined) current.size = isCommitMarker(batch) ? batch.at : batch.end
+        if (current === this.last && batch?.isDamaged === true) this.isClosed = true
       }
-      if (one === this.last) this.#end(one, held)
-      else if (held !== undefined) this.catalog.replay(held, one)
-      else if (isTorn) this.#lose(one)
+      if (current === this.last) this.#replayLastBatch(current, held)
+      else if (held !== undefined) this.catalog.replay(held, current)
+      else if (isTorn) this.#lose(current)
     }
-    // the end of the last file will be written over
+    // The end of the last file will be overwritten, so buffered reads would become stale.
     this.forgetReads()
     if (!this.catalog.isIncomplete) return
     this.isClosed = true
-    // whoever had something here and is not known any more must not come back as if it had not: names have the id in
-    // them
+    // A replica whose records are all lost must not rejoin as if it had never voted. Member names contain the store's
+    // id, so a new id makes it a new member.
     this.#identity = { ...this.#identity, id: newId() }
-    this.#isKnown = false
+    this.#isIdentityStored = false
   }
-  /** Nobody knows what stood behind the last batch that could be read. */
+  /** Records an unreadable stretch after the segment's last readable batch. */
   #lose(segment: Segment): void {
     this.noteDamage({ segment, at: segment.size })
-    this.catalog.lose()
+    this.catalog.markAllLost()
   }
-  /** The last batch is there as a whole, or it is cut off as if it never had been: nobody was told of it. */
-  #end(last: Segment, batch: Batch | undefined): void {
-    const isThere = batch !== undefined && this.#isWhole(batch, last)
-    if (isThere && !isNote(batch)) this.unsure = batch.at
-    if (isThere) this.catalog.replay(batch, last)
+  /**
+   * Applies the last batch if all its values are intact. Otherwise the batch is discarded, as it was never
+   * acknowledged.
+   */
+  #replayLastBatch(last: Segment, batch: Batch | undefined): void {
+    const isIntact = batch !== undefined && this.#isIntact(batch, last)
+    if (isIntact && !isCommitMarker(batch)) this.unsyncedAt = batch.at
+    if (isIntact) this.catalog.replay(batch, last)
     else last.size = batch?.at ?? last.size
-    if (last.size <= 2 * HEADER) last.size = 0
+    if (last.size <= 2 * HEADER_BYTES) last.size = 0
   }
-  #isWhole({ records, values }: Batch, from: Segment): boolean {
+  #isIntact({ records, values }: Batch, from: Segment): boolean {
     let at = values
     return records.every(({ length, crc }) => {
       at += length
@@ -180,13 +185,13 @@ export class Segments {
   }
 }
 
-const isNote = ({ isComplete, records }: Batch): boolean => !isComplete && records.length === 0
+const isCommitMarker = ({ isComplete, records }: Batch): boolean => !isComplete && records.length === 0
 const newId = (): string => randomBytes(8).toString('hex')
 const nameOf = (number: number): string => `${String(number).padStart(10, '0')}.log`
 const segment = (number: number, file: DiskFile): Segment => ({ number, file, size: file.size })
 
 function headerOf({ id, mark }: Identity): Uint8Array {
-  const header = Buffer.alloc(HEADER)
+  const header = Buffer.alloc(HEADER_BYTES)
   header.write(MAGIC, 0, 'latin1')
   header.write(id, 8, 'hex')
   header.writeUInt32LE(mark, 16)
@@ -195,8 +200,8 @@ function headerOf({ id, mark }: Identity): Uint8Array {
 }
 function identityOf(file: DiskFile): Identity | undefined {
   const reader = new Reader(file)
-  for (const at of [0, HEADER]) {
-    const header = reader.read(at, HEADER)
+  for (const at of [0, HEADER_BYTES]) {
+    const header = reader.read(at, HEADER_BYTES)
     if (header?.toString('latin1', 0, 8) !== MAGIC || header.readUInt32LE(20) !== crc32(header.subarray(0, 20)))
       continue
     return { id: header.toString('hex', 8, 16), mark: header.readUInt32LE(16) }

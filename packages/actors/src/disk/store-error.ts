@@ -1,11 +1,10 @@
-// What goes wrong with a store: the world's doing, and for its host to deal with.
+// The errors of a store. They come from the environment, and the host must handle them.
 
 /**
  * The codes of a StoreError. `in-use`: another process, thread or store has the folder open. `full`: the disk is full,
- * and what was not stored is not there; replicas that were storing something begin again when there is room. `failed`:
- * the disk has not stored what it should have, and nobody knows what it has, so nothing on this store goes on. `lost`:
- * a replica's promises cannot be read any more, so it must not vote again under its name. `closed`: the store, or the
- * life of this replica, has ended.
+ * and unsynced writes are dropped; their replicas restart when there is room. `failed`: a write has failed and the
+ * disk's content is unknown, so the store accepts nothing more. `lost`: a replica's promises are unreadable, so it must
+ * not vote again under its name. `closed`: the store, or this replica's incarnation, has ended.
  */
 export type StoreErrorCode = 'in-use' | 'full' | 'failed' | 'lost' | 'closed'
 

@@ -1,18 +1,23 @@
-// An image of a store's files, taken while its owner may be writing: what a crash would have left at one moment. It has
-// everything that was synced before.
+// A crash-consistent image of a store's files, taken while its owner may be writing. It contains all data synced
+// before.
 //
-// Invariants: only the last file changes, and only behind what is synced. Other files are only ever removed, so they are
-// opened first. The lock file is never opened: closing it would end its owner's lock (lock.ts).
+// Invariants:
+// - Only the last segment changes, and only after its synced part.
+// - Other segments can only be deleted, so all files are opened first.
+// - The lock file is never opened, because closing it would release the owner's lock (lock.ts).
 import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 
 const SEGMENT_NAME = /^\d{10}\.log$/
-/** With `place`, a restored store knows that it is a copy (copy-mark.ts). */
+/** The other files of an image. `place` lets a restored store detect that it is a copy (copy-mark.ts). */
 const SMALL_FILES = ['identity', 'place']
-/** Folders within a `dataDir` that are searched for stores. Deeper ones are a program's own, such as earlier backups. */
+/**
+ * The folder depth to which a `dataDir` is searched for stores. Deeper ones belong to the program, such as earlier
+ * backups.
+ */
 const MAX_DEPTH = 2
 
-/** What a folder has, as paths within it. */
+/** The contents of a folder, as relative paths. */
 export interface FolderContents {
   readonly stores: string[]
   /** Files, and folders without a store. */
@@ -35,7 +40,7 @@ export async function findStores(root: string, folder = '', depth = 1): Promise<
 }
 const isStore = (names: readonly string[]): boolean => names.includes('lock') && names.includes('identity')
 
-/** Nothing for what is not a folder. */
+/** Lists a folder. Returns an empty list if the path is missing or is a file. */
 async function namesIn(folder: string): Promise<string[]> {
   try {
     return await readdir(folder)
@@ -47,7 +52,7 @@ async function namesIn(folder: string): Promise<string[]> {
 const hasCode = (error: unknown, code: string): boolean => (error as { code?: string }).code === code
 
 export class StoreImage {
-  /** Files that change are in memory. */
+  /** The files of the image: open handles for immutable files, and an in-memory copy of the last segment. */
   readonly #files = new Map<string, FileHandle | Uint8Array>()
   readonly #handles: FileHandle[] = []
 
@@ -60,7 +65,7 @@ export class StoreImage {
         return image
       } catch (error) {
         await image.close()
-        // the store has moved what it needs of a file to a newer one, which was not listed
+        // Retry if compaction has deleted a listed file: its live values are in a newer file, which was not listed.
         const now = await readdir(directory)
         if (!hasCode(error, 'ENOENT') || names.every(name => now.includes(name))) throw error
       }
@@ -68,22 +73,22 @@ export class StoreImage {
   }
   async #take(directory: string, names: readonly string[]): Promise<void> {
     const segments = names.filter(name => SEGMENT_NAME.test(name)).toSorted()
-    for (const name of [...segments, ...SMALL_FILES.filter(one => names.includes(one))]) {
+    for (const name of [...segments, ...SMALL_FILES.filter(file => names.includes(file))]) {
       const handle = await open(join(directory, name), 'r')
       this.#handles.push(handle)
       this.#files.set(name, handle)
     }
     for (const name of segments.toReversed()) {
-      const bytes = await settledPart(this.#files.get(name) as FileHandle)
+      const bytes = await readStablePrefix(this.#files.get(name) as FileHandle)
       if (bytes.length > 0) return void this.#files.set(name, bytes)
-      this.#files.delete(name) // it has only just begun
+      this.#files.delete(name) // This segment was just created and is empty, so the previous one is the last.
     }
   }
 
   get names(): string[] {
     return [...this.#files.keys()]
   }
-  /** Empty at the end of the file. */
+  /** Reads part of a file. Returns an empty array at the end of the file. */
   async read(name: string, at: number, length: number): Promise<Uint8Array> {
     const file = this.#files.get(name)!
     return file instanceof Uint8Array ? file.slice(at, at + length) : await readFrom(file, at, length)
@@ -94,10 +99,10 @@ export class StoreImage {
 }
 
 /**
- * One reading may see zeros where a batch is being written, and a later batch behind them, which would look like damage.
- * What two readings have in common from the start has no such gap.
+ * Reads a file twice, and returns the common prefix. A single read could see zeros where a batch is being written,
+ * followed by a later batch, which would look like damage.
  */
-async function settledPart(file: FileHandle): Promise<Uint8Array> {
+async function readStablePrefix(file: FileHandle): Promise<Uint8Array> {
   const { size } = await file.stat()
   const first = await readFrom(file, 0, size)
   const second = await readFrom(file, 0, size)

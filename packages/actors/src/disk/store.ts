@@ -1,16 +1,16 @@
-// What a node has on disk of many logs, such as those of its replicas: one log of records for all of them, so that they
-// share each sync. Records gather while a sync is under way, and go out together once it is over.
+// Stores many logs, such as those of a node's replicas, in one sequence of records, so that they share each sync (group
+// commit). Records queue up while a sync runs, and are then written as one batch.
 //
-//   write ─▶ queue ─▶ batch, written and synced ─▶ whoever waits is told
-//
-// Invariants: one batch is on its way at a time. Who waits is told only once all that was written before is on disk,
-// and in order. A write that failed is never tried again: what the disk has of it is not known. Only where it was full
-// the batch is cut off, as if it never had been.
+// Invariants:
+// - Only one batch is being written at a time.
+// - Waiters are called back in order, and only when all earlier writes are on disk.
+// - A failed write is never retried, because its effect on the disk is unknown.
+// - If the disk was full, the batch is rolled back. Any other failure ends the store.
 import { unpack } from './batch.ts'
-import type { Place, ReplicaEntry } from './catalog.ts'
+import type { ValueLocation, ReplicaEntry } from './catalog.ts'
 import { Cleaner } from './cleaner.ts'
 import type { Disk } from './disk.ts'
-import { type Item, itemOf, Journal } from './journal.ts'
+import { type JournalItem, itemOf, Journal } from './journal.ts'
 import { Reserve } from './reserve.ts'
 import { Segments } from './segments.ts'
 import { StoreError } from './store-error.ts'
@@ -23,18 +23,18 @@ export interface StoreOptions {
   /** How many bytes are kept free for cleaning up when the disk is full. @default the value of `segment` */
   readonly reserve?: number
 }
-type Waiting = (error?: StoreError) => void
-/** Whoever writes a log, from its start to its end. */
+type SyncCallback = (error?: StoreError) => void
+/** One incarnation of the writer of a log. */
 export interface Life {
   readonly replica: string
-  /** The store cannot go on with it. */
+  /** Notifies the writer that the store has failed. */
   fail(error: StoreError): void
 }
 
-const SEGMENT = 1 << 24
-const NO_ROOM = new Set(['ENOSPC', 'EDQUOT'])
+const DEFAULT_SEGMENT_BYTES = 1 << 24
+const DISK_FULL_CODES = new Set(['ENOSPC', 'EDQUOT'])
 
-/** What a node has on disk of many logs, such as those of its replicas. Each has a name. */
+/** The on-disk storage of many named logs, such as those of a node's replicas. */
 export class Store {
   readonly #disk: Disk
   readonly #segments: Segments
@@ -42,21 +42,21 @@ export class Store {
   readonly #cleaner: Cleaner
   readonly #reserve: Reserve
   readonly #closed: () => void
-  #isCut = false
-  readonly #lives = new Map<string, Life>()
-  #queue: Item[] = []
-  /** Who is to be told when the batch that is on its way is on disk, and who when the next one is. */
-  #told: Waiting[] = []
-  #waiting: Waiting[] = []
+  #isRolledBack = false
+  readonly #writers = new Map<string, Life>()
+  #queue: JournalItem[] = []
+  /** The callbacks that wait for the batch being written. `#waiting` has those that wait for the next batch. */
+  #inFlight: SyncCallback[] = []
+  #waiting: SyncCallback[] = []
   #isBusy = false
-  #isResting = false
-  /** Nothing goes on. */
+  #isMarkerScheduled = false
+  /** Set once the store has failed or closed. All operations then fail with it. */
   #error: StoreError | undefined = undefined
-  /** Nothing more is stored until there is room. */
+  /** Set while the disk is full. Writes fail with it until there is room. */
   #full: StoreError | undefined = undefined
 
-  /** Opens what is there, or begins a new store. Nobody else may have the disk open: `openStore` sees to that. */
-  constructor(disk: Disk, { segment = SEGMENT, reserve = segment }: StoreOptions = {}, closed: () => void = () => {}) {
+  /** Opens the store on the disk, or creates one. The caller must have exclusive access, which `openStore` ensures. */
+  constructor(disk: Disk, { segment = DEFAULT_SEGMENT_BYTES, reserve = segment }: StoreOptions = {}, closed: () => void = () => {}) {
     this.#disk = disk
     this.#closed = closed
     this.#segments = new Segments(disk)
@@ -67,27 +67,26 @@ export class Store {
     if (disk.isCopy === true) this.doubt()
   }
   /**
-   * What each replica has here may be older than what it has said: that is noted, and stays so until the replica knows
-   * better.
+   * Durably marks every log as restored from a copy, so that it may lack acknowledged writes. The mark stays until
+   * `trust`, or a write with `isSure`, removes it.
    */
   doubt(): void {
-    for (const replica of this.replicas) this.#queue.push({ replica: copyOf(replica), kind: 'state' })
+    for (const replica of this.replicas) this.#queue.push({ replica: restoredMarkerOf(replica), kind: 'state' })
     this.#waiting.push(error => error === undefined && this.#disk.adopt?.())
-    this.#next()
+    this.#writeNextBatch()
   }
   /**
-   * Of this disk: another one has another, and so has this one if it does not know any more whom it had something of. A
-   * part of members' names.
+   * The unique id of this store, which is part of members' names. It changes if the store may have lost a whole log.
    */
   get id(): string {
     return this.#segments.id
   }
-  /** Those that have something here. */
+  /** The names of the logs in this store. */
   get replicas(): string[] {
-    return this.#segments.catalog.replicas.filter(name => !name.startsWith(COPY))
+    return this.#segments.catalog.replicas.filter(name => !name.startsWith(RESTORED_PREFIX))
   }
 
-  /** Where the disk has not given back what was written, as far as it has been read; each place once. */
+  /** Returns the locations of the damaged data that was found since the last call. */
   takeDamage(): string[] {
     const all = [...this.#segments.damage]
     this.#segments.damage.clear()
@@ -95,27 +94,27 @@ export class Store {
   }
 
   // ── replicas ──────────────────────────────────────────────────────────────────────────────────────────────────
-  /** Nothing is on its way any more, and there is room. */
+  /** Resolves when all writes are on disk and there is room for more. Rejects if the disk is full or has failed. */
   async ready(): Promise<void> {
-    // first, as nothing can be synced on a disk that was full until it has been looked at again
+    // Check for room first: after the disk was full, `sync` fails until `hasRoom` has succeeded.
     if (!(await new Promise(resolve => this.hasRoom(resolve)))) throw (this.#error ?? this.#full)!
     await this.sync()
   }
-  /** Throws `in-use` while a log has a life. */
+  /** Throws `in-use` if the log has a registered writer. */
   checkFree(replica: string): void {
-    if (this.#lives.has(replica))
+    if (this.#writers.has(replica))
       throw new StoreError('in-use', `replica '${replica}' lives already: end that life before another one begins`)
   }
-  /** It hears when the store fails. */
-  begun(life: Life): void {
-    this.#lives.set(life.replica, life)
+  /** Registers the writer of a log, which is notified if the store fails. */
+  begun(writer: Life): void {
+    this.#writers.set(writer.replica, writer)
   }
-  ended(life: Life): void {
-    if (this.#lives.get(life.replica) === life) this.#lives.delete(life.replica)
+  ended(writer: Life): void {
+    if (this.#writers.get(writer.replica) === writer) this.#writers.delete(writer.replica)
   }
   /**
-   * What can be read of a log; undefined: it has nothing here. Nothing of it may be on its way.
-   * @throws {StoreError} `lost`: there may have been more than is known
+   * Returns the readable part of a log, or undefined if the store has no such log. The log must have no pending writes.
+   * @throws {StoreError} `lost`: the log may have had records that cannot be read
    */
   read(replica: string): LogRemains | undefined {
     this.#check()
@@ -126,12 +125,12 @@ export class Store {
         `what replica '${replica}' has promised cannot be read any more: forget it, and let a replica of another name take its place`,
       )
     if (entry === undefined) return undefined
-    const isCopy = this.#disk.isCopy === true || this.#segments.catalog.find(copyOf(replica)) !== undefined
+    const isCopy = this.#disk.isCopy === true || this.#segments.catalog.find(restoredMarkerOf(replica)) !== undefined
     return { ...remainsOf(entry, this.#segments), isCopy }
   }
   /**
-   * What is known of a log without reading the disk: its promise, its last entry, and how many bytes it has at most.
-   * Undefined: it has nothing here, or is lost.
+   * Returns a log's promise, its last entry number and an upper bound of its size in bytes, without reading the disk.
+   * Returns undefined if the log does not exist or is lost.
    */
   outline(replica: string): { readonly promised: unknown; readonly last: number; readonly bytes: number } | undefined {
     const entry = this.#segments.catalog.find(replica)
@@ -139,85 +138,88 @@ export class Store {
     const bytes = entry.extents.reduce((sum, { length }) => sum + length, entry.snapshotAt?.length ?? 0)
     return { promised: entry.promised, last: Math.max(entry.end, entry.snapshot), bytes }
   }
-  /** Its entries begin there: what was read was in the way of those in front. */
+  /** Sets the number of a log's first entry, after its reader had to discard the earlier entries. */
   beginsAt(replica: string, first: number): void {
     const entry = this.#segments.catalog.find(replica)
     if (entry !== undefined) entry.first = first
   }
-  /** A log's snapshot, whatever else may be lost of it; undefined: there is none that can be read. */
+  /** Returns a log's snapshot, even if other parts of the log are lost, or undefined if it has no readable snapshot. */
   snapshot(replica: string): { readonly slot: number } | undefined {
     this.#check()
     const entry = this.#segments.catalog.find(replica)
     return entry && remainsOf(entry, this.#segments).snapshot
   }
-  /** To be on disk in this order, each as a whole. What comes meanwhile shares a sync. */
+  /** Queues effects, to be stored in order and each atomically. Writes that arrive during a sync share the next one. */
   write(replica: string, effects: readonly LogEffect[]): void {
     this.writeAll(new Map([[replica, effects]]))
   }
-  /** The same of several, all of which is there after a crash, or nothing. */
+  /** Like `write` for several logs, atomically: after a crash, all of the effects are stored or none. */
   writeAll(all: ReadonlyMap<string, readonly LogEffect[]>): void {
     this.#check()
     if (this.#full !== undefined) throw this.#full
     for (const [replica, effects] of all) {
       for (const effect of effects) {
         this.#queue.push(itemOf(replica, effect))
-        if (effect.do === 'persist' && effect.record.isSure === true) this.#forget(copyOf(replica))
+        if (effect.do === 'persist' && effect.record.isSure === true) this.#forget(restoredMarkerOf(replica))
       }
     }
-    this.#next()
+    this.#writeNextBatch()
   }
-  /** Nothing of this replica is needed any more. Throws `in-use` while it lives. */
+  /** Deletes a replica's log. Throws `in-use` if the log has a registered writer. */
   forget(replica: string): void {
     this.#check()
-    if (this.#lives.has(replica))
+    if (this.#writers.has(replica))
       throw new StoreError('in-use', `replica '${replica}' lives: end its life before it is forgotten`)
     this.#forget(replica)
     this.trust(replica)
   }
-  /** What is here of it is as good as it ever was. */
+  /** Removes the mark that `doubt` has set: the log is known to be up to date. */
   trust(replica: string): void {
-    this.#forget(copyOf(replica))
-    this.#next()
+    this.#forget(restoredMarkerOf(replica))
+    this.#writeNextBatch()
   }
   #forget(name: string): void {
     if (this.#segments.catalog.find(name) !== undefined) this.#queue.push({ replica: name, kind: 'forget' })
   }
 
   // ── waiting ───────────────────────────────────────────────────────────────────────────────────────────────────
-  /** Calls back when all that has been written by now is on disk: at once, if it is. */
-  whenSynced(done: Waiting): void {
+  /** Calls back when all writes so far are on disk, or at once if they already are. */
+  whenSynced(done: SyncCallback): void {
     if (this.#error !== undefined) done(this.#error)
     else if (this.#queue.length > 0) this.#waiting.push(done)
-    else if (this.#isBusy) this.#told.push(done)
+    else if (this.#isBusy) this.#inFlight.push(done)
     else done()
   }
-  /** The same. While the disk is full it fails, as something may have been dropped before it was asked for. */
+  /**
+   * Resolves when all writes so far are on disk. Rejects while the disk is full, as earlier writes may have been
+   * dropped.
+   */
   sync(): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#full !== undefined) reject(this.#full)
       else this.whenSynced(error => (error === undefined ? resolve() : reject(error)))
     })
   }
-  /** Whether something can be stored, also if there was no room for it before. */
+  /** Calls back with whether the disk has room for writes. After the disk was full, this check resumes the store. */
   hasRoom(done: (hasRoom: boolean) => void): void {
-    if (this.#isCut) {
-      this.#isCut = false
+    if (this.#isRolledBack) {
+      this.#isRolledBack = false
       this.#run(written => this.#journal.begin(written))
     }
     this.whenSynced(error => {
       if (error !== undefined) return done(false)
-      this.#reserve.fill(isThere => {
-        if (isThere) this.#full = undefined
-        else this.#full ??= noRoom()
-        done(isThere)
+      this.#reserve.fill(isReserved => {
+        if (isReserved) this.#full = undefined
+        else this.#full ??= diskFullError()
+        done(isReserved)
       })
     })
   }
-  /** What has been written goes to disk first. */
+  /** Closes the store after all pending writes are on disk. */
   async close(): Promise<void> {
     try {
-      while (this.#error === undefined && !this.#isCut && (this.#isBusy || !this.#journal.isNoted)) {
-        this.#note()
+      while (this.#error === undefined && !this.#isRolledBack && (this.#isBusy || !this.#journal.hasCommitMarker)) {
+        this.#writeCommitMarker()
         await new Promise<void>(resolve => this.whenSynced(() => resolve()))
       }
     } finally {
@@ -233,30 +235,29 @@ export class Store {
   }
 
   // ── batches ───────────────────────────────────────────────────────────────────────────────────────────────────
-  #next(): void {
-    if (this.#isBusy || this.#isCut || this.#error !== undefined) return
+  #writeNextBatch(): void {
+    if (this.#isBusy || this.#isRolledBack || this.#error !== undefined) return
     const items = [...this.#cleaner.take(), ...this.#queue]
-    if (items.length === 0) return this.#rest()
+    if (items.length === 0) return this.#scheduleCommitMarker()
     this.#queue = []
-    this.#told = this.#waiting
+    this.#inFlight = this.#waiting
     this.#waiting = []
-    this.#run(done => (this.#disk.isOurs === false ? done(taken()) : this.#journal.append(items, done)))
+    this.#run(done => (this.#disk.isOurs === false ? done(takenOverError()) : this.#journal.append(items, done)))
   }
-  #rest(): void {
-    if (this.#journal.isNoted || this.#isResting) return
-    this.#isResting = true
+  #scheduleCommitMarker(): void {
+    if (this.#journal.hasCommitMarker || this.#isMarkerScheduled) return
+    this.#isMarkerScheduled = true
     this.#disk.whenQuiet(() => {
-      this.#isResting = false
-      this.#note()
+      this.#isMarkerScheduled = false
+      this.#writeCommitMarker()
     })
   }
-  #note(): void {
-    const isQuiet = !this.#isBusy && !this.#isCut && this.#queue.length === 0 && this.#error === undefined
-    if (isQuiet && !this.#journal.isNoted) this.#run(done => this.#journal.note(done))
+  #writeCommitMarker(): void {
+    const isQuiet = !this.#isBusy && !this.#isRolledBack && this.#queue.length === 0 && this.#error === undefined
+    if (isQuiet && !this.#journal.hasCommitMarker) this.#run(done => this.#journal.writeCommitMarker(done))
   }
   /**
-   * Whoever has just written something cannot have asked yet what came of it: so a failure is never known before this
-   * ends.
+   * Runs a journal write. A synchronous failure is reported later, so that the writer can first register its callback.
    */
   #run(write: (done: (error?: Error) => void) => void): void {
     this.#isBusy = true
@@ -277,62 +278,65 @@ export class Store {
   }
   #written(error: Error | undefined): void {
     if (error !== undefined) return this.#failed(error)
-    // what was stored after somebody else had begun to read may be written over
-    if (this.#disk.isOurs === false) return this.#failed(taken())
+    // If another owner has opened the directory meanwhile, it may overwrite this batch, so do not acknowledge it.
+    if (this.#disk.isOurs === false) return this.#failed(takenOverError())
     this.#isBusy = false
-    const told = this.#told
-    this.#told = []
-    for (const done of told) done()
-    this.#next()
+    const callbacks = this.#inFlight
+    this.#inFlight = []
+    for (const done of callbacks) done()
+    this.#writeNextBatch()
   }
 
   // ── failures ──────────────────────────────────────────────────────────────────────────────────────────────────
   #failed(cause: Error & { code?: string }): void {
-    const hasNoRoom = NO_ROOM.has(cause.code ?? '')
-    const error = cause instanceof StoreError ? cause : hasNoRoom ? noRoom(cause) : notStored(cause)
-    const waiting = [...this.#told, ...this.#waiting]
-    this.#told = []
+    const hasNoRoom = DISK_FULL_CODES.has(cause.code ?? '')
+    const error = cause instanceof StoreError ? cause : hasNoRoom ? diskFullError(cause) : writeFailedError(cause)
+    const waiting = [...this.#inFlight, ...this.#waiting]
+    this.#inFlight = []
     this.#waiting = []
     this.#queue = []
-    if (hasNoRoom) this.#cutOff(error)
+    if (hasNoRoom) this.#rollBack(error)
     else this.#error = error
     for (const done of waiting) done(error)
-    if (!hasNoRoom) for (const life of this.#lives.values()) life.fail(error)
+    if (!hasNoRoom) for (const writer of this.#writers.values()) writer.fail(error)
   }
-  /** Goes back to what is on disk. With the reserve there may be room to clean, once somebody asks. */
-  #cutOff(error: StoreError): void {
+  /**
+   * Rolls back to the state on disk after the disk was full, and frees the reserve so that `hasRoom` can resume
+   * compaction.
+   */
+  #rollBack(error: StoreError): void {
     this.#full = error
     this.#reserve.release()
     this.#cleaner.stop()
     this.#segments.replay()
-    this.#isCut = true
+    this.#isRolledBack = true
     this.#isBusy = false
   }
 }
 
-/** Stands beside a replica whose records may be a copy. */
-const COPY = 'copy of '
-const copyOf = (replica: string): string => `${COPY}${replica}`
+/** The name prefix of the empty log that marks a replica's log as restored from a copy. */
+const RESTORED_PREFIX = 'copy of '
+const restoredMarkerOf = (replica: string): string => `${RESTORED_PREFIX}${replica}`
 
-const noRoom = (cause?: Error): StoreError =>
+const diskFullError = (cause?: Error): StoreError =>
   new StoreError('full', 'the disk is full: what was not stored yet is dropped. Make room, and begin again', cause)
-const taken = (): StoreError =>
+const takenOverError = (): StoreError =>
   new StoreError(
     'in-use',
     'another process has opened this store since: give each node a directory of its own. What was not acknowledged may be lost',
   )
-const notStored = (cause: Error): StoreError =>
+const writeFailedError = (cause: Error): StoreError =>
   new StoreError(
     'failed',
     `the disk has not stored what it should have: ${cause.message}. If you trust it, open the store again`,
     cause,
   )
 
-/** A log’s part, with all values that can still be read. From then on the catalog knows of no snapshot that cannot. */
+/** Reads all values of a log that are still readable. An unreadable snapshot is removed from the catalog. */
 function remainsOf(entry: ReplicaEntry, segments: Segments): Omit<LogRemains, 'isCopy'> {
   const { promised, first, end, decided, extents, snapshotAt } = entry
   const votes = Array.from<unknown>({ length: end + 1 - first })
-  let last: Place | undefined
+  let last: ValueLocation | undefined
   let value: readonly unknown[] | undefined
   for (const extent of extents) {
     if (extent.at !== last?.at || extent.segment !== last.segment)
@@ -348,7 +352,7 @@ function remainsOf(entry: ReplicaEntry, segments: Segments): Omit<LogRemains, 'i
   }
   return { promised, snapshot, first, votes, decided }
 }
-function valueOf(segments: Segments, place: Place): unknown {
+function valueOf(segments: Segments, place: ValueLocation): unknown {
   const bytes = segments.read(place)
   if (bytes === undefined) segments.noteDamage(place)
   return bytes === undefined ? undefined : unpack(bytes)

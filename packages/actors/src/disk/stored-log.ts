@@ -1,39 +1,39 @@
-// What a store keeps of each log, as plain data: entries that are numbered from 1 on, a snapshot that takes the place
-// of the first ones, and a promise beside them.
+// The data model of a stored log: entries numbered from 1, a snapshot that replaces the first entries, and a promise.
 //
-// Invariants: an effect is stored as a whole or not at all, and in the order in which effects came. What entries,
-// snapshots and promises are is for whoever stores them to know: the store gives back what it was given.
+// Invariants:
+// - Effects are stored atomically, and in the order in which they were written.
+// - Entries, snapshots and promises are opaque: the store returns what it was given.
 
-/** What is to be stored of a log. */
+/** A change to a log that is to be stored. */
 export type LogEffect =
   | {
       readonly do: 'persist'
       readonly record: {
-        /** In place of the last one. */
+        /** Replaces the stored promise. */
         readonly promised?: unknown
-        /** The number of the first of these entries; they take the place of any that had their numbers. */
+        /** The number of the first entry in `votes`. These entries replace any with the same numbers. */
         readonly from?: number
         readonly votes?: readonly unknown[]
-        /** In place of these: so many, as `packStored` gives an array of them. */
+        /** An alternative to `votes`: an array of `count` entries, already encoded with `packStored`. */
         readonly packed?: { readonly count: number; readonly value: { readonly bytes: Uint8Array } }
-        /** Up to there entries never change. */
+        /** Entries up to this number never change. */
         readonly decided: number
-        /** What is here is as good as it ever was, even if the disk was a copy. */
+        /** Confirms that the log is up to date, even if the disk was restored from a copy. */
         readonly isSure?: boolean
       }
     }
-  /** In place of the last one, and of all entries below `first`. */
+  /** Replaces the previous snapshot, and all entries below `first`. */
   | { readonly do: 'snapshot'; readonly snapshot: { readonly slot: number }; readonly first: number }
 
-/** What can still be read of a log. */
+/** The readable part of a log. */
 export interface LogRemains {
   readonly promised: unknown
   readonly snapshot: { readonly slot: number } | undefined
   /** The number of the first entry. */
   readonly first: number
-  /** Undefined: the disk has lost it. */
+  /** The entries from `first` on. An entry that the disk has lost is undefined. */
   readonly votes: readonly unknown[]
   readonly decided: number
-  /** It may be older than what was said of it: the disk was restored from a backup, or copied. */
+  /** True if the disk was restored from a backup or copied, so the log may lack acknowledged writes. */
   readonly isCopy: boolean
 }

@@ -1,32 +1,35 @@
-// Asks a group about its actors without starting one. A gateway uses this to bound the actors that callers create.
+// Queries a group about its actors without starting one. An HTTP gateway uses this to limit the actors that callers
+// create.
 //
-// Invariant: the question goes to this thread's proxy of the group, which is always of this release.
+// Invariant: the query goes to this thread's proxy of the group, which always runs this release.
 import { ROUTE, type RoutedRef } from '../core/actors/keyed-ref.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { groupOf } from '../core/groups/groups.ts'
 
-/** What `route` of a group's proxy gets in place of a method. Its argument is a `CensusQuestion`. */
+/**
+ * The pseudo-method that `route` of a group's proxy receives for a census query. Its argument is a `CensusQuestion`.
+ */
 export const CENSUS = '~census'
 /**
- * `'count'`: how many actors run in the group. `'has'`: whether the key has an actor. That answer comes after the
- * group has passed on all that this thread has sent to the key before.
+ * `'count'` asks how many actors run in the group. `'has'` asks whether the key has an actor. The group answers `'has'`
+ * only after it has forwarded all earlier messages of this thread to that key.
  */
 export type CensusQuestion = 'count' | 'has'
 
-const answering = new Set<string>()
-/** At module level: the group proxies of this name answer `CENSUS`. */
+const censusProxyNames = new Set<string>()
+/** Declares that the group proxies with this behavior name answer `CENSUS`. Call it at module level. */
 export function answersCensus(name: string): void {
-  answering.add(name)
+  censusProxyNames.add(name)
 }
-export const hasCensus = (ref: RoutedRef): boolean => answering.has(ref.group.protocol.name)
+export const hasCensus = (ref: RoutedRef): boolean => censusProxyNames.has(ref.group.protocol.name)
 
 export async function countActors(ref: RoutedRef, timeoutMs: number): Promise<number> {
   return (await ask(ref, 'count', timeoutMs)) as number
 }
-/** A node of an earlier release answers with something else than a boolean, which counts as no. */
+/** True if the ref's key has an actor. A node of release 8 does not reply with a boolean, which counts as false. */
 export async function hasActor(ref: RoutedRef, timeoutMs: number): Promise<boolean> {
   return (await ask(ref, 'has', timeoutMs)) === true
 }
 function ask({ group, key }: RoutedRef, question: CensusQuestion, deadline: number): Promise<unknown> {
-  return new ActorRef(groupOf(group).gateway, undefined, { deadline }).askUnknown(ROUTE, [key, CENSUS, question])
+  return new ActorRef(groupOf(group).proxy, undefined, { deadline }).askUnknown(ROUTE, [key, CENSUS, question])
 }

@@ -1,10 +1,12 @@
-// Copies the `dataDir` of each node that is up, for a backup: every store in it, whichever package writes it and whether
-// it is open or not, the list of known nodes, and the record of a recovery.
+// Copies the `dataDir` of each running node for a backup. The copy has every store, open or not and of any package, the
+// list of known nodes, and the recovery record.
 //
-//   copyDataDirs ─▶ a reader on each node ─▶ images of its stores (disk/store-image.ts), in chunks ─▶ folder/NODE/…
+// `copyDataDirs` spawns a reader actor on each node, and fetches images of its stores (disk/store-image.ts) in chunks.
 //
-// Invariants: whatever is in a `dataDir` is copied, left to the caller, or named as omitted. A reader gives out nothing
-// but what it has listed. Everything is synced before the copy resolves.
+// Invariants:
+// - Everything in a `dataDir` is copied, left to the caller, or reported as omitted.
+// - A reader serves only the stores that it has listed.
+// - All files are synced before the copy resolves.
 import { behavior, type Context } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { BehaviorUnavailable, InvalidCall } from '../core/errors.ts'
@@ -14,21 +16,21 @@ import { makeDirectory } from '../disk/node-disk.ts'
 import { findStores, StoreImage } from '../disk/store-image.ts'
 import { RECOVERY_FILE } from '../disk/recovery-record.ts'
 import type { Sends } from './host.ts'
-import { spawnRoot, surroundings } from './recorded.ts'
+import { spawnRoot, environmentOf } from './recorded.ts'
 import { goneNodes, type Site, sites } from './routing.ts'
 
-/** What `copyDataDirs` has done. */
+/** The result of `copyDataDirs`. */
 export interface DataCopy {
   /** The nodes that have a folder in the copy. */
   readonly nodes: readonly string[]
   /** The stores that were copied, as `NODE/PATH`. */
   readonly stores: readonly string[]
-  /** What was not copied: `NODE/PATH`, or `NODE` for all of a node, each with the reason. */
+  /** The paths that were not copied, each with the reason: `NODE/PATH`, or `NODE` for a whole node. */
   readonly omitted: readonly { readonly path: string; readonly why: string }[]
 }
 interface Listing {
   readonly stores: readonly string[]
-  /** Files that are replaced as a whole, with their bytes. */
+  /** The names and contents of the small files that are always replaced atomically. */
   readonly files: readonly (readonly [name: string, bytes: Uint8Array])[]
   readonly others: readonly string[]
 }
@@ -48,30 +50,30 @@ const dataReader = behavior(import.meta, {
   stopping: ctx => ctx.state.image?.close(),
   handlers: {
     async list(ctx): Promise<Listing | undefined> {
-      const { dataDir, node } = surroundings(ctx)
+      const { dataDir, node } = environmentOf(ctx)
       if (dataDir === undefined) return undefined
       const { stores, others } = await findStores(dataDir)
       ctx.state.stores = stores
-      const known = [`known-nodes-${node}.json`, RECOVERY_FILE]
+      const wholeFiles = [`known-nodes-${node}.json`, RECOVERY_FILE]
       const read = async (name: string) => [name, await readWhole(dataDir, name)] as const
-      const files = await Promise.all(known.filter(name => others.includes(name)).map(read))
-      // a copy of membership votes would be older than what the node has promised
-      const own = [...known, `votes-${node}.`]
-      return { stores, files, others: others.filter(path => !own.some(name => path.startsWith(name))) }
+      const files = await Promise.all(wholeFiles.filter(name => others.includes(name)).map(read))
+      // Membership votes are left out: a restored copy would be older than the node's latest promise.
+      const handled = [...wholeFiles, `votes-${node}.`]
+      return { stores, files, others: others.filter(path => !handled.some(name => path.startsWith(name))) }
     },
-    /** Gives the names of the store's files. */
+    /** Takes an image of the store, and returns the names of its files. */
     async open(ctx, store: string): Promise<string[]> {
       const { state } = ctx
       if (!state.stores.includes(store)) throw new InvalidCall(`there is no store '${store}' in this node's dataDir`)
       await state.image?.close()
-      state.image = await StoreImage.of(`${surroundings(ctx).dataDir}/${store}`)
+      state.image = await StoreImage.of(`${environmentOf(ctx).dataDir}/${store}`)
       return state.image.names
     },
     read(ctx, name: string, at: number): Promise<Uint8Array> {
       ctx.state.isUsed = true
       return ctx.state.image!.read(name, at, CHUNK_BYTES)
     },
-    /** The node that copies may be lost. */
+    /** Stops the reader after an interval without reads, because the node that runs the backup may have been lost. */
     check(ctx: Context<State>): void {
       if (!ctx.state.isUsed) ctx.stop()
       ctx.state.isUsed = false
@@ -113,7 +115,7 @@ async function copyNode(by: Sends, site: Site, folder: string, except: readonly 
   try {
     return await copyFrom(reader.with({ deadline: DEADLINE_MS }), name, `${folder}/${name}`, except)
   } finally {
-    await reader.stop().catch(() => {}) // its node may be lost, and the copy has said so
+    await reader.stop().catch(() => {}) // If the reader's node is lost, `copyFrom` has already failed with that error.
   }
 }
 async function copyFrom(

@@ -1,13 +1,13 @@
-// How a host reports a tell that it gives up.
+// Lets a host report a tell that it has given up delivering.
 //
-// Invariant: the report is counted together with alike ones, as all dead letters are.
+// Invariant: like all dead letters, reports with the same actor, method and reason are counted together.
 import type { DeadReason, GivenUp } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
 
 /**
- * Reports a tell to the actor `to` that will not be delivered. `givenUp` says why, and whether it may be applied. `key` is
- * by default that in `GROUP/KEY`.
+ * Reports a tell to the actor `to` as a dead letter. `givenUp` gives the cause, and whether the tell may have been
+ * applied. `key` defaults to the key in an id of the form `GROUP/KEY`.
  */
 export function deadLetter(
   by: Sends,

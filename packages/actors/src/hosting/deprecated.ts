@@ -1,7 +1,7 @@
-// Names that the package's main entry had before: those for authors of hosts, which have an entry of their own, and a
-// type that has another name. They go on working there.
+// Deprecated exports of the package's main entry. All but one are for authors of hosts, and belong to
+// `@troupe/actors/hosting`. The remaining one is the old name of a type.
 //
-// Invariant: nothing is added here.
+// Invariant: no name is added here.
 export {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   announce,
@@ -17,8 +17,8 @@ export {
   sealedFrom,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   spawnRoot,
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  surroundings,
+  /** @deprecated Import environmentOf from '@troupe/actors/hosting'. */
+  environmentOf as surroundings,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   tellOnce,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
@@ -37,31 +37,31 @@ export {
   keyed,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   openHosted,
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  patience,
+  /** @deprecated Import remainingTime from '@troupe/actors/hosting'. */
+  remainingTime as patience,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   slotOf,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   withKey,
 } from './hosted.ts'
 export {
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  bereft,
+  /** @deprecated Import stopOrphans from '@troupe/actors/hosting'. */
+  stopOrphans as bereft,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   isGone,
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  routes,
+  /** @deprecated Import registerRouter from '@troupe/actors/hosting'. */
+  registerRouter as routes,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   sites,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   unpipe,
 } from './routing.ts'
 export {
-  /** @deprecated Import it from '@troupe/actors/hosting'. */
-  lasting,
+  /** @deprecated Import detached from '@troupe/actors/hosting'. */
+  detached as lasting,
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   lifeOf,
-} from './lasting.ts'
+} from './detached.ts'
 export type {
   /** @deprecated Import it from '@troupe/actors/hosting'. */
   Answered,

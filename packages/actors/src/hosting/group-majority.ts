@@ -1,10 +1,10 @@
-// How a host tells `system.health()` that one of its groups has no majority.
+// Lets a host report to `system.health()` that one of its groups has no majority.
 //
-// Invariant: the report travels like an event, from any thread, but programs do not see it as one.
+// Invariant: the report is sent like a system event, from any thread, but programs cannot listen to it.
 import { receiver, type Sends } from './host.ts'
 
 export const MAJORITY_REPORT = '~majority'
-/** A report that a majority is missing counts for so long. Repeat it sooner. */
+/** A report of a missing majority expires after this time, so a host must repeat it sooner. */
 export const MAJORITY_REPORT_TTL_MS = 30_000
 
 export interface MajorityReport {

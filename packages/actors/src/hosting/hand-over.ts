@@ -1,7 +1,7 @@
-// How a router passes a message on without copying it again.
+// Lets a router forward a message without copying its arguments again.
 //
-// Invariant: the receiver gets what `ctx.forward` would give it. Arguments with refs or other instances of classes are
-// copied all the same, as those belong to the actor that holds them.
+// Invariant: the receiver gets the same values as from `ctx.forward`. Arguments that contain refs or other class
+// instances are still copied, because those objects are bound to the actor that holds them.
 import type { AnyRef } from '../api/ref.ts'
 import type { Context } from '../core/context/context.ts'
 import { forward } from '../core/messaging/forward.ts'

@@ -1,13 +1,13 @@
-// Who calls a function of this entry, as core knows it.
+// Resolves the caller of a hosting function to the core's internal objects.
 import type { Scope } from '../api/scope.ts'
 import { host } from '../core/context/scope.ts'
 import type { Core } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
 
-/** What sends in its own name, or a system's: the context of a turn, or what `open` is given. */
+/** The caller of a hosting function: the context of a turn, or the system that a host's `open` receives. */
 export type Sends = Pick<Scope, 'lookup'>
 
-/** Its thread, and the actor if it is one. Throws when that is over. */
+/** Returns the core of the caller's thread, and its cell if the caller is an actor. Throws if the caller has ended. */
 export function receiver(by: Sends): { readonly core: Core; readonly cell: Cell | undefined } {
   return (by as unknown as { readonly [host]: () => ReturnType<typeof receiver> })[host]()
 }

@@ -1,9 +1,10 @@
-// Hosting is wrapping: a behavior with what hosts it, as a value that `system.spawn` takes, and what packages need to
-// make such values: refs with a route, and behaviors that are made of others.
+// The building blocks of hosts: values that pair a behavior with its host for `system.spawn`, refs that are routed by
+// key, and behaviors that are composed of others.
 //
-// Refs of a group know its name only. On each thread an actor is the way to it, its *gateway* (core/groups/groups.ts),
-// which a package brings: it finds the group's actors, and can name *routers*, to which messages then go straight.
-// Routers spawn the actor of a key as their child, and forward to it.
+// A ref of a group holds only the group's name. On each thread a proxy actor, which the public API calls the *gateway*,
+// finds the group's actors (core/groups/groups.ts). The host's package supplies the proxy's behavior. The proxy can
+// register *routers*, and messages then go straight to them. A router spawns the actor of a key as its child, and
+// forwards messages to it.
 import {
   type BehaviorValue,
   checkParts,
@@ -31,7 +32,7 @@ import type { AnyRef, Ref } from '../api/ref.ts'
 export interface Hosted<Handle> {
   readonly '~handle': Handle
 }
-/** What `system.spawn` gives: a ref for a behavior, a handle for a group. */
+/** The result type of `system.spawn`: a ref for a behavior, a handle for a group. */
 export type HandleOf<T> =
   T extends Hosted<infer Handle>
     ? Handle
@@ -39,26 +40,28 @@ export type HandleOf<T> =
       ? Ref<Behavior<I, S, H>>
       : never
 
-/** What spawning T takes besides. */
+/** The remaining arguments of `spawn` when its first argument has the type `T`. */
 export type SpawnOf<T> = T extends Hosted<unknown> ? [options?: SpawnOptions] : SpawnArgs<InitOf<T>, RootSpawnOptions>
 
 /** The handle of a sharded group. It is plain data, like a ref. */
 export interface Keyed<B> {
   /**
-   * The ref of the actor with this key. It costs no message. Throws InvalidCall if the key is not a well-formed string.
+   * Returns the ref of the actor with this key, without sending a message. Throws InvalidCall if the key is not a
+   * well-formed string.
    */
   at(key: string): Ref<B>
 }
 
-/** What a router must handle. */
+/** The handlers that a router must have. */
 export interface Router {
-  /** A message for the actor of a key: forwarded to it, by `ctx.forward`. */
+  /** Forwards a message to the actor of a key, with `ctx.forward`. */
   route(key: string, method: string, ...args: unknown[]): unknown
-  /** Ends the actor of a key, if there is one; after its mailbox with `drain`. */
+  /** Stops the actor of a key, if there is one. With `drain`, the actor first handles the messages in its mailbox. */
   stopKey(key: string, drain: boolean): unknown
   /**
-   * A message that may come again (`tellOnce`): of those `from` somebody numbers only grow. It answers when the message
-   * cannot be lost any more. Without this handler all come by `route`.
+   * Handles a message of `tellOnce`, which may arrive repeatedly. The sequence `number` only grows for each sender
+   * `from`. The handler replies once the message can no longer be lost. Without this handler, such messages go to
+   * `route`.
    */
   routeOnce?(key: string, from: string, number: number, method: string, ...args: unknown[]): unknown
 }
@@ -68,7 +71,7 @@ export interface Opener extends Pick<Scope, 'lookup'> {
   spawn<T extends AnyBehavior | Hosted<unknown>>(what: T, ...args: SpawnOf<T>): Promise<HandleOf<T>>
 }
 
-/** Says how to open a hosted behavior: `open` runs where it is spawned, and what it gives is the handle. */
+/** Makes a hosted value for `system.spawn`. `open` runs on the thread that spawns the value, and returns the handle. */
 export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => Promise<Handle>): Hosted<Handle> {
   if (typeof open !== 'function') throw new InvalidCall('hosted: pass the function that opens it')
   const value: HostedValue = {
@@ -76,14 +79,14 @@ export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => 
   }
   return Object.freeze(value) as unknown as Hosted<Handle>
 }
-/** How one is opened that is the actor of a key: its handlers are to see that as `ctx.key`. */
+/** The options for opening a hosted behavior. If it is the actor of a key, its handlers must see `key` as `ctx.key`. */
 export interface HostOptions extends SpawnOptions {
   readonly key?: string | undefined
 }
-/** The names given to `hostedAs`. */
+/** The host names that were passed to `hostedAs`. */
 const hostNames = new Set<string>()
-/** What opens one: in `system`, with the init, and the options of the spawn, whose `name` is the group's. */
-type OpenOne<Options> = (
+/** Opens a hosted behavior in `system`. `spawned` holds the options of the spawn, whose `name` is the group's name. */
+type OpenHosted<Options> = (
   system: Opener,
   inner: AnyBehavior,
   options: Options,
@@ -91,14 +94,15 @@ type OpenOne<Options> = (
   spawned: HostOptions,
 ) => Promise<AnyRef>
 /**
- * The same for a host that gives a ref, at module level: `const host = hostedAs(import.meta, 'host', open)`.
- * `host(counter, options)` is a behavior to `system.spawn`, and to hosts around it, which open it by `openHosted`; it
- * is data, like what wrappers make. It cannot be wrapped: wrap what is in it.
+ * Declares a host that wraps one behavior and returns a ref. Call it at module level: `const host =
+ * hostedAs(import.meta, 'host', open)`. `host(counter, options)` is then a behavior that `system.spawn` accepts, and
+ * that an outer host opens with `openHosted`. It is plain data, like a wrapped behavior. It cannot be wrapped: wrap the
+ * inner behavior instead.
  */
 export function hostedAs<Options>(
   meta: ImportMeta,
   name: string,
-  open: OpenOne<Options>,
+  open: OpenHosted<Options>,
 ): <B extends AnyBehavior>(inner: B, options: Options) => B {
   const wrap: Wrap = (inner, options) => {
     if (isHosted(inner)) {
@@ -124,7 +128,10 @@ export function hostedAs<Options>(
   hostNames.add(name)
   return wrap as never
 }
-/** Opens what `hostedAs` has made, in the name of an actor; undefined for any other behavior, which is spawned. */
+/**
+ * Opens a behavior that `hostedAs` has made, on behalf of an actor. Returns undefined for any other behavior, which the
+ * caller must spawn instead.
+ */
 export function openHosted(
   by: Sends,
   b: AnyBehavior,
@@ -136,8 +143,8 @@ export function openHosted(
 }
 
 /**
- * The ref of another key in the group that a ref is of: hosts have keys of their own. For a key of
- * `sharded(replicated(…))` that group is the key's host. Throws InvalidCall for a ref that is of no group.
+ * Returns the ref of another key in the same group as `ref`. Hosts use it to address their internal keys. For a key of
+ * `sharded(replicated(…))`, the group is that key's inner host. Throws InvalidCall if the ref belongs to no group.
  */
 export function withKey(ref: AnyRef, key: string): AnyRef {
   const routed: unknown = ref
@@ -150,10 +157,10 @@ export function withKey(ref: AnyRef, key: string): AnyRef {
 }
 
 /**
- * The handle of a group, whose gateways are actors of the behavior `gateway`. Each thread has one from its first
- * message to the group on, with the group's name as its init. It gets what nobody has named a router for, and forwards
- * it, or answers. That is all that refs say of a group, so they are good as long as there is somebody whom gateways can
- * find by that name. Throws InvalidCall.
+ * Returns the handle of a group whose per-thread proxies run the behavior `gateway`. A thread starts its proxy on its
+ * first message to the group, with the group's name as the init. The proxy receives each message that has no registered
+ * router, and forwards or answers it. Refs hold no location, so they stay valid as long as proxies can find the group
+ * by its name. Throws InvalidCall.
  */
 export function keyed<B extends AnyBehavior>(
   by: Sends,
@@ -171,29 +178,28 @@ export function keyed<B extends AnyBehavior>(
 }
 
 /**
- * By a gateway, in any of its turns: messages for a key go straight from here to the router of its slot, one of these,
- * and no more to this gateway, but where there is none, or it has ended. Gives whether that is so now: not while
- * messages wait here, which would be overtaken.
+ * Registers the routers of a group, by slot. Call it in any turn of the group's proxy. Messages for a key then bypass
+ * the proxy, unless their slot has no router or the router has ended. Returns false, and registers nothing, while
+ * messages wait in the proxy's mailbox, because later messages would overtake them.
  */
 export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): boolean {
   const { cell } = receiver(ctx)
   const group = cell?.extra?.group
   if (group === undefined) throw new InvalidCall('direct: only a gateway, which keyed() has made, names routers')
-  // A gateway asks after each message, so with a backlog this must not cost a pass over all routers.
+  // A proxy calls this after each message, so with a backlog it must return before the pass over all routers.
   if (cell!.mailbox?.count) return false
-  const ways = routers.map(router => {
+  const destinations = routers.map(router => {
     if (router === undefined) return undefined
     return (router as unknown) instanceof RoutedRef
       ? groupOf((router as unknown as RoutedRef).group)
       : (router as unknown as ActorRef).address
   })
-  return groupOf(group).route(cell!, ways)
+  return groupOf(group).route(cell!, destinations)
 }
 
 /**
- * By a gateway, in any of its turns, while more calls come than its group can answer. After `limit(most)`, asks of `route`
- * with so many messages ahead of them in its mailbox fail with `MailboxFull`. `refused`:
- * how many messages have found no room there.
+ * Lets a group's proxy shed load, in any of its turns. After `limit(n)`, an ask of `route` fails with `MailboxFull` if
+ * n messages are ahead of it in the mailbox. `refused` counts the messages that found no room.
  */
 export function intake(ctx: Sends): { limit(most: number): void; readonly refused: number } {
   const { core, cell } = receiver(ctx)
@@ -203,27 +209,28 @@ export function intake(ctx: Sends): { limit(most: number): void; readonly refuse
 
 export { expendable } from '../core/actors/dead-letters.ts'
 
-/** The slot that a key has, of so many: the same everywhere. */
+/** Maps a key to one of a given number of slots. The result is the same on all threads and nodes. */
 export { slotOf } from '../core/groups/groups.ts'
 
-/** ms for which whoever has asked this turn's message still waits; Infinity where nobody does. */
-export function patience(ctx: Sends): number {
+/** Returns the ms until the deadline of the ask that this turn handles, or Infinity if no caller waits. */
+export function remainingTime(ctx: Sends): number {
   return (ctx as unknown as CoreContext).patience
 }
 
 /**
- * Declares a behavior that is made of another one, which it may spawn:
- * `const shard = composed(import.meta, 'shard', (inner, options) => ({ state, handlers }))`, at module level.
- * `shard(counter, options)` is then a behavior named `shard(counter)`, that is data (name, options, inner), so it can
- * be spawned anywhere. The options must be able to travel, and are not to be changed. Its version is that of the
- * behavior in it, so without an `upgrade` it has no newer one.
+ * Declares a behavior that is built from another one, which it may spawn. Call it at module level: `const shard =
+ * composed(import.meta, 'shard', (inner, options) => ({ state, handlers }))`. `shard(counter, options)` is then a
+ * behavior named `shard(counter)`. It is plain data (name, options, inner), so it can be spawned on any thread. The
+ * options must be sendable, and must not be modified. It has the version of the inner behavior, so it needs an
+ * `upgrade` hook to take part in upgrades.
  */
 export function composed<Options, B extends AnyBehavior>(
   meta: ImportMeta,
   name: string,
-  make: (inner: AnyBehavior, options: Options) => Made<B>,
+  make: (inner: AnyBehavior, options: Options) => ComposedDefinition<B>,
 ): (inner: AnyBehavior, options: Options) => B {
-  // a thread makes a table of methods for each value, and hosts compose the same behavior again for each of their keys
+  // Cached, because a thread builds a method table for each behavior value, and hosts compose the same one for each
+  // key.
   const withoutOptions = new WeakMap<BehaviorValue, BehaviorValue>()
   const wrap: Wrap = (inner, options) => {
     if (inner?.[source] === undefined) {
@@ -235,13 +242,13 @@ export function composed<Options, B extends AnyBehavior>(
   }
   const compose = (inner: BehaviorValue, options: unknown): BehaviorValue => {
     const definition = make(inner, options as Options)
-    checkParts(`composed '${name}'`, definition, PARTS)
-    const own = `${name}(${inner.name})`
-    checkDefinition('composed', meta, { ...definition, name: own })
+    checkParts(`composed '${name}'`, definition, COMPOSED_KEYS)
+    const fullName = `${name}(${inner.name})`
+    checkDefinition('composed', meta, { ...definition, name: fullName })
     const from = { url: meta.url, name, options: [options], inner: inner[source] }
     return Object.freeze({
       ...definition,
-      name: own,
+      name: fullName,
       version: inner.version,
       [source]: from,
       [remake]: remaking(wrap, inner),
@@ -250,11 +257,11 @@ export function composed<Options, B extends AnyBehavior>(
   define('wrapper', meta.url, name, wrap)
   return wrap as unknown as (inner: AnyBehavior, options: Options) => B
 }
-type Made<B> =
+type ComposedDefinition<B> =
   B extends Behavior<infer I, infer S, infer H>
     ? Omit<Definition<I, S, keyof H & string, H>, 'name' | 'version' | 'merge'>
     : never
-const PARTS = [
+const COMPOSED_KEYS = [
   'state',
   'handlers',
   'started',

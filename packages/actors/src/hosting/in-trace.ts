@@ -1,15 +1,15 @@
-// Where calls come in from outside, they bring the trace that they belong to.
+// Continues the distributed trace of a request that enters the system from outside.
 //
-// Invariant: it costs one call where the system follows no messages, and never throws because of what a header says.
+// Invariant: with tracing off this costs one function call. An invalid header never makes it throw.
 import type { HeaderOf } from '../core/thread/core.ts'
 import { receiver, type Sends } from './host.ts'
 
 /**
- * Calls `send`, whose asks and tells belong to the trace that a request's headers name: `traceparent`, `tracestate` and
- * `baggage`, or those of the program's propagator. What `send` awaits before it sends belongs to it, too. Where the
- * program's own instrumentation has begun a span for the request already, that one is the parent, and the headers are not
- * read again. Without `createSystem({ tracing })`, or without valid headers, it is a plain call. A string stands for
- * `traceparent` alone.
+ * Calls `send` so that its asks and tells, also those after an `await`, join the trace in a request's headers. The
+ * headers are `traceparent`, `tracestate` and `baggage`, or those of the program's propagator. A string is taken as
+ * `traceparent` alone. If the program's own instrumentation has already started a span for the request, that span is
+ * the parent, and the headers are ignored. Without `createSystem({ tracing })` or valid headers, this just calls
+ * `send`.
  */
 export function inTrace<T>(system: Sends, headers: HeaderOf | string | null | undefined, send: () => T): T {
   const header: HeaderOf = typeof headers === 'function' ? headers : name => (name === 'traceparent' ? headers : null)

@@ -1,6 +1,6 @@
-// @troupe/actors/hosting: what packages make hosts with, such as `sharded` and `replicated`. docs/hosting.md is the guide.
+// @troupe/actors/hosting: the API for writing hosts such as `sharded` and `replicated`. docs/hosting.md is the guide.
 //
-// Invariant: programs use what these packages make, and need nothing of it.
+// Invariant: a program that only uses existing hosts needs nothing from this entry.
 export {
   composed,
   direct,
@@ -10,14 +10,24 @@ export {
   intake,
   keyed,
   openHosted,
-  patience,
+  remainingTime,
+  /** @deprecated Use `remainingTime`. */
+  remainingTime as patience,
   slotOf,
   withKey,
 } from './hosted.ts'
 export type { HandleOf, Hosted, HostOptions, Keyed, Opener, Router } from './hosted.ts'
 export { isHosted } from '../core/context/opening.ts'
 export { type Layer, layersOf } from '../api/wrapper.ts'
-export { clockOf, lasting, lifeOf, localNodeOf, simulatedTime } from './lasting.ts'
+export {
+  clockOf,
+  detached,
+  /** @deprecated Use `detached`. */
+  detached as lasting,
+  lifeOf,
+  localNodeOf,
+  simulatedTime,
+} from './detached.ts'
 export { FLUSH, isWorking, stopIfIdle, stopsLast, watchAs } from './lifetime.ts'
 export type { SimulatedTime } from '../core/platform.ts'
 export {
@@ -27,32 +37,42 @@ export {
   namesIn,
   RecordedActor,
   recoveredAt,
-  /** @deprecated It is called RecordedActor now. */
+  /** @deprecated Use `RecordedActor`. */
   RecordedActor as Enactment,
   seal,
   sealedFrom,
   spawnRoot,
-  surroundings,
+  environmentOf,
+  /** @deprecated Use `environmentOf`. */
+  environmentOf as surroundings,
   tellAlike,
   tellOnce,
   unseal,
 } from './recorded.ts'
 export type { Answered, BehaviorNames, Call, Moment, Outcome, Sealed, Surroundings, Wanted } from './recorded.ts'
 export {
-  bereft,
+  stopOrphans,
+  /** @deprecated Use `stopOrphans`. */
+  stopOrphans as bereft,
   closing,
   goneNodes,
   handlerOf,
   isGone,
   isPlaceGone,
-  merges,
+  keepChildrenAvailable,
+  /** @deprecated Use `keepChildrenAvailable`. */
+  keepChildrenAvailable as merges,
   ONCE,
   remembersCalls,
   replicasKnowKeys,
   replicasKnowSenders,
   replicasTakeRuns,
-  resides,
-  routes,
+  pinToNode,
+  /** @deprecated Use `pinToNode`. */
+  pinToNode as resides,
+  registerRouter,
+  /** @deprecated Use `registerRouter`. */
+  registerRouter as routes,
   sites,
   stateOfParent,
   unpipe,
@@ -66,7 +86,11 @@ export { perThread } from './per-thread.ts'
 export { answersCensus, CENSUS, type CensusQuestion } from './census.ts'
 export { RecentKeys, type StoredRecentKeys } from './recent-keys.ts'
 export { keepsSessions } from './sessions.ts'
-export { spawnSheltered } from './shelter.ts'
+export {
+  spawnOnWorker,
+  /** @deprecated Use `spawnOnWorker`. */
+  spawnOnWorker as spawnSheltered,
+} from './spawn-on-worker.ts'
 export { type NumberedTell, type Target, targetOf, TELL_BATCH } from './targets.ts'
 export { HOST_KEY } from '../core/actors/host-key-ref.ts'
 export { packStored } from '../disk/batch.ts'

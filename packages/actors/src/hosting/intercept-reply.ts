@@ -4,8 +4,9 @@
 //   handler returns ───────────────────────────────┐
 //   later, forward ── a local ask in between ──────┴─▶ the host's interceptor ─▶ the caller
 //
-// Invariants: the interceptor gets one reply at most. Failures go to the caller directly. The local ask is made only
-// when the reply is deferred. It ends at the caller's deadline, and outlasts the actor.
+// Invariants:
+// - The interceptor gets at most one reply. Failures go to the caller directly.
+// - The local ask is made only for a deferred reply. It ends at the caller's deadline, and outlives the actor.
 import type { Address } from '../core/actors/address.ts'
 import { Ask, type Asker, type Chain } from '../core/actors/ask.ts'
 import type { Context } from '../core/context/context.ts'
@@ -13,23 +14,26 @@ import type { TroupeError } from '../core/errors.ts'
 import type { Core } from '../core/thread/core.ts'
 import { receiver, type Sends } from './host.ts'
 
-/** The way to whoever has asked. */
+/** The handle with which an interceptor replies to the caller. */
 export interface Reply {
-  /** Gives the reply. A value that cannot travel fails the ask. */
+  /** Sends the reply. A value that is not sendable fails the ask. */
   resolve(value: unknown): void
   /** Fails the ask. */
   reject(error: TroupeError): void
 }
-/** What a host does with a reply: the second argument of `interceptReply`. */
+/** Receives replies on behalf of a host: the second argument of `interceptReply`. */
 export interface ReplyInterceptor {
   /**
-   * Gets the reply in place of the caller. `isDeferred`: it is given through `ctx.later()` or `ctx.forward`, and comes
-   * in the middle of the code that gives it.
+   * Receives the reply in place of the caller. `isDeferred` is true if the reply comes through `ctx.later()` or
+   * `ctx.forward`. This method then runs synchronously inside the code that replies.
    */
   replied(value: unknown, caller: Reply, isDeferred: boolean): void
 }
 
-/** By a handler, before it uses its context: the reply goes to the interceptor. Does nothing if nobody has asked. */
+/**
+ * Sends this turn's reply to the interceptor. A handler must call it before it uses its context. Does nothing for a
+ * tell.
+ */
 export function interceptReply(ctx: Sends, interceptor: ReplyInterceptor): void {
   const { core, cell } = receiver(ctx)
   const { turn } = ctx as unknown as Context
@@ -121,7 +125,7 @@ class Relay extends Ask {
     super.fail(error)
     this.onError(error)
   }
-  /** The caller has the same deadline, and reports it in its own words. */
+  /** Reports no timeout: the original ask has the same deadline, and fails with its own error. */
   override fire(): void {
     this.onError = () => {}
     super.fire()

@@ -1,7 +1,7 @@
-// What hosts need to end actors at the right moment: whether one is idle, and which ones outlast users' `stopping`
-// hooks when the system closes.
+// Lets hosts stop actors at the right moment: it detects idle actors, and marks the actors that must outlive users'
+// `stopping` hooks when the system closes.
 //
-// Invariant: core/supervision/idle.ts alone says what counts as work.
+// Invariant: only core/supervision/idle.ts defines what counts as work.
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context } from '../core/context/context.ts'
@@ -12,9 +12,10 @@ import { receiver, type Sends } from './host.ts'
 export { FLUSH } from '../core/behaviors/built-in.ts'
 
 /**
- * Whether an actor has work in progress: messages, pipes, runs, goroutines, followers, replies that it owes, or a child that has
- * any. Without `ref`, it means the calling actor apart from the calling turn. Call it at regular intervals: what happens
- * on other threads shows one call later. Returns false for an actor on another thread, where `stopIfIdle` decides.
+ * True if an actor has work in progress: messages, pipes, offloaded runs, goroutines, followers, pending replies, or a
+ * child with any of these. Without `ref`, it checks the calling actor and ignores the current turn. Call it at regular
+ * intervals, because work on other threads shows one call later. Returns false for an actor on another thread; use
+ * `stopIfIdle` there.
  */
 export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
   const { core, cell } = receiver(ctx)
@@ -30,8 +31,8 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
 }
 
 /**
- * `ctx.watch` for a host that watches on behalf of the actor that `self` leads to. The handler is called only after the
- * messages have arrived that the ended actor had sent to `self`.
+ * Like `ctx.watch`, for a host that watches on behalf of the actor behind `self`. The handler runs only after all
+ * messages from the watched actor to `self` have arrived.
  */
 export function watchAs(ctx: Sends, self: AnyRef, ref: AnyRef, then: string, ...args: unknown[]): void {
   ;(ctx as unknown as Context).watch(ref as unknown as ActorRef, then, ...args)
@@ -40,9 +41,9 @@ export function watchAs(ctx: Sends, self: AnyRef, ref: AnyRef, then: string, ...
 }
 
 /**
- * For an actor that serves others and has a `stopping` hook of its own. Call it whenever the actor has started. When
- * the system closes, the actor then keeps running until the hooks of users' actors have ended.
+ * Keeps the calling actor running during a system close until the `stopping` hooks of users' actors have ended. It is
+ * for an actor that serves others and has its own `stopping` hook. Call it in each `started`.
  */
 export function stopsLast(ctx: Sends): void {
-  receiver(ctx).cell!.more.stopsLast = true
+  receiver(ctx).cell!.ensureExtra().stopsLast = true
 }

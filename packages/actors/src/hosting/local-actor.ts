@@ -1,7 +1,7 @@
-// What a host needs that keeps the actors of keys on its own thread: whether one is ending, messages that wait for its
-// successor, and a scope that still works while they end.
+// Functions for a host that runs the actors of its keys on its own thread. The host can detect that an actor is
+// stopping, hold messages for its successor, and use a scope that still works while its actors stop.
 //
-// Invariant: a held message keeps its sender, caller and deadline, like one that is forwarded at once.
+// Invariant: a held message keeps its sender, caller and deadline, like a message that is forwarded at once.
 import type { AnyRef } from '../api/ref.ts'
 import type { Context as PublicContext } from '../api/behavior.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
@@ -11,7 +11,7 @@ import { ASKED } from '../core/frames/message.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { receiver, type Sends } from './host.ts'
 
-/** Whether an actor of this thread has ended, or has been told to: a new message would not be handled. */
+/** True if an actor of this thread has stopped or is about to, so that it would not handle a new message. */
 export function isEnding(by: Sends, ref: AnyRef): boolean {
   const cell = receiver(by).core.directory.at((ref as unknown as ActorRef).address)
   if (cell === undefined) return true
@@ -20,8 +20,8 @@ export function isEnding(by: Sends, ref: AnyRef): boolean {
 }
 
 /**
- * Like `ctx.forward`, for a receiver that does not exist yet: the turn ends without a reply, and the function that this
- * returns forwards its message. The method says who calls, as in the arguments of `route`.
+ * Like `ctx.forward`, for a receiver that does not exist yet. The turn ends without a reply, and the returned function
+ * forwards its message later. As in the arguments of `route`, `method` also encodes the caller's identity.
  */
 export function holdMessage(ctx: Sends): (to: AnyRef, method: string, args: readonly unknown[]) => void {
   const cell = receiver(ctx).cell!
@@ -36,8 +36,8 @@ export function holdMessage(ctx: Sends): (to: AnyRef, method: string, args: read
 export type LastingScope = Pick<PublicContext, 'lookup' | 'log' | 'now'>
 
 /**
- * A scope in the name of the actor that never throws TurnEnded. A context ends before the actor's children stop, and
- * their `stopping` hooks may still need their parent's clock, log and codec.
+ * Returns a scope of the calling actor that never throws TurnEnded. A context ends before the actor's children stop,
+ * and their `stopping` hooks may still need their parent's clock, log and codec.
  */
 export function lastingScope(ctx: Sends): LastingScope {
   return new CellScope(receiver(ctx).cell!) as unknown as LastingScope

@@ -3,7 +3,10 @@
 // Invariant: a value belongs to one thread of one system, and ends with it.
 import { receiver, type Sends } from './host.ts'
 
-/** At module level: gives a function that finds the caller's thread's value, which `make` creates on first use. */
+/**
+ * Declares a thread-local value, at module level. The returned function gets the value of the caller's thread, which
+ * `make` creates on first use.
+ */
 export function perThread<T>(make: () => T): (by: Sends) => T {
   const values = new WeakMap<object, T>()
   return by => {

@@ -1,9 +1,10 @@
-// A member of a pool (pool.ts): the user's behavior as it is, which also tells its router how much it has left to do.
+// A member of a pool (pool.ts): the user's behavior, extended to report its backlog to the pool's router.
 //
-// Invariants: state, hooks, rules and supervision are those of the user's behavior. A report leaves before the reply of
-// its turn, so a caller's next message finds the router informed.
+// Invariants:
+// - State, hooks, rules and supervision are those of the user's behavior.
+// - A turn sends its report before its reply, so the router has the report before the caller's next message.
 import type { AnyBehavior } from '../api/behavior.ts'
-import { describedAs } from '../api/takes.ts'
+import { copySchemas } from '../api/takes.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -12,12 +13,18 @@ import { receiver, type Sends } from './host.ts'
 import { composed } from './hosted.ts'
 
 export const MEMBER = 'pooled'
-/** The router's handler for reports: (backlog, the argument of `REPORT` if that was the reason). */
+/**
+ * The router's handler for backlog reports. It takes the backlog and, if `REPORT` caused the report, that call's
+ * argument.
+ */
 export const BACKLOG = '~backlog'
-/** The member's handler that makes it report. Its answer also says that the member has started. */
+/** The member's handler that requests a backlog report. Its reply also confirms that the member has started. */
 export const REPORT = '~report'
 
-/** A bundle in CommonJS has no `import.meta.url`. It runs on one thread, where no module is loaded by its URL. */
+/**
+ * Supplies a placeholder URL in a CommonJS bundle, which has no `import.meta.url`. Such a bundle runs on one thread,
+ * and loads no module by its URL.
+ */
 export function moduleAt(meta: ImportMeta): ImportMeta {
   return typeof meta.url === 'string' ? meta : ({ url: 'troupe:pool' } as ImportMeta)
 }
@@ -29,7 +36,7 @@ export const poolMember = composed<{ reports: boolean }, AnyBehavior>(
     const { name: _name, version: _version, merge: _merge, ...parts } = inner as unknown as BehaviorValue
     const handlers = Object.entries(parts.handlers).map(([method, handler]) => {
       const { readonly = false, interleave = false } = parts.options?.[method] ?? {}
-      return [method, reports ? describedAs(handler, reporting(handler, readonly || interleave)) : handler]
+      return [method, reports ? copySchemas(handler, withBacklogReport(handler, readonly || interleave)) : handler]
     })
     return {
       ...parts,
@@ -39,8 +46,11 @@ export const poolMember = composed<{ reports: boolean }, AnyBehavior>(
   },
 )
 
-/** `runsBeside`: the handler's turns count among those that are open beside each other. */
-function reporting(handler: Handler, runsBeside: boolean): Handler {
+/**
+ * Wraps a handler so that it reports the backlog when it ends. `isConcurrent`: the handler's own turn is counted among
+ * the concurrent turns, and must be subtracted.
+ */
+function withBacklogReport(handler: Handler, isConcurrent: boolean): Handler {
   return (ctx, ...args) => {
     const cell = receiver(ctx as Sends).cell!
     let isOpen = false
@@ -48,7 +58,7 @@ function reporting(handler: Handler, runsBeside: boolean): Handler {
       const result = handler(ctx, ...args)
       if (!isPromise(result)) return result
       isOpen = true
-      return Promise.resolve(result).finally(() => report(cell, backlogOf(cell) - Number(runsBeside)))
+      return Promise.resolve(result).finally(() => report(cell, backlogOf(cell) - Number(isConcurrent)))
     } finally {
       if (!isOpen) report(cell, backlogOf(cell))
     }
@@ -57,12 +67,12 @@ function reporting(handler: Handler, runsBeside: boolean): Handler {
 
 async function reportNow(ctx: Sends, sentBefore: number): Promise<void> {
   const cell = receiver(ctx).cell!
-  // From here on this turn is one of those beside each other, and `cell.turn` is the one that holds the actor, if any.
+  // After the await, this turn counts as a concurrent turn, and `cell.turn` is the actor's exclusive turn, if any.
   await Promise.resolve()
   report(cell, backlogOf(cell) - 1 + Number(cell.turn !== undefined), sentBefore)
 }
 
-/** The messages that wait, and the turns that are open beside each other. */
+/** Counts the queued messages and the concurrent turns in progress. */
 function backlogOf({ mailbox, extra }: Cell): number {
   return (mailbox?.count ?? 0) + (extra?.aside?.count ?? 0) + (extra?.beside?.size ?? 0)
 }

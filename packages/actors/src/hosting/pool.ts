@@ -6,7 +6,7 @@
 // holds no message back, except while it waits for room in a member's mailbox.
 import type { AnyBehavior, Context, Ended } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
-import { describedAs } from '../api/takes.ts'
+import { copySchemas } from '../api/takes.ts'
 import { expendable } from '../core/actors/dead-letters.ts'
 import type { BalanceThread } from '../core/balance/thread.ts'
 import {
@@ -25,11 +25,14 @@ import { composed } from './hosted.ts'
 import { BACKLOG, MEMBER, moduleAt, poolMember, REPORT } from './pool-member.ts'
 
 const STRATEGIES = ['leastBusy', 'roundRobin', 'byKey'] as const
-/** The router's own handlers: a member has ended; it is time to ask the busy members for their backlogs. */
+/**
+ * The router's internal handlers. `ENDED` runs when a member has ended. `REFRESH` polls busy members for their
+ * backlogs.
+ */
 const ENDED = '~ended'
 const REFRESH = '~refresh'
 const MAX_SIZE = 10_000
-/** A pool stops if more members fail within this time than it has, and more than `MIN_FAILURES_TO_STOP`. */
+/** A pool stops if the failures of members within this time exceed both its size and `MIN_FAILURES_TO_STOP`. */
 const FAILURE_WINDOW_MS = 10_000
 const MIN_FAILURES_TO_STOP = 5
 /** A member reports nothing for a message that never gets a turn, so busy members are asked at this interval. */
@@ -53,20 +56,22 @@ type Strategy = NonNullable<PoolOptions['strategy']>
 
 interface Member {
   readonly ref: Ref<Record<string, (...args: unknown[]) => unknown>>
-  /** The messages that it has not finished, as far as the router knows. Only `leastBusy` counts them. */
+  /**
+   * The number of messages that the member has not finished, as far as the router knows. Only `leastBusy` counts them.
+   */
   backlog: number
-  /** All messages that it has been sent. */
+  /** The total number of messages sent to the member. */
   sent: number
 }
 interface RouterState {
   readonly init: unknown
   members: Member[]
-  /** By the id of a member. */
+  /** The slot of each member, by the member's id. */
   slots: Map<string, number>
   /** The index of the host thread that the member of slot 0 starts on. */
   firstThread: number
   lastSlot: number
-  /** When members have failed lately, by `ctx.elapsed()`. */
+  /** The times of recent member failures, by `ctx.elapsed()`. */
   failures: number[]
   isRefreshDue: boolean
 }
@@ -109,7 +114,7 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
   const { handlers, options, mailbox } = inner as unknown as BehaviorValue
   const member = poolMember(inner, { reports: strategy === 'leastBusy' })
   const methods = Object.entries(handlers)
-  // A behavior with rules for its mailbox has said what is to happen when that is full.
+  // A behavior with mailbox rules has chosen its own overflow policy, so the router applies no backpressure.
   const waitsForRoom = mailbox === undefined
   return {
     [dispatcher]: true,
@@ -122,7 +127,7 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
       ...Object.fromEntries(
         methods.map(([method, handler]) => {
           const forward: Handler = (ctx, ...args) => route(ctx as RouterContext, strategy, waitsForRoom, method, args)
-          return [method, describedAs(handler, forward)]
+          return [method, copySchemas(handler, forward)]
         }),
       ),
       [BACKLOG]: noteBacklog,
@@ -140,21 +145,23 @@ const poolRouter = composed<RouterOptions, AnyBehavior>(moduleAt(import.meta), '
 expendable('pool', [BACKLOG])
 expendable(MEMBER, [REPORT])
 
-/** What callers and gateways may assume of a handler. Its deadline is for the member's turn. */
+/**
+ * Returns the rules that the router's handler shares with the member's. The deadline applies only to the member's turn.
+ */
 function routerRules({ deadline: _deadline, ...rules }: HandlerOptions = {}): HandlerOptions {
   return rules
 }
 
 // ── members ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Rejects with the reason why a member could not start. */
+/** Spawns all members and waits until they have started. Rejects with the error of a member that could not start. */
 async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: number | undefined): Promise<void> {
   const { core, cell } = receiver(ctx)
   cell!.pinned ??= true
   const { state } = ctx
   const threads = hostThreads(ctx)
   const emptiest = core.platform.place()
-  // so that small pools do not all begin on the same thread
+  // Start at the least loaded thread, so that small pools do not all share one thread.
   state.firstThread = Math.max(
     0,
     threads.findIndex(thread => core.platform.current(thread) === emptiest),
@@ -166,7 +173,7 @@ async function hasStarted({ ref }: Member): Promise<void> {
   try {
     await ref.with({ deadline: Infinity }).ask[REPORT]!(0)
   } catch (error) {
-    // Its message would name a handler that the user has never written.
+    // The message of ActorStopped would name an internal handler that the user does not know.
     throw error instanceof ActorStopped ? new Error(`its member ${ref.id} has stopped while it started`) : error
   }
 }
@@ -181,7 +188,7 @@ function spawnMember(ctx: RouterContext, behavior: AnyBehavior, slot: number): v
   ctx.watch(ref, ENDED, slot)
 }
 
-/** The threads of this node that take actors, by the numbers that users know; the router's own if there is none. */
+/** Returns the public numbers of this node's threads that accept actors, or the router's thread if there are none. */
 function hostThreads(ctx: RouterContext): number[] {
   const { sites, platform, peers } = receiver(ctx).core
   const isUsable = (thread: number): boolean => !peers.hasLost(thread) || platform.awaited(thread)
@@ -236,7 +243,7 @@ function keyOf(method: string, first: unknown): string {
   )
 }
 
-/** The slot with the smallest backlog. Equal ones take turns, which is all that happens where nobody counts backlogs. */
+/** Returns the slot with the smallest backlog. Ties rotate, so this is round robin when backlogs are not counted. */
 function nextSlot({ members, lastSlot }: RouterState): number {
   let best = (lastSlot + 1) % members.length
   for (let step = 2; step <= members.length && members[best]!.backlog > 0; step++) {
@@ -246,7 +253,10 @@ function nextSlot({ members, lastSlot }: RouterState): number {
   return best
 }
 
-/** Meanwhile the router's own mailbox fills, so `ready()` of the pool slows its senders down. */
+/**
+ * Waits for room in a member's mailbox. The router's mailbox fills meanwhile, so the pool's `ready()` slows senders
+ * down.
+ */
 async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
   const timeout = Promise.withResolvers<void>()
   const cancel = receiver(ctx).core.later(MAX_WAIT_MS, timeout.resolve)
@@ -256,8 +266,9 @@ async function waitForRoom(ctx: RouterContext, { ref }: Member): Promise<void> {
 }
 
 /**
- * A member does not know of the messages that are on their way to it, so the router keeps its own count. `sentBefore`:
- * how many it had sent when it asked for this report; undefined if a turn has ended.
+ * Applies a member's backlog report. The member cannot count messages in transit, so the router keeps its own count.
+ * `sentBefore` is the router's send count when it requested the report, or undefined if the end of a turn caused the
+ * report.
  */
 function noteBacklog({ state, sender }: RouterContext, backlog: number, sentBefore: number | undefined): void {
   const member = sender && state.members[state.slots.get(sender.id) ?? -1]

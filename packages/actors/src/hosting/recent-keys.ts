@@ -1,14 +1,15 @@
-// Remembers which keys were used in the last minutes, in 16 to 32 bytes a key: only a hash of each is kept.
+// Remembers which keys were used in the last minutes. It keeps only a hash of each, in 16 to 32 bytes per key.
 //
-// Invariants: a key is known for at least `ttlMs` after the time at which it was added, and for at most a tenth longer.
-// Two keys share a hash with a chance of 2^-53 a pair; then a new key is taken for a used one, never the reverse. The
-// same calls make the same content, so replicas agree.
+// Invariants:
+// - A key is remembered for at least `ttlMs` after it was added, and for at most 10% longer.
+// - Two keys collide with a probability of 2^-53. A new key is then taken for a used one, never the reverse.
+// - The same calls produce the same content, so replicas agree.
 
 /** Keys are kept in buckets by their time, and a bucket is dropped as a whole. */
 const BUCKETS_PER_TTL = 10
 const INITIAL_SLOTS = 64
 
-/** Plain data: for each bucket its number and the hashes of its keys. */
+/** The stored form of `RecentKeys`: the number of each bucket and the hashes of its keys. */
 export type StoredRecentKeys = readonly (readonly [bucket: number, hashes: Uint8Array])[]
 
 export class RecentKeys {
@@ -62,19 +63,19 @@ export class RecentKeys {
 /** A set of positive integers with open addressing. A `Set` would put each of them on the heap. */
 class HashSet {
   size = 0
-  /** 0 is a free slot. At least half of the slots are free. */
+  /** The hash table, in which 0 marks a free slot. At least half of the slots are free. */
   #slots = new Float64Array(INITIAL_SLOTS)
 
   has(hash: number): boolean {
     return this.#slots[this.#find(hash)] === hash
   }
-  /** Returns whether it is new. */
+  /** Adds a hash, and returns true if the set did not contain it. */
   add(hash: number): boolean {
     if (this.has(hash)) return false
     if (++this.size * 2 > this.#slots.length) {
-      const before = this.#slots
-      this.#slots = new Float64Array(before.length * 2)
-      for (const one of before) if (one !== 0) this.#slots[this.#find(one)] = one
+      const oldSlots = this.#slots
+      this.#slots = new Float64Array(oldSlots.length * 2)
+      for (const existing of oldSlots) if (existing !== 0) this.#slots[this.#find(existing)] = existing
     }
     this.#slots[this.#find(hash)] = hash
     return true

@@ -1,15 +1,15 @@
-// What hosts of replicated behaviors are made of: turns that a host runs by itself, values as bytes that outlast
-// threads and nodes, where an actor is, and actors without a parent. For packages; programs use what these make.
+// The building blocks of hosts that replicate a behavior: turns that the host runs itself, values serialized so that
+// they outlive threads and nodes, the caller's environment, and actors without a parent.
 //
-// Invariant: all that a RecordedActor is told and gives can be sealed, so that others can do the same with it, or go on
-// from there.
+// Invariant: every input and output of a RecordedActor can be sealed, so that another replica can replay it or continue
+// from it.
 import { type BehaviorValue, type NamedSource, source } from '../core/behaviors/definition.ts'
 import { RecordedActor as Actor, type RecordedOutcome, type Moment } from '../core/groups/recorded-actor.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { namesOf, nearSource } from '../core/behaviors/by-name.ts'
 import { receiver, type Sends } from './host.ts'
-import { nameOf } from '../core/peers/places.ts'
+import { nameOf } from '../core/peers/thread-ids.ts'
 import type { Core } from '../core/thread/core.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { Sealed as SealedValue, sealedBy, unsealed } from '../core/values/sealed.ts'
@@ -19,120 +19,133 @@ import type { HandleOf } from './hosted.ts'
 import type { SpawnArgs } from '../api/scope.ts'
 import type { AnyRef } from '../api/ref.ts'
 
-/** A value as bytes, plain data itself, until somebody needs it. */
+/** A serialized value. It is plain data, and stays serialized until `unseal` is called. */
 export interface Sealed {
   readonly bytes: Uint8Array
 }
-/** Any value that can travel, so that any node can read it, also after a restart of all. Throws NotSendable. */
+/**
+ * Serializes a sendable value so that any node can read it, also after a restart of the cluster. Throws NotSendable.
+ */
 export function seal(by: Sends, value: unknown): Sealed {
   return sealedBy(receiver(by).core, value)
 }
-/** What was sealed; refs in it send in the name of whoever opens it. */
+/** Deserializes a sealed value. Refs in it send on behalf of `by`. */
 export function unseal(by: Sends, { bytes }: Sealed): unknown {
   return unsealed(receiver(by), bytes)
 }
-/** Bytes that `seal` has given, as read from a disk. */
+/** Wraps bytes that `seal` has produced, such as bytes read from disk. */
 export function sealedFrom(bytes: Uint8Array): Sealed {
   return new SealedValue(bytes)
 }
 
 export type { Moment }
-/** How a turn has ended: with a value, an error, or with a reply that comes later, known by its number. */
+/** The result of a turn: a value, an error, or a deferred reply, whose number is `late`. */
 export type Answered = { readonly value: unknown } | { readonly error: Error } | { readonly late: number }
-/** What a turn wanted done, in order. */
+/** A side effect that a turn has requested. `late` is the number of a deferred reply. */
 export type Wanted =
   | { readonly do: 'tell'; readonly to: AnyRef; readonly method: string; readonly args: readonly unknown[] }
   | { readonly do: 'reply'; readonly late: number; readonly outcome: Exclude<Answered, { late: number }> }
   | { readonly do: 'resolve'; readonly reply: Later<unknown>; readonly outcome: Exclude<Answered, { late: number }> }
   | { readonly do: 'watch' | 'unwatch'; readonly ref: AnyRef }
   | { readonly do: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly text: string; readonly data: unknown }
-/** How a call of a `RecordedActor` has ended, and what it wants done. */
+/** The result of a call of a `RecordedActor`. `wanted` lists the side effects that it requested, in order. */
 export interface Outcome {
-  /** The handler that has run; `started` for the turn that makes the state. */
+  /** The name of the handler that ran, or `started` for the turn that creates the state. */
   readonly handler: string
   readonly answer: Answered
   readonly wanted: readonly Wanted[]
-  /** What a plain actor would report: a fault with what the handler threw, or a dead letter for an unknown handler. */
+  /**
+   * The event that an ordinary actor would emit: a fault with the thrown error, or a dead letter for an unknown
+   * handler.
+   */
   readonly failure?: { readonly kind: 'fault'; readonly error: unknown } | { readonly kind: 'unknown' } | undefined
 }
 /** A call that a `RecordedActor` carries out. */
 export interface Call {
   readonly method: string
-  /** The actor's own: what `unseal` of it gave. */
+  /** The arguments, which must come from this RecordedActor's `unseal`. */
   readonly args: readonly unknown[]
   readonly sender?: AnyRef | undefined
   readonly asked: boolean
 }
 
 /**
- * An actor of a behavior without a place of its own: it does nothing but what it is told, and that the same everywhere.
+ * An actor that its host drives call by call. It records its side effects instead of performing them, so the same calls
+ * give the same results on every replica.
  */
 export class RecordedActor {
   readonly #actor: Actor
-  /** `self`: the ref of a group by which others know it. Throws InvalidCall. */
+  /** `self` is the group ref by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
     if (!((self as unknown) instanceof RoutedRef)) throw new InvalidCall('RecordedActor: self is a ref of a group')
     this.#actor = new Actor(receiver(by).core, behavior as unknown as BehaviorValue, self as unknown as RoutedRef)
   }
-  /** What its turns see as `ctx.key` from now on; that of `self` where nothing is said. */
+  /** Sets the `ctx.key` of later turns. The default is the key of `self`. */
   set key(key: string) {
     this.#actor.key = key
   }
-  /** Its group was recovered from one disk at this time, in ms since 1970. Its turns read that with `recoveredAt`. */
+  /**
+   * Sets the time, in ms since 1970, at which the group was recovered from one disk. Turns read it with `recoveredAt`.
+   */
   set recoveredAt(time: number) {
     this.#actor.recoveredAt = time
   }
-  /** A value for its turns: refs in it note what is sent by them. */
+  /** Deserializes a value for this actor's turns. Refs in it record their messages as side effects. */
   unseal({ bytes }: Sealed): unknown {
     return unsealed(this.#actor.cell, bytes)
   }
-  /** For anybody. Throws NotSendable. */
+  /** Serializes a value so that any node can read it. Throws NotSendable. */
   seal(value: unknown): Sealed {
     return sealedBy(this.#actor.core, value)
   }
   begin(init: unknown, at: Moment): Outcome {
-    return outcome(this.#actor.begin(init, at))
+    return toOutcome(this.#actor.begin(init, at))
   }
   call(call: Call, at: Moment): Outcome {
-    return outcome(this.#actor.call({ ...at, ...call, sender: call.sender as ActorRef | undefined }))
+    return toOutcome(this.#actor.call({ ...at, ...call, sender: call.sender as ActorRef | undefined }))
   }
-  /** ms since 1970: when its next timer is due; Infinity where none is set. */
+  /** The time of the actor's next timer, in ms since 1970, or Infinity if no timer is set. */
   get due(): number {
     return this.#actor.due
   }
   /** Runs the timers that are due. */
   fire(at: Moment): Outcome[] {
-    return [...this.#actor.fire(at)].map(outcome)
+    return [...this.#actor.fire(at)].map(toOutcome)
   }
-  /** Those that it watches, by id. */
+  /** The refs of the actors that this actor watches. */
   get watched(): AnyRef[] {
     return [...this.#actor.watches.values()].map(({ ref }) => ref.bound(undefined) as unknown as AnyRef)
   }
-  /** One of those has ended. */
+  /** Notifies the actor that the watched actor `id` has ended. */
   ended(id: string, how: unknown, at: Moment): Outcome | undefined {
     const ended = this.#actor.ended(id as ActorRef['id'], how, at)
-    return ended && outcome(ended)
+    return ended && toOutcome(ended)
   }
-  /** All that it is, valid until its next turn: to be sealed at once, and restored from what `unseal` makes of that. */
+  /**
+   * Returns the actor's complete state, valid until its next turn. Seal it at once, and pass the unsealed value to
+   * `restore`.
+   */
   snapshot(): unknown {
     return this.#actor.snapshot()
   }
-  /** The version of its behavior. Store it with a snapshot. */
+  /** The version of the actor's behavior. Store it with each snapshot. */
   get version(): number {
     return this.#actor.version
   }
   /**
-   * `version`: of the behavior that made the snapshot. The state of an earlier one goes through `upgrade`, if the
-   * behavior has that hook. Throws for a later one, and if a hook throws.
+   * Restores a snapshot that was made by `version` of the behavior. State of an older version goes through the
+   * `upgrade` hook, if the behavior has one. Throws for a newer version, and if a hook throws.
    */
   restore(snapshot: unknown, version?: number): void {
     this.#actor.restore(snapshot as never, version)
   }
-  /** The handlers that its timers and watches call, and that the behavior lacks: a restored snapshot may have some. */
+  /**
+   * The handlers that the actor's timers and watches call but the behavior lacks. A restored snapshot can cause this.
+   */
   get missingHandlers(): string[] {
     return this.#actor.missingHandlers
   }
-  /** Whether the behavior declares this handler `readonly`. */
+  /** True if the behavior declares this handler `readonly`. */
   isReadonly(handler: string): boolean {
     return this.#actor.isReadonly(handler)
   }
@@ -140,41 +153,45 @@ export class RecordedActor {
   hashOutcome({ answer, wanted }: Outcome): number {
     return this.#actor.hashOutcome({ answer, effects: wanted } as unknown as RecordedOutcome)
   }
-  /** The same of its state, timers and watches. `size`: how many values that covers, as a measure of the cost. */
+  /**
+   * A 32-bit hash of the actor's state, timers and watches. `size` is the number of values hashed, as a measure of the
+   * cost.
+   */
   hashState(): { readonly hash: number; readonly size: number } {
     return this.#actor.hashState()
   }
-  /** Whether `upgrade` from that version would leave the present state as it is. Throws what the hooks throw. */
+  /** True if `upgrade` from the version `from` would leave the current state unchanged. Throws if a hook throws. */
   survivesUpgrade(from: number): boolean {
     return this.#actor.survivesUpgrade(from)
   }
 }
-function outcome({ handler, answer, effects, failure }: RecordedOutcome): Outcome {
+function toOutcome({ handler, answer, effects, failure }: RecordedOutcome): Outcome {
   return { handler, answer, wanted: effects as unknown as readonly Wanted[], failure }
 }
 
 /**
- * In a turn of a replicated actor: when its group was last recovered from one disk, by `ctx.now()`. Its state may have lost
- * the last changes before that time. Undefined if it never was, or the actor is not replicated.
+ * Returns the time, by `ctx.now()`, at which the calling actor's replicated group was last recovered from one disk. The
+ * state may lack the last changes before that time. Returns undefined if there was no recovery, or the actor is not
+ * replicated.
  */
 export function recoveredAt(ctx: Sends): number | undefined {
   const recorded = receiver(ctx).cell?.extra?.recorded
   return recorded instanceof Actor ? recorded.recoveredAt : undefined
 }
 
-/** Where an actor is. */
+/** The thread and node on which an actor runs. */
 export interface Surroundings {
   readonly thread: number
-  /** How many this process has for actors, thread 0 included. */
+  /** The number of threads that run actors in this process, including thread 0. */
   readonly threads: number
-  /** The names of this node, and of the others that are up; undefined and none where the process is no node. */
+  /** The name of this node, or undefined outside a cluster. `others` names the other nodes that are up. */
   readonly node: string | undefined
   readonly others: readonly string[]
-  /** Where this node keeps what outlasts it, if it was given a place (createSystem: dataDir). */
+  /** The folder for this node's persistent data, if `createSystem` was given a `dataDir`. */
   readonly dataDir: string | undefined
 }
-/** Where the caller runs: its thread, its node, and the other nodes that are up. */
-export function surroundings(by: Sends): Surroundings {
+/** Returns the caller's thread, its node, and the other nodes that are up. */
+export function environmentOf(by: Sends): Surroundings {
   const { nodes, places, platform } = receiver(by).core
   const others = nodes.others.filter(({ state }) => state === 'up' || state === 'suspect')
   return {
@@ -187,16 +204,16 @@ export function surroundings(by: Sends): Surroundings {
 }
 
 /**
- * What a behavior is called, with the wrappers around it and their options. It means the same to each program that has
- * imported them, so it can be sealed and kept.
+ * The names of a behavior and of its wrappers, with their options. They identify the behavior in every program that has
+ * imported it, so they can be sealed and stored.
  */
 export type BehaviorNames = NamedSource
 export function namesIn(behavior: AnyBehavior): BehaviorNames {
   return namesOf((behavior as unknown as BehaviorValue)[source])
 }
 /**
- * The behavior of that name, as this thread would run it. Rejects with BehaviorUnavailable where the program has not
- * imported it.
+ * Loads the behavior with this name, in the version that this thread would run. Rejects with BehaviorUnavailable if the
+ * program has not imported it.
  */
 export async function behaviorNamed(by: Sends, name: string | BehaviorNames): Promise<AnyBehavior> {
   const { core } = receiver(by)
@@ -205,8 +222,9 @@ export async function behaviorNamed(by: Sends, name: string | BehaviorNames): Pr
   return await core.noted(load(), `the behavior '${names.name}'`)
 }
 /**
- * Spawns an actor that has no parent, as a system does: it outlives whoever wanted it. Rejects like `system.spawn`. It
- * is no event if the name is taken, as others may want the same, or if the node is lost or leaves.
+ * Spawns an actor without a parent, so that it outlives the caller. Rejects like `system.spawn`. It emits no
+ * `spawnFailed` event if the name is taken, since callers may race to spawn it, or if the target node is lost or
+ * leaves.
  */
 export async function spawnRoot<B extends AnyBehavior>(
   by: Sends,
@@ -220,10 +238,10 @@ export async function spawnRoot<B extends AnyBehavior>(
 }
 
 /**
- * Tells an actor something that may have been told before, also by others who speak for the same sender: `from` names
- * that, `number` only grows with what it tells, and the actor gets each number once, wherever it has moved. To a group
- * whose routers have no `routeOnce` it is an ordinary message; the promise of one that has settles when its router has
- * answered. Of others `ready()` says that they have it.
+ * Sends a tell that the receiver handles once, even if it is repeated or the receiver has moved. `from` names the
+ * logical sender, for which several replicas may send, and `number` is that sender's increasing sequence number. For a
+ * group with `routeOnce`, the returned promise settles when the router has replied. A group without it gets an ordinary
+ * tell. For other refs, `ready()` confirms delivery.
  */
 export function tellOnce(
   to: AnyRef,
@@ -243,26 +261,26 @@ export function tellOnce(
 }
 
 /**
- * Tells several actors the same, in this order. The arguments are packed once for all that are on other nodes, so a
- * large message to three costs little more than one.
+ * Sends the same tell to several actors, in order. The arguments are serialized once for all remote receivers, so a
+ * large message to three costs little more than to one.
  */
-export function tellAlike(all: readonly AnyRef[], method: string, args: readonly unknown[]): void {
+export function tellAlike(receivers: readonly AnyRef[], method: string, args: readonly unknown[]): void {
   const tell = (to: unknown): void => {
     if (to instanceof ActorRef) to.tellUnknown(method, args)
     else (to as AnyRef & { tell: Record<string, (...args: readonly unknown[]) => void> }).tell[method]!(...args)
   }
-  const first: unknown = all[0]
-  if (first instanceof ActorRef) (first.address.core as Core).outbound.alike(args, () => all.forEach(tell))
-  else all.forEach(tell)
+  const first: unknown = receivers[0]
+  if (first instanceof ActorRef) (first.address.core as Core).outbound.alike(args, () => receivers.forEach(tell))
+  else receivers.forEach(tell)
 }
 
-/** Tells the program of this process: an event of its system. */
+/** Emits a system event to the program of this process. */
 export function announce<E extends keyof Events>(by: Sends, event: E, data: Events[E]): void {
   receiver(by).core.emit(event, data)
 }
 /**
- * ms on a clock that only goes forward, also while the machine sleeps, and is common to all threads of a process:
- * leases can be compared with it.
+ * Returns the ms on a monotonic clock that all threads of a process share. The clock also runs while the machine
+ * sleeps, so it is safe for leases.
  */
 export function clock(by: Sends): number {
   const { platform } = receiver(by).core

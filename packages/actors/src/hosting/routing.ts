@@ -1,7 +1,8 @@
-// What routers need that share the keys of a group among nodes: who is there, who has ended, and whose the keys are
-// when nodes lose sight of each other. For packages; programs use what these make.
+// Functions for routers that distribute the keys of a group over nodes: which nodes are up, which actors have ended,
+// and which actors may run during a network partition.
 //
-// Invariant: all of it is as this thread knows it; what others know may be newer, but never contradicts what has ended.
+// Invariant: all results reflect this thread's knowledge. Other threads may know newer facts, but an actor or node that
+// is reported as ended has ended.
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { receiver, type Sends } from './host.ts'
@@ -9,9 +10,8 @@ import { endChildren } from '../core/supervision/dependents.ts'
 import type { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import { groupOf } from '../core/groups/groups.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
-import { Refusal } from '../core/errors.ts'
-import { nameOf } from '../core/peers/places.ts'
-import { BUILT_IN, ENTRY_RUNS, KEYED_REPLICAS, RELEASE_9 } from '../core/peers/release.ts'
+import { nameOf } from '../core/peers/thread-ids.ts'
+import { RELEASE_9 } from '../core/peers/release.ts'
 import type { Site } from '../core/peers/sites.ts'
 import type { Keyed } from './hosted.ts'
 import type { AnyRef } from '../api/ref.ts'
@@ -21,8 +21,8 @@ export { type CallKey, remembersCalls } from '../core/actors/keyed-ref.ts'
 export { ONCE } from '../core/behaviors/built-in.ts'
 
 /**
- * Where actors can be: all nodes that are not gone, this one first. `then`, a handler of the actor's, is called
- * whenever that has changed, until the actor moves.
+ * Returns the nodes that have not left or gone down, this node first. The calling actor's handler `then` is called
+ * after each change, until the actor moves.
  */
 export function sites(ctx: Sends, then?: string): Site[] {
   const { core, cell } = receiver(ctx)
@@ -30,71 +30,55 @@ export function sites(ctx: Sends, then?: string): Site[] {
   return core.sites.all
 }
 /**
- * The names of the nodes that this process has seen leave or go down, and that have not come back; the latest to have
- * joined first. `state`: only those that have ended in this way.
+ * Returns the names of the nodes that this process has seen leave or go down, and that have not come back, most
+ * recently joined first. `state` limits the result to the nodes in that state.
  */
 export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
   const { nodes, places } = receiver(ctx).core
-  const there = new Set([places.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
-  const last = new Map(nodes.all.map(one => [nameOf(one.id), one.state]))
-  return [...last].flatMap(([name, is]) => (there.has(name) || (state ?? is) !== is ? [] : [name])).toReversed()
+  const liveNames = new Set([places.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
+  const lastStates = new Map(nodes.all.map(node => [nameOf(node.id), node.state]))
+  return [...lastStates].flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name])).toReversed()
+}
+/** @deprecated Always true: replicas of every supported release know their key. */
+export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boolean {
+  return true
 }
 /**
- * Whether replicas on these nodes can know the key that they are the actor of: some may be of an earlier release.
- * `nodes`: their names; all where nothing is said.
+ * True if all nodes pass the sender of a `NumberedTell` to its handler. A replica of release 8 does not, so its state
+ * would diverge.
  */
-export function replicasKnowKeys(ctx: Sends, nodes?: readonly string[]): boolean {
-  return sites(ctx).every(({ name, release }) => release >= KEYED_REPLICAS || nodes?.includes(name) === false)
-}
-/** Whether all replicas give a `NumberedTell`'s sender to its handler. One that did not would make another state. */
 export function replicasKnowSenders(ctx: Sends): boolean {
   return sites(ctx).every(({ release }) => release >= RELEASE_9)
 }
-/**
- * Whether all of these replicas are on other nodes, of a release that takes entries in runs. One that has just moved to
- * an earlier release misses a message then, as it may miss any.
- */
-export function replicasTakeRuns(by: Sends, replicas: readonly AnyRef[]): boolean {
-  const { nodes } = receiver(by).core
-  return replicas.every(ref => {
-    const { route, home } = (ref as unknown as ActorRef).address
-    return nodes.releaseOf(route?.place ?? home) >= ENTRY_RUNS
-  })
+/** @deprecated Always true: replicas of every supported release accept log entries in batches. */
+export function replicasTakeRuns(_by: Sends, _replicas: readonly AnyRef[]): boolean {
+  return true
 }
 /**
- * The handler that a message means, whether it says who calls or not. Throws a Refusal where `isRecorded`, as the
- * message is for a log that all replicas apply alike, and some node is of a release that does not know what it says
- * besides.
+ * Returns the name of the handler that `method` calls, without the caller's identity that `method` may encode. The
+ * other arguments are unused.
  */
-export function handlerOf(ctx: Sends, method: string, isRecorded: boolean): string {
-  if (isRecorded && method.startsWith('~') && !sites(ctx).every(({ release }) => release >= BUILT_IN))
-    throw new Refusal('updating', undefined, {
-      message: 'a replicated actor cannot be called by somebody, or followed, before all nodes have been updated',
-      ran: 'no',
-    })
+export function handlerOf(_ctx: Sends, method: string, _isRecorded?: boolean): string {
   return handlerIn(method)
 }
-/**
- * Whether an actor has ended, or is lost, as far as that is known on this thread: what was sent to it would reach
- * nobody.
- */
+/** True if this thread knows that the actor has ended or is lost, so that a message to it would not be delivered. */
 export function isGone(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
   const address = core.routes.of((ref as unknown as ActorRef).address)
   return address.present === undefined && core.unreachable(address) !== undefined
 }
 /**
- * Gives a function that says whether the system closes: then what is missing has stopped, and that is nobody's fault.
- * Unlike the context, it outlasts the actor.
+ * Returns a function that reports whether the system is closing, in which case a missing actor is not a fault. Unlike
+ * the context, the function still works after the actor has ended.
  */
 export function closing(ctx: Sends): () => boolean {
   const { core } = receiver(ctx)
   return () => core.closing
 }
 /**
- * Whether the thread, or the node, is gone where an actor was last, as far as that is known on this thread. It may have
- * gone elsewhere, or come back: whoever watches it hears of its end once all nodes have said what they know, and one of
- * them may stand still.
+ * True if this thread knows that the actor's last known thread or node is lost. The actor may have moved or been
+ * revived elsewhere. A watch is definite but slower: it waits for a report from every node, and one of them may be
+ * stalled.
  */
 export function isPlaceGone(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
@@ -102,19 +86,19 @@ export function isPlaceGone(ctx: Sends, ref: AnyRef): boolean {
 }
 
 /**
- * By an actor, whenever it has started: it is a router of that group. What comes here for it after its end goes to this
- * thread's gateway. Neither it nor the actors of its keys begin a turn while the others may have declared this node
- * down (docs/nodes.md), as they may have the keys by then.
+ * Registers the calling actor as a router of the group. Call it in each `started`. Messages that arrive after the
+ * router has ended go to this thread's proxy of the group. Neither the router nor the actors of its keys start a turn
+ * while other nodes may have declared this node down (docs/nodes.md), because those nodes may own the keys by then.
  */
-export function routes(ctx: Sends, group: Keyed<AnyBehavior>): void {
+export function registerRouter(ctx: Sends, group: Keyed<AnyBehavior>): void {
   const { core, cell } = receiver(ctx)
   core.leaseGate.bind(cell!)
   core.groups.serves(cell!.address, groupOf((group as unknown as KeyedRefs).group))
 }
 
 /**
- * By an actor that has moved, and begins anew what it had under way: promises that it had piped, and that had not
- * settled by then, call no handler any more, and are no fault if they are lost.
+ * Discards the calling actor's pending pipes: they call no handler, and their loss is not a fault. It is for an actor
+ * that has moved and restarts its unfinished work.
  */
 export function unpipe(ctx: Sends): void {
   const { extra } = receiver(ctx).cell!
@@ -122,25 +106,25 @@ export function unpipe(ctx: Sends): void {
 }
 
 /**
- * By an actor, whenever it has started: it has something on this node that it cannot take along, such as a file. When
- * the node is drained or leaves, it stays, is not reported as left behind, and ends after all others have gone or
- * ended; of several such actors, one ends after those that it watches.
+ * Pins the calling actor to this node, because it holds something that cannot move, such as a file. Call it in each
+ * `started`. When the node is drained or leaves, the actor stays, is not reported as left behind, and stops after all
+ * other actors have moved or stopped. A pinned actor stops after the pinned actors that it watches.
  */
-export function resides(ctx: Sends): void {
-  receiver(ctx).cell!.more.resident = true
+export function pinToNode(ctx: Sends): void {
+  receiver(ctx).cell!.ensureExtra().resident = true
 }
 
 /**
- * By the parent of keys' actors, whenever it has started: other nodes have copies of them, which merge later. So its
- * children go on when this node has lost sight of the majority, while all other actors of keys begin no turn then.
+ * Lets the calling actor's children run while this node is cut off from the majority, when all other actors of keys
+ * pause. It is for children whose replicas on other nodes merge later. Call it in each `started` of their parent.
  */
-export function merges(ctx: Sends): void {
-  receiver(ctx).cell!.more.merges = true
+export function keepChildrenAvailable(ctx: Sends): void {
+  receiver(ctx).cell!.ensureExtra().merges = true
 }
 
 /**
- * By a child on its parent's thread: the state of its parent itself, and no copy, so that a host and its actors can
- * work on the same objects. Undefined where the parent is elsewhere, or has ended.
+ * Returns the state object of the calling actor's parent, not a copy, so that a host and its actors can share objects.
+ * Returns undefined if the parent is on another thread, or has ended.
  */
 export function stateOfParent(ctx: Sends): unknown {
   const { core, cell } = receiver(ctx)
@@ -148,19 +132,19 @@ export function stateOfParent(ctx: Sends): unknown {
 }
 
 /**
- * Ends what is left of the children of actors that have ended, wherever that is. Resolves when nobody of them lives any
- * more.
+ * Stops the remaining children of parents that have ended, on all threads and nodes. Resolves when all have stopped.
  */
-export async function bereft(ctx: Sends, parents: readonly AnyRef[]): Promise<void> {
+export async function stopOrphans(ctx: Sends, parents: readonly AnyRef[]): Promise<void> {
   const { core } = receiver(ctx)
   const refs = parents as unknown as ActorRef[]
   const nodes = [...new Set(refs.map(({ address }) => core.places.node(address.home)))]
   const others = core.nodes.everywhere.map(thread => {
     const ended = core.calls.ask(thread, 'bereft', [refs])
-    // The hub does not know what its main thread has spawned for itself.
+    // Always wait for a parent's home thread: the hub does not know which actors its main thread has spawned locally.
     if (refs.some(({ address }) => address.home === thread)) return ended
     return core.stalls.unlessVouched(thread, { nodes }, ended, () => undefined)
   })
-  const all = Promise.allSettled([endChildren(core, refs), ...others]) // what is lost with its thread has ended, too
+  // A child that is lost with its thread has ended, too.
+  const all = Promise.allSettled([endChildren(core, refs), ...others])
   await core.noted(all, 'the end of what others have left behind')
 }

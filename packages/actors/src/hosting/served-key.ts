@@ -1,12 +1,14 @@
-// How an actor that works for a key, such as a replica, gets that key into its faults and log lines.
+// Lets an actor that serves a key, such as a replica, add that key to its faults and log lines.
 //
-// Invariant: it holds for the actor's stay on this thread, so an actor says it again in each `started`.
+// Invariant: the setting lasts only while the actor stays on this thread, so the actor repeats it in each `started`.
 import { serveKey } from '../core/actors/keys.ts'
 import { receiver, type Sends } from './host.ts'
 
 export { routesOwnKeys } from '../core/actors/keys.ts'
 
-/** In `started`: events about this actor name the key that `key` gives at that time. An empty one is none. */
+/**
+ * Makes events about the calling actor carry the current result of `key`, unless that is empty. Call it in `started`.
+ */
 export function servesKey(ctx: Sends, key: () => string): void {
   const { cell } = receiver(ctx)
   if (cell !== undefined) serveKey(cell, key)

@@ -1,21 +1,22 @@
-// Sessions: who has called an actor before sees no less than then, whichever copy of the actor answers. Gateways over HTTP
-// carry what their callers have seen.
+// Sessions give monotonic reads: a caller never sees older state than before, whichever replica answers. HTTP gateways
+// carry the caller's causal context from call to call.
 //
-// Invariant: whose actors know of sessions is part of a gateway's definition, as its handlers are.
+// Invariant: support for sessions is part of the definition of a group's proxy, like its handlers.
 import type { ActorRef } from '../core/actors/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 
-/** By the name of a gateway's behavior. */
+/** The session method of each group proxy, by the name of the proxy's behavior. */
 const methods = new Map<string, string>()
 
 /**
- * At module level: the actors of groups with this gateway can be called in a session. They handle `method` for that: it
- * gets what the caller has seen, as a string, then the name of a handler and its arguments, and gives `{ value, seen }`.
+ * Declares, at module level, that groups whose proxy behavior is named `gateway` support sessions. Their actors handle
+ * `method`, which takes the caller's causal context as a string, a handler's name and its arguments. It returns `{
+ * value, seen }`, where `seen` is the new context.
  */
 export function keepsSessions(gateway: string, method: string): void {
   methods.set(gateway, method)
 }
-/** That method; undefined for an actor that knows nothing of sessions. */
+/** Returns the method that was declared with `keepsSessions` for the ref's group, or undefined if there is none. */
 export function sessionMethod(ref: ActorRef): string | undefined {
   return ref instanceof RoutedRef ? methods.get(ref.group.protocol.name) : undefined
 }

@@ -1,4 +1,4 @@
-// What a ref leads to, for hosts that send in the name of their actors and have to keep the order of their messages.
+// Describes the target of a ref, for hosts that send on behalf of their actors and must keep their messages in order.
 import type { AnyRef } from '../api/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
@@ -6,19 +6,19 @@ import type { ActorRef } from '../core/actors/ref.ts'
 /** A tell that may be repeated (`tellOnce`). Only a replicated receiver learns the `sender`. */
 export type NumberedTell = readonly [number: number, method: string, args: readonly unknown[], sender?: AnyRef]
 /**
- * In place of the method of `tellOnce`, for hosts that know it: the only argument is an array of `NumberedTell`, which
- * the host takes as a whole. It never leaves the sender's thread.
+ * A pseudo-method for `tellOnce`, for hosts that support it. Its only argument is an array of `NumberedTell`, which the
+ * host accepts as one unit. It never leaves the sender's thread.
  */
 export const TELL_BATCH = '~tells'
 
-/** What a ref leads to. */
+/** The behavior and the hosts behind a ref. */
 export interface Target {
   /** The name of the behavior, without its wrappers and hosts. */
   readonly behavior: string
-  /** For a ref of a group: the name of its gateway, and of the outermost layer of its behavior. Empty for others. */
+  /** For a ref of a group, the names of its proxy and of its behavior's outermost layer. Empty for other refs. */
   readonly hosts: readonly string[]
 }
-/** What a ref leads to. It costs no message. */
+/** Returns the behavior and the hosts behind a ref, without sending a message. */
 export function targetOf(ref: AnyRef): Target {
   const routed = (ref as unknown) instanceof RoutedRef ? (ref as unknown as RoutedRef) : undefined
   const { name } = routed?.protocol ?? (ref as unknown as Partial<ActorRef>).address?.protocol ?? { name: '' }

@@ -1,24 +1,24 @@
-// Copies and compares values as messages carry them, for hosts that keep their users' values.
+// Copies and compares values with the semantics of messages, for hosts that store their users' values.
 //
-// Invariant: two values are equal if their receivers could not tell them apart. What stays behind in a message, such as
-// symbol keys, does not count.
+// Invariant: two values are equal if a receiver could not tell them apart. Parts that a message does not carry, such as
+// symbol keys, are ignored.
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { endTravel } from '../core/channels/ends.ts'
+import { endSerializer } from '../core/channels/ends.ts'
 import { nativeOf } from '../core/values/natives.ts'
 import { kindOf } from '../core/values/sendable.ts'
 import { receiver, type Sends } from './host.ts'
 
 /**
- * A value as the receiver of a message gets it. Refs in it send in the name of `owner`, an actor of this thread, or
- * else as nobody. Throws NotSendable.
+ * Copies a value as a message would. Refs in the copy send on behalf of `owner`, an actor of this thread, or else
+ * without a sender. Throws NotSendable.
  */
 export function copyValue<T>(by: Sends, value: T, owner?: AnyRef): T {
   const { core } = receiver(by)
   return core.copyFor(value, owner && core.directory.at((owner as unknown as ActorRef).address)) as T
 }
 
-/** Whether two values would arrive as equal ones. The order of keys and entries counts. */
+/** True if two values would be equal after being sent in a message. The order of keys and entries matters. */
 export function isEqualValue(by: Sends, a: unknown, b: unknown): boolean {
   const { core } = receiver(by)
   const paired = new Map<object, unknown>()
@@ -31,7 +31,7 @@ export function isEqualValue(by: Sends, a: unknown, b: unknown): boolean {
       return Buffer.compare(left as Uint8Array, right as Uint8Array) === 0
     const [ours, theirs] = [partsOf(left, core), partsOf(right, core)]
     if (ours.kind !== theirs.kind || ours.parts.length !== theirs.parts.length) return false
-    if (ours.kind === endTravel) return ours.parts.every((part, at) => part === theirs.parts[at])
+    if (ours.kind === endSerializer) return ours.parts.every((part, at) => part === theirs.parts[at])
     return ours.parts.every((part, at) => isEqual(part, theirs.parts[at]))
   }
   return isEqual(a, b)
@@ -41,8 +41,8 @@ function partsOf(value: object, core: unknown): { readonly kind: unknown; readon
   if (Array.isArray(value)) return { kind: 'array', parts: [...(value as unknown[])] }
   const prototype = Object.getPrototypeOf(value) as object | null
   const kind = kindOf(value)
-  // packing a channel's end would count as sending it
-  if (kind === endTravel) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
+  // Compare channel ends by identity, because serializing one would count as sending it.
+  if (kind === endSerializer) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
   if (kind !== undefined) return { kind, parts: [kind.pack(value, core)] }
   const native = nativeOf(value, prototype)
   if (native !== undefined) return { kind: native, parts: native.parts(value) }

@@ -1,21 +1,22 @@
-// Actors that start with a node that keeps data, such as those that go on with what is on its disk. For packages.
+// Lets packages start actors on each node that has a `dataDir`, for example to resume the groups stored on its disk.
 //
-// Invariant: which ones is a part of their definitions, so that it is known before a program has a system. One that
-// fails to start has said so.
+// Invariants:
+// - The behaviors are registered at module level, so they are known before the program creates a system.
+// - An actor that fails to start is reported by its spawn, so the rejection is ignored here.
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Sends } from './host.ts'
 import { spawnRoot } from './recorded.ts'
 
-const all = new Set<AnyBehavior>()
+const startupBehaviors = new Set<AnyBehavior>()
 
 /**
- * At module level: an actor of this behavior starts on each node that has a `dataDir`, as soon as it is a member of its
- * cluster.
+ * Starts one actor of this behavior on each node that has a `dataDir`, as soon as the node has joined its cluster. Call
+ * it at module level.
  */
 export function startsWithNode(behavior: AnyBehavior): void {
-  all.add(behavior)
+  startupBehaviors.add(behavior)
 }
-/** By the system of such a node. */
+/** Spawns the actors registered with `startsWithNode`. The system of a node with a `dataDir` calls it. */
 export function startWithNode(by: Sends): void {
-  for (const behavior of all) spawnRoot(by, behavior, undefined, { pinned: true }).catch(() => {})
+  for (const behavior of startupBehaviors) spawnRoot(by, behavior, undefined, { pinned: true }).catch(() => {})
 }

@@ -25,7 +25,7 @@ test('who overhears is no listener: what nobody listens to is printed all the sa
   const printed = vi.spyOn(console, 'error').mockImplementation(() => {})
   const announcements = new Announcements(new EventEmitter())
   const heard: unknown[] = []
-  const end = announcements.overhear((event, data) => heard.push([event, data]))
+  const end = announcements.observe((event, data) => heard.push([event, data]))
   announcements.announce('threadNotReplaced', { thread: 2, why: 'there are no more' })
   end()
   announcements.announce('threadNotReplaced', { thread: 3, why: 'there are no more' })

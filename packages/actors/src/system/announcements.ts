@@ -1,16 +1,21 @@
-// How a system's program hears what happens: by its listeners, or on standard error where there are none.
+// Delivers a system's events to the program's listeners, or prints them on standard error if there are none.
 //
-// Invariants: events come in the order in which they happened. A program cannot listen before it has the system, and a
-// node hears of others, and of their end, while it is still joining: so between `hold` and `open` they wait. A
-// listener's error is the program's, not that of the actor whose turn this happens to be.
+// Invariants:
+// - Events are delivered in the order in which they happened.
+// - Events between `hold` and `open` are buffered. A node receives membership events while it joins, before the program
+//   has a system to listen on.
+// - An error of a listener belongs to the program, not to the actor whose turn is running.
 import type { Events } from '../api/events.ts'
 import { Printer } from './printer.ts'
 
-/** Of a system: hears all events, and is no listener, as what nobody listens to is printed. Gives how to end that. */
-export const overhear: unique symbol = Symbol('overhear')
-export type Overhear = (hear: (event: string, data: unknown) => void) => () => void
+/**
+ * The key of a system's method that observes all events, and returns a function to unsubscribe. An observer does not
+ * count as a listener, so events without a listener are still printed.
+ */
+export const observeEvents: unique symbol = Symbol('observeEvents')
+export type ObserveEvents = (observer: (event: string, data: unknown) => void) => () => void
 
-/** What of an EventEmitter is needed here. */
+/** The part of an EventEmitter that this file needs. */
 interface Emitter {
   emit: (event: string, data: unknown) => boolean
 }
@@ -18,37 +23,38 @@ interface Emitter {
 export class Announcements {
   readonly #emitter: Emitter
   readonly #printer = new Printer()
-  /** What has happened since `hold`; none where nothing is held. */
+  /** The events buffered since `hold`, or undefined if events are delivered at once. */
   #held: [event: string, data: unknown][] | undefined
-  readonly #hearing = new Set<(event: string, data: unknown) => void>()
+  readonly #observers = new Set<(event: string, data: unknown) => void>()
 
   constructor(emitter: Emitter) {
     this.#emitter = emitter
   }
 
   announce(event: string, data: unknown): void {
-    if (this.#held === undefined) this.#tell(event, data)
+    if (this.#held === undefined) this.#deliver(event, data)
     else this.#held.push([event, data])
   }
 
-  readonly overhear: Overhear = hear => {
-    this.#hearing.add(hear)
-    return () => void this.#hearing.delete(hear)
+  readonly observe: ObserveEvents = observer => {
+    this.#observers.add(observer)
+    return () => void this.#observers.delete(observer)
   }
 
-  /** The program cannot listen yet. */
+  /** Buffers events until `open`, because the program cannot listen yet. */
   hold(): void {
     this.#held ??= []
   }
 
-  /** From now on events are told at once: those that wait, first. */
+  /** Delivers the buffered events, and from then on each event at once. */
   open(): void {
-    for (const [event, data] of this.#held ?? []) this.#tell(event, data) // with what they make happen meanwhile
+    // The loop also delivers events that listeners cause meanwhile.
+    for (const [event, data] of this.#held ?? []) this.#deliver(event, data)
     this.#held = undefined
   }
 
-  #tell(event: string, data: unknown): void {
-    for (const hear of this.#hearing) hear(event, data)
+  #deliver(event: string, data: unknown): void {
+    for (const observer of this.#observers) observer(event, data)
     try {
       if (!this.#emitter.emit(event, data)) this.#printer.print(event as keyof Events, data)
     } catch (error) {

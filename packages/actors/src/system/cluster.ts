@@ -1,34 +1,37 @@
-// A system's part in its cluster: who is there, and what its program is told of that.
+// A system's view of its cluster: the list of members, membership events, health, draining and leaving.
 //
-// Invariants: what others say about themselves comes by the hub, which no code of users can block; the program hears of
-// it in the order in which it happened. A node that was expelled says so, and closes: whatever it would still do, the
-// others have gone on without it.
+// Invariants:
+// - Membership updates come from the hub, which users' code cannot block.
+// - The program receives membership events in the order in which they happened.
+// - An expelled node emits `expelled` and closes, because the other nodes have continued without it.
 import type { Core } from '../core/thread/core.ts'
 import { drainNode, type Drained, leaveNode } from '../core/cluster/leave.ts'
 import type { MemberState } from '../core/membership/events.ts'
 import { SystemClosed, TroupeError } from '../core/errors.ts'
-import { nameOf } from '../core/peers/places.ts'
-import type { HubNews, HubOrder, Unconfirmed } from '../core/peers/node-settings.ts'
+import { nameOf } from '../core/peers/thread-ids.ts'
+import type { HubNotification, HubCommand, Unconfirmed } from '../core/peers/node-settings.ts'
 
 /** A node of the cluster, as this node sees it. */
 export interface Member {
-  /** Its name. */
+  /** The node's name. */
   readonly node: string
   /** `name~incarnation`. A node that restarts has a new id. */
   readonly id: string
-  /** Whether it can be reached, is leaving or is gone. */
+  /** Whether the node is reachable, is leaving or is gone. */
   readonly state: MemberState
-  /** Its `zone`, as its `createSystem` says; empty if it has none. */
+  /** The `zone` that the node has passed to `createSystem`; empty if it has none. */
   readonly zone: string
-  /** Whether it is this node. */
+  /** True for the local node. */
   readonly self: boolean
 }
 
-/** How a node stands in its cluster. A process without `node` is a cluster of its own. */
+/** The status of a node in its cluster. A process without `node` is a cluster of its own. */
 export interface Health {
   /** Whether this node is a member. It becomes false for good when the node leaves, is expelled or closes. */
   readonly member: boolean
-  /** Whether this node is in touch with a majority of the nodes that vote. Without it, whatever needs one waits. */
+  /**
+   * Whether this node can reach a majority of the voting nodes. Operations that need a majority wait while it cannot.
+   */
   readonly majority: boolean
   /** Whether the program has called `drain`, `leave` or `close`. */
   readonly leaving: boolean
@@ -39,7 +42,7 @@ export interface Health {
   readonly groupsWithoutMajority?: readonly string[]
 }
 
-/** What a system offers as a node. */
+/** The cluster operations of a system. */
 export interface Clustered {
   /**
    * Moves all actors of this node to other nodes, and takes no new ones from them. `deadline` is in ms, 30,000 by
@@ -54,86 +57,96 @@ export interface Clustered {
   leave(options?: { deadline?: number }): Promise<Drained>
   /** All nodes of the cluster, this one first. Empty if this process is no node. */
   nodes(): Member[]
-  /** How this node stands in the cluster, for readiness and liveness probes. It answers at once, from memory. */
+  /** The status of this node in the cluster, for readiness and liveness probes. It returns at once, from memory. */
   health(): Health
 }
 
-/** Of a system: a function that gives what its links to other nodes hold. For @troupe/actors/metrics. */
+/** The key of a system's method that reports the unacknowledged data on its links to other nodes, for metrics. */
 export const links: unique symbol = Symbol('links')
 export interface Linked {
   readonly [links]: () => Promise<readonly Unconfirmed[]>
 }
 
-/** That of a process that is no node. */
-export function healthAlone({ over }: Core, isClosing: boolean): Health {
+/** Returns the health of a process that is not a cluster node. */
+export function standaloneHealth({ over }: Core, isClosing: boolean): Health {
   return { member: !over, majority: !over, leaving: isClosing }
 }
 
-/** The thread of the hub, as its owner has it. */
+/** The main thread's handle on the hub's thread. */
 export interface HubHandle {
-  joined(within: number, left: number): Promise<boolean>
-  order(order: HubOrder): void
+  joined(timeoutMs: number, remainingMs: number): Promise<boolean>
+  order(order: HubCommand): void
   close(): Promise<void>
 }
-/** Starts one, which tells what happens. */
-export type StartHub = (events: { news(news: HubNews): void; failed(error: Error): void }) => HubHandle
+/** Starts a hub, which reports its updates and its failure to `events`. */
+export type StartHub = (events: { news(update: HubNotification): void; failed(error: Error): void }) => HubHandle
 
 export class Cluster {
   readonly #core: Core
   readonly #emit: (event: string, data: unknown) => void
-  readonly #expelled: () => void
-  /** What is done before anybody hears that this node is out; undefined where that is nothing. */
-  readonly #farewell: (others: readonly string[]) => Promise<void> | undefined
+  readonly #onExpelled: () => void
+  /**
+   * Runs the last handoff before the program learns that this node was expelled. Returns undefined if there is none.
+   */
+  readonly #lastHandoff: (others: readonly string[]) => Promise<void> | undefined
   readonly #members = new Map<string, MemberState>()
   #hub: HubHandle | undefined
-  #said: () => void = () => {}
-  #measured: PromiseWithResolvers<readonly Unconfirmed[]> | undefined
-  /** What becomes of the others, and of links, is of no concern any more. */
-  #over = false
+  #onFlushed: () => void = () => {}
+  #pendingMeasurement: PromiseWithResolvers<readonly Unconfirmed[]> | undefined
+  /** True once this node has left or closed. Updates about other nodes and links are then ignored. */
+  #isClosed = false
   #leaving = false
-  /** The others go on without it. */
-  #isOut = false
+  /** True once the cluster has expelled this node, or its hub has failed. */
+  #isExpelled = false
 
   constructor(
     core: Core,
     emit: (event: string, data: unknown) => void,
     expelled: () => void,
-    farewell: (others: readonly string[]) => Promise<void> | undefined = () => undefined,
+    lastHandoff: (others: readonly string[]) => Promise<void> | undefined = () => undefined,
   ) {
     this.#core = core
     this.#emit = emit
-    this.#expelled = expelled
-    this.#farewell = farewell
+    this.#onExpelled = expelled
+    this.#lastHandoff = lastHandoff
   }
 
-  /** Whether this node is a member; if not, it was declared down before it could be one. */
-  join(start: StartHub, within: number, left: number): Promise<boolean> {
+  /**
+   * Starts the hub and joins the cluster. Resolves with false if this node was declared down before it became a member.
+   */
+  join(start: StartHub, timeoutMs: number, remainingMs: number): Promise<boolean> {
     this.#hub = start({
-      news: news => this.#take(news),
-      failed: error => this.#end(undefined, `its hub failed: ${error.message}`, error),
+      news: update => this.#handleUpdate(update),
+      failed: error => this.#handleExpulsion(undefined, `its hub failed: ${error.message}`, error),
     })
-    return this.#hub.joined(within, left)
+    return this.#hub.joined(timeoutMs, remainingMs)
   }
   close(): Promise<void> | undefined {
-    this.#over = true
+    this.#isClosed = true
     return this.#hub?.close()
   }
 
-  /** Gives all away that can be given; resolves with what could not be. `threads`: the others of this process. */
-  drain(threads: readonly number[], within: number): Promise<Drained> {
+  /**
+   * Moves all movable actors to other nodes, and resolves with a report. `threads` are the other threads of this
+   * process.
+   */
+  drain(threads: readonly number[], timeoutMs: number): Promise<Drained> {
     this.#leave()
-    return drainNode(this.#core, threads, this.#core.platform.now() + within)
+    return drainNode(this.#core, threads, this.#core.platform.now() + timeoutMs)
   }
-  /** The same, and leaves the cluster: another node answers from now on for what was spawned here. */
-  async leave(threads: readonly number[], within: number): Promise<Drained> {
+  /**
+   * Drains this node and leaves the cluster. Another node then takes responsibility for the actors that were spawned
+   * here.
+   */
+  async leave(threads: readonly number[], timeoutMs: number): Promise<Drained> {
     this.#leave()
-    const drained = await leaveNode(this.#core, threads, this.#core.platform.now() + within)
+    const drained = await leaveNode(this.#core, threads, this.#core.platform.now() + timeoutMs)
     await new Promise<void>(done => {
-      this.#said = done
+      this.#onFlushed = done
       this.#hub!.order({ kind: 'say' })
     })
     this.#hub!.order({ kind: 'left' })
-    this.#over = true
+    this.#isClosed = true
     return drained
   }
 
@@ -142,23 +155,23 @@ export class Cluster {
     this.#hub!.order({ kind: 'leave' })
   }
 
-  /** `isClosing`: the system ends, for whatever reason. */
+  /** Returns this node's health. `isClosing` is true if the system is closing, for any reason. */
   health(isClosing: boolean): Health {
     const { places, platform, over } = this.#core
     const state = this.#members.get(places.self)
-    const isMember = !over && !this.#isOut && (state === 'up' || state === 'leaving')
+    const isMember = !over && !this.#isExpelled && (state === 'up' || state === 'leaving')
     return {
       member: isMember,
       majority: isMember && platform.leased!(),
-      leaving: !this.#isOut && (this.#leaving || isClosing),
+      leaving: !this.#isExpelled && (this.#leaving || isClosing),
     }
   }
   unconfirmed(): Promise<readonly Unconfirmed[]> {
-    if (this.#measured === undefined) {
-      this.#measured = Promise.withResolvers()
+    if (this.#pendingMeasurement === undefined) {
+      this.#pendingMeasurement = Promise.withResolvers()
       this.#hub!.order({ kind: 'measure' })
     }
-    return this.#measured.promise
+    return this.#pendingMeasurement.promise
   }
   nodes(): Member[] {
     const { nodes, places } = this.#core
@@ -170,42 +183,42 @@ export class Cluster {
     return all.toSorted((a, b) => Number(b.self) - Number(a.self) || (a.id < b.id ? -1 : 1))
   }
 
-  /** The others go on without this node. */
-  #end(by: string | undefined, why: string, error: Error, others: readonly string[] = []): void {
-    this.#isOut = true
+  /** Handles this node's expulsion: runs the last handoff, emits `expelled`, and closes the system. */
+  #handleExpulsion(by: string | undefined, why: string, error: Error, others: readonly string[] = []): void {
+    this.#isExpelled = true
     const over = (): void => {
       this.#emit('expelled', { by, why, error })
-      this.#expelled()
+      this.#onExpelled()
     }
-    const farewell = this.#farewell(others)
-    if (farewell === undefined) over()
-    else void farewell.then(over, over)
+    const lastHandoff = this.#lastHandoff(others)
+    if (lastHandoff === undefined) over()
+    else void lastHandoff.then(over, over)
   }
-  #take(news: HubNews): void {
-    if (this.#over && news.kind !== 'said' && !(news.kind === 'changed' && news.self)) return
-    switch (news.kind) {
+  #handleUpdate(update: HubNotification): void {
+    if (this.#isClosed && update.kind !== 'said' && !(update.kind === 'changed' && update.self)) return
+    switch (update.kind) {
       case 'changed': {
-        const { id, from, to, why, self, info } = news
+        const { id, from, to, why, self, info } = update
         if (!self) this.#core.nodes.introduce(info)
         if (to === 'left' || to === 'down') this.#members.delete(id)
         else this.#members.set(id, to as MemberState)
-        // whoever had gone before this node came has never been there for it
+        // Emit no event for a node that was already gone when this node first learned of it.
         if (from === undefined && !this.#members.has(id)) return
         return this.#emit('nodeChanged', { node: nameOf(id), id, from, to, why })
       }
       case 'majority':
-        return this.#emit('majority', { heard: news.heard, of: news.of })
+        return this.#emit('majority', { heard: update.heard, of: update.of })
       case 'minority':
-        return this.#emit('minority', { heard: news.heard, of: news.of, why: news.why })
+        return this.#emit('minority', { heard: update.heard, of: update.of, why: update.why })
       case 'expelled':
-        return this.#end(news.by, news.why, new SystemClosed(`this node was expelled: ${news.why}`), news.others)
+        return this.#handleExpulsion(update.by, update.why, new SystemClosed(`this node was expelled: ${update.why}`), update.others)
       case 'linkFailed':
-        return this.#emit('linkFailed', { node: nameOf(news.id), error: new TroupeError('link-failed', news.message) })
+        return this.#emit('linkFailed', { node: nameOf(update.id), error: new TroupeError('link-failed', update.message) })
       case 'said':
-        return this.#said()
+        return this.#onFlushed()
       case 'unconfirmed':
-        this.#measured?.resolve(news.links)
-        this.#measured = undefined
+        this.#pendingMeasurement?.resolve(update.links)
+        this.#pendingMeasurement = undefined
         return
       case 'open':
       case 'failed':

@@ -1,41 +1,42 @@
-// Where the gateways of a system and those who observe it meet: @troupe/actors/http puts itself here, and
-// @troupe/actors/metrics looks.
+// The registry of a system's HTTP gateways. @troupe/actors/http registers them, and @troupe/actors/metrics reads them.
 //
-// Invariants: neither of the two loads the other. A gateway says nothing, and measures nothing, while nobody listens.
+// Invariants:
+// - Neither of those two entries loads the other.
+// - A gateway measures and reports nothing while there are no listeners.
 
-/** A request that a gateway has answered, or a feed that has begun. */
-export interface Answered {
-  /** The name of its door; empty if there is none of that name. */
+/** A request that a gateway has answered, or a feed that it has opened. */
+export interface AnsweredRequest {
+  /** The name of the requested door, or empty if no such door exists. */
   readonly door: string
   readonly ms: number
-  /** The code of the problem that it was answered with. */
+  /** The error code of the response, or undefined on success. */
   readonly problem: string | undefined
 }
 
-/** A gateway, as those who observe the system see it. */
+/** The measurements that a gateway offers to metrics. */
 export interface ObservedGateway {
-  /** Calls that wait for their reply. */
+  /** The number of calls that wait for their reply. */
   readonly waiting: number
   /** The door of each feed that is open. */
   readonly followed: readonly string[]
-  /** Open connections of the servers that `serve` has started for it. */
+  /** Counts the open connections of the servers that `serve` has started for this gateway. */
   connections(): Promise<number>
 }
 
-/** Lets callers in by another way than HTTP. */
-export interface WayIn {
-  /** Resolves when the calls that it has taken are answered. */
+/** An endpoint that accepts external calls over another protocol than HTTP. */
+export interface Endpoint {
+  /** Closes the endpoint, and resolves when all accepted calls have been answered. */
   close(): Promise<void>
 }
 
 export class Gateways {
   readonly all = new Set<ObservedGateway>()
-  /** They end with the system. */
-  readonly ways = new Set<WayIn>()
-  readonly listeners = new Set<(answered: Answered) => void>()
+  /** The non-HTTP endpoints, which are closed with the system. */
+  readonly endpoints = new Set<Endpoint>()
+  readonly listeners = new Set<(answered: AnsweredRequest) => void>()
 }
 
-/** Of a system: its `Gateways`. */
+/** The key under which a system holds its `Gateways`. */
 export const gateways: unique symbol = Symbol('gateways')
-/** `system`: what `createSystem` has made. */
+/** Returns the gateway registry of a system that `createSystem` has made. */
 export const gatewaysOf = (system: object): Gateways => (system as { readonly [gateways]: Gateways })[gateways]

@@ -1,7 +1,8 @@
-// What makes a system a node of a cluster: its options, checked.
+// Defines and validates the options that make a system a cluster node.
 //
-// Invariants: what is missing has its default here; a TCP address is refused without certificates, unless `insecure`
-// was written and the address is this machine's own.
+// Invariants:
+// - Omitted options get their defaults here.
+// - A TCP address without TLS is refused, unless `insecure` and `secret` are set and the address is a loopback address.
 import { checkParts } from '../core/behaviors/definition.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
 import { isNodeName } from '../core/links/handshake-messages.ts'
@@ -35,8 +36,8 @@ export interface NodeOptions {
    */
   join?: readonly string[]
   /**
-   * This node founds a cluster only while it is in touch with so many nodes, itself included. Give all nodes a number
-   * above half of them: then no two clusters are founded apart. Joining a cluster that runs needs no such number.
+   * This node founds a cluster only while it can reach this many nodes, itself included. Give all nodes a number above
+   * half of them: then they cannot found two separate clusters. Joining a running cluster needs no such number.
    * @default 1
    */
   expect?: number
@@ -66,8 +67,8 @@ export interface NodeOptions {
    */
   over?: NodeTransport
   /**
-   * What this node may fail together with, such as a rack or a building. The replicas of a group are spread over as
-   * many zones as possible.
+   * The failure domain of this node, such as a rack or a building. The replicas of a group are spread over as many
+   * zones as possible.
    * @default none
    */
   zone?: string
@@ -85,13 +86,13 @@ export interface NodeOptions {
   recover?: { readonly from: string; readonly id: string }
 }
 
-/** Settings whose certificates have not been read yet. */
-export type NodeWishes = Omit<NodeSettings, 'tls'> & { readonly tls: CertificateSource | undefined }
+/** Node settings whose TLS certificates have not been loaded yet. */
+export type UnresolvedNodeSettings = Omit<NodeSettings, 'tls'> & { readonly tls: CertificateSource | undefined }
 
-/** The address of a node's own socket on this machine. */
+/** Returns the default Unix socket addresses of a node on this machine. */
 export type SocketsOf = (cluster: string, name: string) => readonly string[]
 
-const PARTS = [
+const NODE_OPTION_KEYS = [
   'name',
   'cluster',
   'listen',
@@ -107,18 +108,19 @@ const PARTS = [
   'within',
   'recover',
 ] satisfies (keyof NodeOptions)[]
-const LONGEST_ZONE = 64
+const MAX_ZONE_LENGTH = 64
 const MAX_NODES = 1_024
 const ADDRESS = /^(unix:.|tcp:\/\/[^/]+:\d{1,5}$)/
-/** All addresses of a machine: good to listen at, but nobody can call it there. */
-const ANYWHERE = /^tcp:\/\/(0(\.0)*|\[[0:]+\]):/
+/** Matches a wildcard address, on which a node can listen but to which no peer can connect. */
+const WILDCARD_ADDRESS = /^tcp:\/\/(0(\.0)*|\[[0:]+\]):/
 const LOOPBACK = /^tcp:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/
 
 /**
- * Throws InvalidCall. `now`: ms since 1970; `socketsOf`: where a node of this user listens, if nothing else is said.
+ * Validates node options and fills in their defaults. `now`, in ms since 1970, becomes the node's incarnation. Throws
+ * InvalidCall.
  */
-export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): NodeWishes {
-  checkParts('createSystem: node', options, PARTS)
+export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
+  checkParts('createSystem: node', options, NODE_OPTION_KEYS)
   const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
@@ -126,7 +128,7 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
       `createSystem: node: ${what} is ${inWords(value)}; it must have 1 to 64 letters, digits, _, . and -`,
     )
   }
-  const over = carrierOf(options)
+  const over = checkTransport(options)
   const { paths } = options
   const listen = addresses('listen', options.listen ?? name, cluster, socketsOf)
   const advertise = addresses('advertise', options.advertise ?? [], cluster, socketsOf)
@@ -144,20 +146,20 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     )
   if (paths !== undefined && typeof paths !== 'boolean')
     throw new InvalidCall(`createSystem: node: paths is ${inWords(paths)}; it must be true or false`)
-  if (typeof zone !== 'string' || zone.length > LONGEST_ZONE)
+  if (typeof zone !== 'string' || zone.length > MAX_ZONE_LENGTH)
     throw new InvalidCall(
-      `createSystem: node: zone is ${inWords(zone)}; it must be a string of at most ${LONGEST_ZONE} characters`,
+      `createSystem: node: zone is ${inWords(zone)}; it must be a string of at most ${MAX_ZONE_LENGTH} characters`,
     )
-  // threads open no port that nobody has asked for
-  const ways = (paths ?? over !== undefined) ? listen : listen.filter(address => address.startsWith('unix:'))
+  // Threads open TCP ports only if the options ask for that.
+  const threadAddresses = (paths ?? over !== undefined) ? listen : listen.filter(address => address.startsWith('unix:'))
   const reach =
-    paths === false ? undefined : reachOf([...ways, ...socketsOf(cluster, name)], advertise, over !== undefined)
-  const own = over ? { listen: [], advertise: [] } : { listen, advertise }
+    paths === false ? undefined : reachOf([...threadAddresses, ...socketsOf(cluster, name)], advertise, over !== undefined)
+  const nodeAddresses = over ? { listen: [], advertise: [] } : { listen, advertise }
   return {
     name,
     incarnation: now,
     cluster,
-    ...own,
+    ...nodeAddresses,
     join: seeds,
     expect,
     secret,
@@ -169,27 +171,30 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
   }
 }
 
-/** Where its threads listen. A node that listens for TCP itself has its port, so the system chooses those of threads. */
+/**
+ * Returns the addresses on which this node's threads accept direct connections. If the node itself listens on the TCP
+ * port, the operating system chooses the threads' ports.
+ */
 function reachOf(listen: readonly string[], advertise: readonly string[], isOver: boolean): Reach {
   const tcp = (list: readonly string[]) =>
-    list.map(one => /^tcp:\/\/(.+):(\d+)$/.exec(one)).find(found => found !== null)
+    list.map(entry => /^tcp:\/\/(.+):(\d+)$/.exec(entry)).find(found => found !== null)
   const [, host, port] = tcp(listen) ?? []
-  const [, told = host] = tcp(advertise) ?? []
+  const [, advertised = host] = tcp(advertise) ?? []
   return {
     socket: listen.find(address => address.startsWith('unix:'))!.slice('unix:'.length),
-    tcp: host === undefined ? undefined : { host, port: isOver ? Number(port) : 0, told: told! },
+    tcp: host === undefined ? undefined : { host, port: isOver ? Number(port) : 0, told: advertised! },
   }
 }
 
-/** What the server in between does by itself, and what to say instead. */
-const NOT_OVER = {
+/** The options that conflict with `over`, each with the job that the server does instead, for the error message. */
+const CONFLICTS_WITH_TRANSPORT = {
   join: 'finds the other nodes',
   secret: 'says who may come in',
   tls: 'encrypts (nats: servers, tls)',
   insecure: 'encrypts (nats: servers, tls)',
 } satisfies Partial<Record<keyof NodeOptions, string>>
 
-function carrierOf(options: NodeOptions): NodeTransport | undefined {
+function checkTransport(options: NodeOptions): NodeTransport | undefined {
   const { over } = options
   if (over === undefined) return undefined
   if (typeof over !== 'object' || over === null || typeof over.module !== 'string') {
@@ -197,8 +202,8 @@ function carrierOf(options: NodeOptions): NodeTransport | undefined {
       `createSystem: node: over is ${inWords(over)}; pass nats({ servers }) from @troupe/actors/nats`,
     )
   }
-  for (const [part, does] of Object.entries(NOT_OVER)) {
-    if (options[part as keyof typeof NOT_OVER] === undefined) continue
+  for (const [part, does] of Object.entries(CONFLICTS_WITH_TRANSPORT)) {
+    if (options[part as keyof typeof CONFLICTS_WITH_TRANSPORT] === undefined) continue
     throw new InvalidCall(
       `createSystem: node: over and ${part} exclude each other, as the server ${does}: leave out ${part}`,
     )
@@ -212,34 +217,37 @@ function carrierOf(options: NodeOptions): NodeTransport | undefined {
   return over
 }
 
-function addresses(part: string, given: unknown, cluster: string, socketsOf: SocketsOf): string[] {
-  const list = typeof given === 'string' ? [given] : given
-  if (!Array.isArray(list) || !list.every(one => typeof one === 'string')) {
+function addresses(part: string, value: unknown, cluster: string, socketsOf: SocketsOf): string[] {
+  const list = typeof value === 'string' ? [value] : value
+  if (!Array.isArray(list) || !list.every(entry => typeof entry === 'string')) {
     throw new InvalidCall(
-      `createSystem: node: ${part} is ${inWords(given)}; pass 'unix:/path', 'tcp://host:port', or several`,
+      `createSystem: node: ${part} is ${inWords(value)}; pass 'unix:/path', 'tcp://host:port', or several`,
     )
   }
-  const wrong = list.find(one => !isNodeName(one) && !ADDRESS.test(one))
+  const wrong = list.find(entry => !isNodeName(entry) && !ADDRESS.test(entry))
   if (wrong !== undefined) {
     throw new InvalidCall(
       `createSystem: node: ${part} has ${inWords(wrong)}, which is not an address: write 'unix:/path', 'tcp://host:port', or the name of a node on this machine`,
     )
   }
-  return list.flatMap(one => (isNodeName(one) ? socketsOf(cluster, one) : one))
+  return list.flatMap(entry => (isNodeName(entry) ? socketsOf(cluster, entry) : entry))
 }
 
-/** What others are told must be an address at which they can call this machine. */
+/** Throws InvalidCall if the node would advertise a wildcard address, to which other nodes cannot connect. */
 function checkReachable(listen: readonly string[], advertise: readonly string[]): void {
-  const [what, told] = advertise.length > 0 ? ['advertise', advertise] : ['listen', listen]
-  const nowhere = told.find(address => ANYWHERE.test(address))
-  if (nowhere === undefined) return
-  const port = nowhere.slice(nowhere.lastIndexOf(':'))
+  const [what, advertised] = advertise.length > 0 ? ['advertise', advertise] : ['listen', listen]
+  const wildcard = advertised.find(address => WILDCARD_ADDRESS.test(address))
+  if (wildcard === undefined) return
+  const port = wildcard.slice(wildcard.lastIndexOf(':'))
   throw new InvalidCall(
-    `createSystem: node: ${what} is ${nowhere}, to which other nodes cannot connect: set advertise to the name or address of this machine in the network, such as 'tcp://db1.example${port}'`,
+    `createSystem: node: ${what} is ${wildcard}, to which other nodes cannot connect: set advertise to the name or address of this machine in the network, such as 'tcp://db1.example${port}'`,
   )
 }
 
-/** Without TLS, whoever can reach an address of TCP can connect to it: on one machine these are all its users. */
+/**
+ * Throws InvalidCall for a TCP address without TLS, unless it is loopback with `insecure` and a secret. The secret is
+ * needed because all users of a machine can connect to a loopback port.
+ */
 function checkSafe(address: string, insecure: boolean, hasSecret: boolean): void {
   if (!address.startsWith('tcp:') || (insecure && hasSecret && LOOPBACK.test(address))) return
   let why = 'give tls: { key, cert, ca }; for tests on one machine there is insecure: true'

@@ -1,6 +1,6 @@
-// What `createSystem` is told, checked, with defaults for what is left out.
+// Defines and validates the options of `createSystem`, and fills in their defaults.
 //
-// Invariant: whatever passes can be done on this machine, as far as that can be known before anything has begun.
+// Invariant: options that pass work on this machine, as far as that can be known before the system starts.
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { checkParts } from '../core/behaviors/definition.ts'
@@ -10,14 +10,13 @@ import { defaultLimits, type Limits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
 import type { WatchLimits } from '../runtime/watchdog/watch.ts'
-import { type NodeOptions, nodeSettings, type NodeWishes } from './node-options.ts'
+import { type NodeOptions, nodeSettings, type UnresolvedNodeSettings } from './node-options.ts'
 import { checkedTracing, type Tracing } from './tracing.ts'
 
 // ── limits ───────────────────────────────────────────────────────────────────────────────────────────────────
-// What a system may be told about the limits of its actors: how long turns and asks take, how much waits, how large a
-// state is.
+// The limits of a system's actors: the duration of turns and asks, and the size of mailboxes and states.
 //
-// Invariant: after the check each limit is a number above 0; none is left out.
+// Invariant: after validation every limit is set, and is a number above 0.
 export interface LimitOptions {
   /** How long an ask waits for its reply, in ms. @default 5,000 */
   askDeadline?: number
@@ -46,11 +45,13 @@ export const limitOptions = [
   'vault',
 ] satisfies (keyof LimitOptions)[]
 
-/** Throws InvalidCall. `call`: what was called, for the error. */
+/**
+ * Validates the limits and fills in their defaults. `call` names the calling function in errors. Throws InvalidCall.
+ */
 export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOptions): Limits {
   checkParts(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
-  const given = { ...options, ...mailbox }
-  const limit = (name: keyof Limits): number => aboveZero(call, name, given[name], defaultLimits[name])
+  const values = { ...options, ...mailbox }
+  const limit = (name: keyof Limits): number => aboveZero(call, name, values[name], defaultLimits[name])
   return {
     askDeadline: limit('askDeadline'),
     turnLimit: limit('turnLimit'),
@@ -61,17 +62,16 @@ export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOpt
   }
 }
 
-export function aboveZero(call: string, name: string, value: unknown, usual: number): number {
-  if (value === undefined) return usual
+export function aboveZero(call: string, name: string, value: unknown, fallback: number): number {
+  if (value === undefined) return fallback
   if (typeof value === 'number' && value > 0) return value
   throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be a number above 0`)
 }
 
 // ── threads ──────────────────────────────────────────────────────────────────────────────────────────────────
-// What a system may be told about its host threads' end: when one counts as blocked, when it is ended, whether it is
-// replaced.
+// The options for failing host threads: when one counts as blocked, when it is terminated, and whether it is replaced.
 //
-// Invariant: 0 and Infinity both mean never; after the check there is Infinity alone.
+// Invariant: 0 and Infinity both mean never; validation turns 0 into Infinity.
 export interface ThreadOptions {
   /** Whether a new thread takes the place, and the number, of a host thread that is lost. @default `true` */
   replaceThreads?: boolean
@@ -89,28 +89,31 @@ export interface ThreadOptions {
   endBlockedAfter?: number
 }
 
-/** The same, complete. */
+/** `ThreadOptions` with all defaults filled in. */
 export type ThreadRules = Readonly<Required<ThreadOptions>>
 
 export const threadOptions = ['replaceThreads', 'blockedAfter', 'endBlockedAfter'] satisfies (keyof ThreadOptions)[]
 
-/** Throws InvalidCall. `call`: what was called, for the error. */
+/**
+ * Validates the thread options and fills in their defaults. `call` names the calling function in errors. Throws
+ * InvalidCall.
+ */
 export function checkThreadOptions(call: string, options: ThreadOptions): ThreadRules {
   return {
-    replaceThreads: flag(call, 'replaceThreads', options.replaceThreads, true),
-    blockedAfter: after(call, 'blockedAfter', options.blockedAfter, 2_000),
-    endBlockedAfter: after(call, 'endBlockedAfter', options.endBlockedAfter, 10_000),
+    replaceThreads: checkFlag(call, 'replaceThreads', options.replaceThreads, true),
+    blockedAfter: checkDelay(call, 'blockedAfter', options.blockedAfter, 2_000),
+    endBlockedAfter: checkDelay(call, 'endBlockedAfter', options.endBlockedAfter, 10_000),
   }
 }
 
-function after(call: string, name: string, value: unknown, usual: number): number {
-  if (value === undefined) return usual
+function checkDelay(call: string, name: string, value: unknown, fallback: number): number {
+  if (value === undefined) return fallback
   if (typeof value === 'number' && value >= 0) return value === 0 ? Infinity : value
   throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be a number of ms, or 0 for never`)
 }
 
-function flag(call: string, name: string, value: unknown, usual: boolean): boolean {
-  if (value === undefined) return usual
+function checkFlag(call: string, name: string, value: unknown, fallback: boolean): boolean {
+  if (value === undefined) return fallback
   if (typeof value === 'boolean') return value
   throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be true or false`)
 }
@@ -127,7 +130,7 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
   /**
    * Whether actors move by themselves: from busy threads to idle ones, and to the actors that they exchange many
    * messages with (docs/moving.md). Actors without hooks move within milliseconds. Others move after seconds, and their
-   * `stopping` and `started` run. An actor moves only if its state can travel.
+   * `stopping` and `started` run. An actor moves only if its state is sendable.
    * @default `'off'`
    */
   balance?: 'off' | 'on' | BalanceOptions
@@ -157,8 +160,8 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
   endWhileInspected?: boolean
 }
 
-export interface Checked {
-  node: NodeWishes | undefined
+export interface SystemSettings {
+  node: UnresolvedNodeSettings | undefined
   dataDir: string | undefined
   threads: number
   limits: Limits
@@ -180,8 +183,8 @@ const OPTIONS = [
   ...threadOptions,
 ] satisfies (keyof SystemOptions)[]
 
-/** Throws InvalidCall. */
-export function checked(options: SystemOptions): Checked {
+/** Validates all options of `createSystem` and fills in their defaults. Throws InvalidCall. */
+export function checkSystemOptions(options: SystemOptions): SystemSettings {
   checkParts('createSystem', options, OPTIONS)
   const balance = balanceSettings('createSystem', options.balance)
   const { threads = defaultThreads(balance?.eager === true), resourceLimits } = options
@@ -190,11 +193,11 @@ export function checked(options: SystemOptions): Checked {
   }
   const limits = checkLimits('createSystem', options)
   const rules = checkThreadOptions('createSystem', options)
-  const endWhileInspected = flag('createSystem', 'endWhileInspected', options.endWhileInspected, false)
+  const endWhileInspected = checkFlag('createSystem', 'endWhileInspected', options.endWhileInspected, false)
   const node = options.node && nodeSettings(options.node, Date.now(), socketsOf)
   return {
     node,
-    dataDir: checkedDir(options),
+    dataDir: checkDataDir(options),
     threads,
     limits,
     balance,
@@ -205,14 +208,15 @@ export function checked(options: SystemOptions): Checked {
 }
 
 /**
- * The calling thread keeps a core for itself, because actors that talk would lose by one more thread. Eager balancing
- * keeps those together, so there each core gets a host thread.
+ * Returns the default number of host threads. The calling thread keeps one core, because one more thread would slow
+ * down actors that exchange many messages. Eager balancing keeps such actors together, so with it each core gets a host
+ * thread.
  */
 function defaultThreads(isEager: boolean): number {
   return isEager ? availableParallelism() : Math.max(1, availableParallelism() - 1)
 }
 
-function checkedDir({ dataDir, node }: SystemOptions): string | undefined {
+function checkDataDir({ dataDir, node }: SystemOptions): string | undefined {
   if (dataDir === undefined) return undefined
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new InvalidCall(`createSystem: dataDir is ${inWords(dataDir)}; it must be the path of a folder`)

@@ -1,40 +1,42 @@
-// What of a system's events is printed on standard error while nobody listens, so that it cannot go unseen.
+// Prints important system events on standard error if they have no listener, so that they do not go unnoticed.
 //
-// Invariants: what has told its caller already (a spawn that is rejected), or follows from what the program did itself
-// (messages to an actor it has stopped), is not printed. Dead letters that somebody will miss are, but once for each
-// actor, method and reason, and only so many: whoever sends in a loop would fill the screen. Keys are users' text, and
-// cannot begin a line or command the terminal.
+// Invariants:
+// - An event is not printed if its caller already got an error (a rejected spawn), or the program caused it (a message
+//   to an actor that it has stopped).
+// - Unexpected dead letters are printed once per actor, method and reason, up to a limit, so a loop cannot flood the
+//   screen.
+// - Keys are untrusted text. They cannot start a new line or send control codes to the terminal.
 import { inspect } from 'node:util'
 import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/dead-letters.ts'
 import { escapeControls, quoteKey } from '../core/actors/keys.ts'
 import { assertNever } from '../core/platform.ts'
 import type { Events } from '../api/events.ts'
 
-/** The dead letters that somebody will miss, and why. */
-const missed: Partial<Record<DeadReason, string>> = {
+/** The reasons for which a dead letter is printed, each with its explanation. */
+const PRINTED_REASONS: Partial<Record<DeadReason, string>> = {
   full: MAILBOX_FULL,
   unknown: 'it has no such method',
   unreadable: 'their arguments cannot be read on its thread or node; see that each codec is registered there',
 }
-const MOST_DEAD_LETTERS = 100
+const MAX_PRINTED_DEAD_LETTERS = 100
 
-/** Prints what a system's program does not listen to. */
+/** Prints the events for which the program has no listener. */
 export class Printer {
   readonly #deadLetters = new Set<string>()
   readonly #fullVaults = new Set<number>()
 
   print(event: keyof Events, data: unknown): void {
-    if (isOfNodes(event)) return printOfNodes(event, data)
+    if (isClusterEvent(event)) return printClusterEvent(event, data)
     switch (event) {
       case 'deadLetter':
         return this.#deadLetter(data as DeadLetter)
       case 'fault': {
         const { actor, key, method, error, decision } = data as Events['fault']
-        return printAbout(key, `fault in ${named(`${actor}.${method}`, key)} (${decision}):`, error)
+        return printAbout(key, `fault in ${withKeyLabel(`${actor}.${method}`, key)} (${decision}):`, error)
       }
       case 'unhandledRejection': {
         const { actor, key, thread, error } = data as Events['unhandledRejection']
-        const where = actor === undefined ? `on thread ${thread}` : `in ${named(actor, key)}`
+        const where = actor === undefined ? `on thread ${thread}` : `in ${withKeyLabel(actor, key)}`
         return printAbout(key, `unhandled rejection ${where}:`, error)
       }
       case 'balanceFailed': {
@@ -59,11 +61,11 @@ export class Printer {
         return console.error(stuckLine(data as Events['threadStuck']))
       case 'log': {
         const { actor, key, level, text, data: more } = data as Events['log']
-        return printAbout(key, `${level} ${named(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
+        return printAbout(key, `${level} ${withKeyLabel(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
       }
       case 'moveFailed': {
         const { key, error } = data as Events['moveFailed']
-        return printAbout(key, `${named('an actor', key)} could not move:`, error)
+        return printAbout(key, `${withKeyLabel('an actor', key)} could not move:`, error)
       }
       case 'quarantined':
         return console.error(quarantinedLine(data as Events['quarantined']))
@@ -79,7 +81,7 @@ export class Printer {
     }
   }
 
-  /** Once for each thread: whoever comes next fares alike. */
+  /** Prints a full vault once per thread, because the next actors there would repeat the message. */
   #vaultFull({ actor, thread, bytes }: Events['vaultFull']): void {
     if (this.#fullVaults.has(thread)) return
     this.#fullVaults.add(thread)
@@ -90,37 +92,38 @@ export class Printer {
   }
 
   #deadLetter({ to, key, method, reason, detail, ran, count }: DeadLetter): void {
-    const why = detail ?? missed[reason]
+    const why = detail ?? PRINTED_REASONS[reason]
     const kind = `${to} ${method} ${reason} ${ran} ${key}`
-    if (why === undefined || this.#deadLetters.has(kind) || this.#deadLetters.size >= MOST_DEAD_LETTERS) return
+    if (why === undefined || this.#deadLetters.has(kind) || this.#deadLetters.size >= MAX_PRINTED_DEAD_LETTERS) return
     this.#deadLetters.add(kind)
-    const which = to === '' ? 'many actors' : named(`${to}.${method}`, key)
+    const which = to === '' ? 'many actors' : withKeyLabel(`${to}.${method}`, key)
     printAbout(key, `${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
   }
 }
 
-function named(what: string, key: string | undefined): string {
+function withKeyLabel(what: string, key: string | undefined): string {
   return key === undefined ? escapeControls(what) : `${escapeControls(what)} of ${quoteKey(key)}`
 }
-/** Texts and errors of hosts and handlers may have the key in them as it is. */
+/** Prints a line and values with the control characters of `key` escaped. Texts and errors may contain the raw key. */
 function printAbout(key: string | undefined, line: string, ...values: unknown[]): void {
   const clean = (text: string): string => (key === undefined ? text : text.replaceAll(key, () => escapeControls(key)))
   const isPlain = key === undefined || escapeControls(key) === key
   // with further arguments, the console reads a % in the first one as a placeholder
   const first = values.length === 0 ? clean(line) : clean(line).replaceAll('%', '%%')
   if (isPlain) return console.error(first, ...values)
-  // `inspect` indents a cause, and so changes a key with line breaks: no line of a value may look like one of its own
+  // `inspect` indents a cause, which changes a key with line breaks. Indent all lines, so that none can pass for a log
+  // line.
   const escaped = values.map(value => clean(inspect(value)).split('\n').map(escapeControls).join('\n  '))
   console.error(first, ...escaped)
 }
 function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): string {
   return `thread ${thread} has been blocked for ${ms} ms${actor === undefined ? '' : ` by ${actor}.${method}`}; run long computations with run()`
 }
-const ofNodes = ['nodeChanged', 'minority', 'majority', 'expelled', 'linkFailed', 'nameLost'] as const
-type OfNodes = (typeof ofNodes)[number]
-const isOfNodes = (event: keyof Events): event is OfNodes => (ofNodes as readonly string[]).includes(event)
-/** What needs somebody's attention: others are there, or have left. */
-function printOfNodes(event: OfNodes, data: unknown): void {
+const clusterEvents = ['nodeChanged', 'minority', 'majority', 'expelled', 'linkFailed', 'nameLost'] as const
+type ClusterEventName = (typeof clusterEvents)[number]
+const isClusterEvent = (event: keyof Events): event is ClusterEventName => (clusterEvents as readonly string[]).includes(event)
+/** Prints the cluster events that need an operator's attention. Nodes that join or leave in order are not printed. */
+function printClusterEvent(event: ClusterEventName, data: unknown): void {
   switch (event) {
     case 'majority':
       return

@@ -1,10 +1,12 @@
-// Recovery from one disk, `createSystem({ node: { recover } })`: the node starts a new cluster from its own `dataDir`.
+// Recovery from one disk, `createSystem({ node: { recover } })`: the node founds a new cluster from its own `dataDir`.
+// It marks each store, writes recovery.json, forgets the other nodes, and founds the cluster. Each store's owner then
+// converts it.
 //
-//   mark each store ─▶ write recovery.json ─▶ forget the other nodes ─▶ found a cluster ─▶ each store's owner converts it
-//
-// Invariants: an id is used once for a folder, and only by the node that the option names, so the option may stay in a
-// configuration that all nodes share. After a crash the next start goes on, with or without the option. Old disks are kept
-// out by their lineage (core/links/lineage.ts).
+// Invariants:
+// - An id is used once per folder, and only by the node that the option names. So the option may stay in a shared
+//   configuration.
+// - After a crash the next start continues the recovery, with or without the option.
+// - Disks of the old cluster are refused by their lineage (core/links/lineage.ts).
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { checkParts } from '../core/behaviors/definition.ts'
@@ -21,11 +23,14 @@ const MAX_ID_LENGTH = 200
 
 export interface PreparedNode {
   readonly settings: Pick<NodeSettings, 'lineage' | 'foundsAlone'>
-  /** For the log, if this node founds the recovered cluster. */
+  /** A warning to log, set if this node founds the recovered cluster. */
   readonly warning?: string
 }
 
-/** Begins the recovery that the options ask for, if it is new. Throws InvalidCall. */
+/**
+ * Starts the recovery that the options request, unless it has run before, and returns the node's lineage. Throws
+ * InvalidCall.
+ */
 export async function prepareNode({ name, recover }: NodeOptions, dataDir: string | undefined): Promise<PreparedNode> {
   if (recover !== undefined) checkRecover(recover)
   const id = recover?.from === name ? recover.id : undefined
@@ -54,12 +59,13 @@ function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
 async function beginRecovery(dataDir: string, name: string, id: string): Promise<void> {
   const { lineage: before = BLANK, ids = [] } = readRecovery(dataDir) ?? {}
   if (ids.includes(id)) return
-  // a wrong path, or a disk that was replaced since: an empty cluster would lock out the nodes that have the data
+  // With a wrong path or a replaced disk, the new, empty cluster would lock out the nodes that have the data.
   if (!(await hasData(dataDir, name)))
     throw new InvalidCall(
       `createSystem: node: recover: ${dataDir} has no data to recover from: check dataDir, or remove recover`,
     )
-  // this start would fail, and the next ordinary one would carry the recovery out
+  // If the node still runs, this start would fail, and its next ordinary start would carry out the recovery
+  // unexpectedly.
   const unlock = await tryLock(join(dataDir, `votes-${name}.lock`))
   if (unlock === undefined)
     throw new InvalidCall(`createSystem: node: recover: node ${name} still runs with ${dataDir}: stop all nodes first`)

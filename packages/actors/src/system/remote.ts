@@ -1,7 +1,7 @@
-// `system.remote('eu')`: the actors that another cluster exposes. What it does is in the room of the server that
-// connects the nodes (nats/remote.ts).
+// `system.remote('eu')` gives access to the actors that another cluster exposes. The transport implements it
+// (nats/remote.ts).
 //
-// Invariant: that is loaded by the first lookup, so systems that speak with no other cluster pay nothing for it.
+// Invariant: the first lookup loads the implementation, so a system that uses no other cluster pays nothing for it.
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 import { InvalidCall, inWords } from '../core/errors.ts'
@@ -22,7 +22,7 @@ interface RemoteModule {
   lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef>
 }
 
-/** `self`: the name of this cluster. Throws InvalidCall. */
+/** Returns the handle of another cluster. `self` is the name of the local cluster. Throws InvalidCall. */
 export function remoteCluster(
   by: Sends,
   cluster: string,

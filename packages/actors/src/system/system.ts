@@ -1,21 +1,23 @@
-// A system: the user's handle, and the place where the core and its runtime come together on the first thread.
+// The system: the user's handle, which connects the core to its runtime on the main thread.
 //
-// Invariants: an open system keeps the process alive; a closed one leaves nothing open. Closing goes in order: no new
-// actors, all actors stopped on all threads, asks that still wait rejected, threads ended.
+// Invariants:
+// - An open system keeps the process alive, and a closed one leaves no handle open.
+// - Closing goes in this order: refuse new actors, stop all actors on all threads, reject pending asks, end the
+//   threads.
 import { availableParallelism } from 'node:os'
-import { setImmediate } from 'node:timers' // not one that a test has replaced
+import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
 import { EventEmitter } from 'eventemitter3'
 import { startBalancing } from '../core/balance/rounds.ts'
 import { isReaderLeft } from '../core/channels/stream.ts'
-import { blame } from '../core/supervision/lifecycle.ts'
+import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import type { Core } from '../core/thread/core.ts'
-import { type Again, bidFarewell } from '../core/cluster/farewell.ts'
+import { type RejoinedNode, runLastHandoffs } from '../core/cluster/last-handoff.ts'
 import type { Drained } from '../core/cluster/leave.ts'
 import { checkCloseOptions, type CloseOptions, stopActors } from '../core/supervision/close.ts'
 import { rejectAsks } from '../core/supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
 import { host, SystemScope } from '../core/context/scope.ts'
-import type { NodeWishes } from './node-options.ts'
+import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
 import { type Lines, Rollout, type Upgraded, type UpgradeOptions } from '../core/upgrade/rollout.ts'
 import { whose } from '../core/turns/current-turn.ts'
@@ -23,15 +25,15 @@ import { nodeId } from '../core/links/errors.ts'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import type { HostThreads } from '../runtime/threads/host-threads.ts'
 import type { HubThread } from '../runtime/hub/thread.ts'
-import { NodePlatform, pathsFor } from '../runtime/threads/node-platform.ts'
-import type { Report } from '../runtime/lanes/pulse.ts'
+import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
+import type { BlockedReport } from '../runtime/lanes/heartbeat.ts'
 import { SharedMemory } from '../runtime/lanes/shared-memory.ts'
 import type { OpenPaths } from '../runtime/threads/open-paths.ts'
 import { onStrayRejection } from '../runtime/threads/stray-rejections.ts'
-import { checkOwnFiles, isRequired } from '../runtime/offload/own-files.ts'
-import { createParts, type SystemParts } from '../runtime/threads/system-parts.ts'
-import { Announcements, overhear, type Overhear } from './announcements.ts'
-import { Cluster, type Clustered, type Health, healthAlone, type Linked, links, type Member } from './cluster.ts'
+import { assertNotBundled, isRequired } from '../runtime/offload/own-files.ts'
+import { createSharedSystem, type SharedSystem } from '../runtime/threads/shared-system.ts'
+import { Announcements, observeEvents, type ObserveEvents } from './announcements.ts'
+import { Cluster, type Clustered, type Health, standaloneHealth, type Linked, links, type Member } from './cluster.ts'
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { Events } from '../api/events.ts'
 import type { HandleOf, Hosted, SpawnOf } from '../hosting/hosted.ts'
@@ -43,9 +45,9 @@ import { MAJORITY_REPORT, type MajorityReport } from '../hosting/group-majority.
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
-import { type Checked, checked, type SystemOptions } from './options.ts'
+import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
-/** By this, createSystem tells another copy of this package from its own. */
+/** `createSystem` compares this function with its own, to detect a second instance of this package. */
 export { halt } from '../runtime/modules/host-mark.ts'
 
 /**
@@ -89,47 +91,49 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
   close(options?: CloseOptions): Promise<void>
 }
 
-/** Whatever T offers is there. */
+/** Requires all members of `T`, with any types. */
 export type Methods<T> = { readonly [K in keyof T]: unknown }
 
-/** Of a system of one thread. */
-const NO_LINES = { lines: [] } as unknown as Lines
+/** The logical threads of a system without host threads: none. */
+const NO_LOGICAL_THREADS = { lines: [] } as unknown as Lines
 
-/** ms in which a node is to become a member of its cluster; and in which its actors are to have left it. */
-const [JOIN_WITHIN, DRAIN_WITHIN] = [10_000, 30_000]
-/** ms for which a node that comes back to say farewell waits for its own end. */
-const LEAST = 1_000
-/** What its program would hear of. */
-const QUIET = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
-/** ms for host threads to end by themselves once their actors have stopped. */
-const END_WITHIN = 1_000
+/** The default time limit for joining a cluster. */
+const JOIN_TIMEOUT_MS = 10_000
+/** The default time limit for moving all actors off this node. */
+const DRAIN_TIMEOUT_MS = 30_000
+/** The drain deadline of the temporary node that rejoins for a last handoff. */
+const HANDOFF_DRAIN_TIMEOUT_MS = 1_000
+/** The events that the temporary node suppresses, because they would be printed. */
+const SUPPRESSED_EVENTS = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
+/** How long host threads get to exit by themselves after their actors have stopped. */
+const THREAD_EXIT_TIMEOUT_MS = 1_000
 
-/** What `createSystem` does on any but a host thread. */
+/** Implements `createSystem` on any thread that is not a host thread. */
 export async function startSystem(options: SystemOptions): Promise<System> {
-  const within = options.node?.within ?? JOIN_WITHIN
+  const within = options.node?.within ?? JOIN_TIMEOUT_MS
   const until = performance.now() + within
   for (;;) {
-    const wanted = checked(options)
-    if (wanted.threads > 0 || wanted.node !== undefined) checkOwnFiles('createSystem')
-    // Piscina is for the thread that has the pool; host threads load this module too, and start faster without it.
-    const hosts = wanted.threads === 0 ? undefined : await import('../runtime/threads/host-threads.ts')
-    const makeCore = await coreMaker(wanted.tracing?.module)
-    const openPaths = await pathsFor(wanted.node && { reach: wanted.node.paths })
-    const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, wanted.dataDir))
-    const system = new LocalSystem(wanted, makeCore, hosts?.HostThreads, openPaths)
-    if (wanted.node === undefined) return system as unknown as System
+    const settings = checkSystemOptions(options)
+    if (settings.threads > 0 || settings.node !== undefined) assertNotBundled('createSystem')
+    // Import Piscina lazily: only the thread that owns the pool needs it, and others start faster without it.
+    const hosts = settings.threads === 0 ? undefined : await import('../runtime/threads/host-threads.ts')
+    const makeCore = await coreMaker(settings.tracing?.module)
+    const openPaths = await loadPathOpener(settings.node && { reach: settings.node.paths })
+    const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, settings.dataDir))
+    const system = new LocalSystem(settings, makeCore, hosts?.HostThreads, openPaths)
+    if (settings.node === undefined) return system as unknown as System
     const { HubThread } = await import('../runtime/hub/thread.ts')
-    // declared down before it was a member, it comes back as a new node
-    const node = { ...wanted.node, ...prepared?.settings }
+    // A node that is declared down before it becomes a member retries with a new incarnation.
+    const node = { ...settings.node, ...prepared?.settings }
     if (!(await system.join(HubThread, node, within, until - performance.now()))) continue
     const text = prepared?.warning
     if (text !== undefined) system[host]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
-    if (wanted.dataDir !== undefined) startWithNode(system as unknown as System)
+    if (settings.dataDir !== undefined) startWithNode(system as unknown as System)
     return system as unknown as System
   }
 }
 
-/** Its calls are typed by System; core knows no types of users. */
+/** Implements `System`. That interface supplies the precise types, because the core does not know users' types. */
 class LocalSystem extends SystemScope implements Methods<System> {
   readonly [gateways] = new Gateways()
   readonly #events = new EventEmitter()
@@ -140,8 +144,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #hosts: HostThreads | undefined
   readonly #wakePorts = new WakePorts()
   readonly #rollout: Rollout
-  readonly #parts: SystemParts
-  readonly #wanted: Checked
+  readonly #deps: SharedSystem
+  readonly #settings: SystemSettings
   readonly #makeCore: MakeCore
   #cluster: Cluster | undefined
   #leaving: Promise<Drained> | undefined
@@ -150,14 +154,14 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #endListening: () => void
 
   constructor(
-    wanted: Checked,
+    settings: SystemSettings,
     makeCore: MakeCore,
     Hosts: typeof HostThreads | undefined,
     openPaths: OpenPaths | undefined,
   ) {
     super()
-    const { threads, limits, node, dataDir } = wanted
-    const parts = createParts(
+    const { threads, limits, node, dataDir } = settings
+    const parts = createSharedSystem(
       threads + 1,
       availableParallelism(),
       limits.vault,
@@ -170,22 +174,24 @@ class LocalSystem extends SystemScope implements Methods<System> {
         reach: node.paths,
       },
     )
-    this.#parts = parts
-    this.#wanted = wanted
+    this.#deps = parts
+    this.#settings = settings
     this.#makeCore = makeCore
-    // threads start beside what follows
-    this.#hosts = Hosts && this.#startHosts(Hosts, wanted, parts)
+    // Start the threads first, so that they load in parallel with the rest of the setup.
+    this.#hosts = Hosts && this.#startHosts(Hosts, settings, parts)
     this.#platform = new NodePlatform(parts, 0, (event, data) => this.#emit(event, data), openPaths)
     this.#core = makeCore(this.#platform, limits)
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.#platform.start(this.#core, this.#wakePorts)
-    if (this.#hosts !== undefined) this.#attend(this.#hosts, wanted)
-    this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LINES)
+    if (this.#hosts !== undefined) this.#watchHosts(this.#hosts, settings)
+    this.#rollout = new Rollout(this.#core, this.#hosts ?? NO_LOGICAL_THREADS)
   }
 
-  /** The core and the platform of this thread come after it. */
-  #startHosts(Hosts: typeof HostThreads, wanted: Checked, parts: SystemParts): HostThreads {
-    const { threads: count, limits, resourceLimits, rules, tracing } = wanted
+  /**
+   * Starts the host threads. It runs before this thread's core and platform exist, so only its callbacks may use them.
+   */
+  #startHosts(Hosts: typeof HostThreads, settings: SystemSettings, parts: SharedSystem): HostThreads {
+    const { threads: count, limits, resourceLimits, rules, tracing } = settings
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
     const url = isRequired
       ? new URL(`./worker${extension}`, import.meta.url)
@@ -209,23 +215,24 @@ class LocalSystem extends SystemScope implements Methods<System> {
         stuck: thread => this.#emit('threadStuck', { thread }),
         unwatched: error => this.#emit('unhandledRejection', { actor: undefined, thread: 0, error }),
       },
-      because: report => blockedError(this.#core, report),
+      blockedError: report => blockedError(this.#core, report),
     })
   }
-  /** From here on the system hears of its threads, and balances them if it is to. */
-  #attend(hosts: HostThreads, { balance }: Checked): void {
+  /** Subscribes the core to the loss and replacement of host threads, and starts balancing if that is enabled. */
+  #watchHosts(hosts: HostThreads, { balance }: SystemSettings): void {
     const core = this.#core
     const platform = this.#platform
     platform.onGone = (thread, inOrder) => core.lostThread(thread, hosts.reasonOf(thread), inOrder)
-    platform.onHeir = (lost, heir) => core.heir(lost, heir)
-    platform.onChange = () => hosts.look()
+    platform.onReplacement = (lost, replacement) => core.heir(lost, replacement)
+    platform.onChange = () => hosts.handleTableChange()
     if (balance !== undefined) startBalancing(core, balance)
   }
 
   /**
-   * Joins the cluster, and gives whether it is a member. Where it is not, or where that fails, nothing is left open.
+   * Joins the cluster, and resolves with true if this node became a member. Otherwise, and on errors, it closes the
+   * system.
    */
-  async join(Hub: typeof HubThread, wanted: NodeWishes, within: number, left: number): Promise<boolean> {
+  async join(Hub: typeof HubThread, settings: UnresolvedNodeSettings, within: number, remainingMs: number): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
     // The program has not called this close, so it cannot catch its error.
     const report = (error: unknown): void => emit('unhandledRejection', { actor: undefined, thread: 0, error })
@@ -233,38 +240,42 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#cluster = new Cluster(this.#core, emit, expelled, others => {
       const core = this.#core
       if (core.farewells.size === 0 || this.#closing !== undefined) return undefined
-      return bidFarewell(core, () => this.#again(Hub, [...wanted.join, ...others]))
+      return runLastHandoffs(core, () => this.#rejoin(Hub, [...settings.join, ...others]))
     })
     this.#announcements.hold()
     try {
-      const { tls: source } = wanted
+      const { tls: source } = settings
       const tls = source && (await (await import('../runtime/hub/certificates.ts')).certificatesOf(source))
-      const task = { parts: this.#parts, settings: { ...wanted, tls } }
-      const isMember = await this.#cluster.join(events => new Hub(task, events, source), within, left)
+      const task = { parts: this.#deps, settings: { ...settings, tls } }
+      const isMember = await this.#cluster.join(events => new Hub(task, events, source), within, remainingMs)
       if (!isMember) await this.close()
       return isMember
     } catch (error) {
       await this.close()
       throw error
     } finally {
-      setImmediate(() => this.#announcements.open()) // once the program, which is told now, has had its turn
+      // Deliver the buffered events only after the program has had the chance to add listeners.
+      setImmediate(() => this.#announcements.open())
     }
   }
-  /** This process as another node, which nobody calls, and whose program hears nothing. */
-  async #again(Hub: typeof HubThread, join: readonly string[]): Promise<Again> {
-    if (join.length === 0 && this.#wanted.node!.over === undefined) throw new NodeRefused('no other node is known')
-    const own = { incarnation: Date.now(), listen: [], advertise: [], paths: undefined }
-    const node = { ...this.#wanted.node!, ...own, join }
-    const wanted = { ...this.#wanted, threads: 0, dataDir: undefined, node }
-    const system = new LocalSystem(wanted, this.#makeCore, undefined, undefined)
-    for (const event of QUIET) system.on(event, () => {})
-    if (!(await system.join(Hub, node, JOIN_WITHIN, JOIN_WITHIN))) throw new NodeRefused('it was expelled again')
-    return { system, leave: () => system.leave({ deadline: LEAST }) }
+  /**
+   * Rejoins the cluster as a temporary node for the last handoff. That node listens on no address, and prints no
+   * events.
+   */
+  async #rejoin(Hub: typeof HubThread, join: readonly string[]): Promise<RejoinedNode> {
+    if (join.length === 0 && this.#settings.node!.over === undefined) throw new NodeRefused('no other node is known')
+    const overrides = { incarnation: Date.now(), listen: [], advertise: [], paths: undefined }
+    const node = { ...this.#settings.node!, ...overrides, join }
+    const settings = { ...this.#settings, threads: 0, dataDir: undefined, node }
+    const system = new LocalSystem(settings, this.#makeCore, undefined, undefined)
+    for (const event of SUPPRESSED_EVENTS) system.on(event, () => {})
+    if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS))) throw new NodeRefused('it was expelled again')
+    return { system, leave: () => system.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }) }
   }
-  async drain({ deadline = DRAIN_WITHIN }: { deadline?: number } = {}): Promise<Drained> {
+  async drain({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
     return this.#asNode('drain', cluster => cluster.drain(this.#hosts?.living ?? [], deadline))
   }
-  leave({ deadline = DRAIN_WITHIN }: { deadline?: number } = {}): Promise<Drained> {
+  leave({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
     return (this.#leaving ??= this.#leave(deadline))
   }
   async #leave(deadline: number): Promise<Drained> {
@@ -272,7 +283,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     await this.close()
     return drained
   }
-  /** Until the system closes: then nothing that this waits for comes any more. */
+  /** Runs a cluster operation. Rejects as soon as the system closes, because the operation would then never finish. */
   #asNode<T>(what: string, work: (cluster: Cluster) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#cluster === undefined)
@@ -285,7 +296,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     })
   }
   remote(cluster: string): RemoteCluster {
-    const { node } = this.#wanted
+    const { node } = this.#settings
     return remoteCluster(this as unknown as Sends, cluster, node?.cluster, node?.over)
   }
   nodes(): Member[] {
@@ -293,7 +304,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
   health(): Health {
     const isClosing = this.#closing !== undefined
-    const health = this.#cluster?.health(isClosing) ?? healthAlone(this.#core, isClosing)
+    const health = this.#cluster?.health(isClosing) ?? standaloneHealth(this.#core, isClosing)
     const groupsWithoutMajority = isClosing ? [] : this.#groupHealth.withoutMajority(performance.now())
     return groupsWithoutMajority.length === 0 ? health : { ...health, groupsWithoutMajority }
   }
@@ -304,8 +315,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   [host](): Core {
     return this.#core
   }
-  get [overhear](): Overhear {
-    return this.#announcements.overhear
+  get [observeEvents](): ObserveEvents {
+    return this.#announcements.observe
   }
 
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
@@ -332,7 +343,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     }
     return (this.#closing ??= this.#close(options))
   }
-  /** Whoever began an earlier close has got its error. */
+  /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.#closing?.catch(() => {}) ?? this.close()
   }
@@ -341,16 +352,16 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const core = this.#core
     const hosts = this.#hosts
     for (const closed of this.#onClose) closed()
-    const answered = Array.from(this[gateways].ways, way => way.close())
+    const answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
     hosts?.close()
-    // a handler that never lets go of its thread says nothing: that thread is ended below, whatever it does
+    // A thread that a handler blocks does not reply. It is terminated below in any case.
     const incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)
     rejectAsks(core)
     await core.offloads.close()
     hosts?.expectEnd()
     for (const thread of hosts?.living ?? []) core.calls.send(thread, 'end', undefined)
-    await hosts?.end(END_WITHIN + (this.#wanted.tracing === undefined ? 0 : FLUSH_SPANS_WITHIN_MS))
-    // one that had to be ended has not said so: what is sent there from now on would wait for ever
+    await hosts?.end(THREAD_EXIT_TIMEOUT_MS + (this.#settings.tracing === undefined ? 0 : FLUSH_SPANS_WITHIN_MS))
+    // A terminated thread has not announced its end. Mark all as lost, or later messages to them would wait forever.
     for (const thread of hosts?.all ?? []) core.lostThread(thread)
     await Promise.all(answered)
     this.#platform.part()
@@ -358,7 +369,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     core.deadLetters.publish()
     core.over = true
     this.#platform.close()
-    await new Promise(done => setImmediate(done)) // only now Node.js tells of what was rejected just before
+    await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
     this.#endListening()
     if (incomplete !== undefined) throw incomplete
   }
@@ -369,21 +380,21 @@ class LocalSystem extends SystemScope implements Methods<System> {
   }
 
   /**
-   * Not an actor's, and nobody listens: then it is not for this system. But what waits in the background while the
-   * system is closed in order must not fail the program.
+   * Handles an unhandled rejection, and returns false to leave it to the process: that is when no actor can have caused
+   * it and no listener exists. Rejections that an orderly close causes in background waits must not crash the program.
    */
   #takeRejection(reason: unknown): boolean {
     if (isReaderLeft(reason)) return true
-    const heard = this.#events.listenerCount('unhandledRejection') > 0
-    const isLeft = this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
-    if (!heard && !isLeft && this.#core.scheduler.suspect === undefined) return false
-    blame(this.#core, reason)
+    const hasListener = this.#events.listenerCount('unhandledRejection') > 0
+    const isCausedByClose = this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
+    if (!hasListener && !isCausedByClose && this.#core.scheduler.suspect === undefined) return false
+    reportUnhandledRejection(this.#core, reason)
     return true
   }
 }
 
-/** Why a thread was ended that was blocked. */
-function blockedError(core: Core, { ms, turn }: Report): Error {
+/** Makes the error for a thread that was terminated because it was blocked. */
+function blockedError(core: Core, { ms, turn }: BlockedReport): Error {
   const { actor, method } = whose(core, turn)
   const where = actor === undefined ? '' : ` in ${actor}.${method}`
   const hint = 'run long computations with run(), or raise endBlockedAfter'

@@ -1,7 +1,7 @@
-// Which core the threads of a system have: the plain one, or one that follows messages and brings its libraries along,
-// so that whoever does not want that loads, and pays for, none of it.
+// Chooses the core for a system's threads: the plain one, or one that traces messages. The tracing core and its
+// libraries are loaded only on request, so other systems pay nothing for them.
 //
-// Invariant: all threads of a system have the same kind, also those that take the place of others.
+// Invariant: all threads of a system use the same kind of core, including replacement threads.
 import { InvalidCall, inWords } from '../core/errors.ts'
 import type { Limits } from '../core/platform.ts'
 import { Core } from '../core/thread/core.ts'
@@ -20,14 +20,14 @@ export type MakeCore = (platform: ThreadPlatform, limits: Limits) => Core
 
 const plain: MakeCore = (platform, limits) => new Core(platform, limits)
 
-/** `module`: the URL of one that exports `makeCore`. */
+/** Returns the factory of cores: the `makeCore` export of the module at this URL, or by default the plain one. */
 export async function coreMaker(module: string | undefined): Promise<MakeCore> {
   if (module === undefined) return plain
   const { makeCore } = (await import(module)) as { makeCore: MakeCore }
   return makeCore
 }
 
-/** Throws InvalidCall. */
+/** Validates the `tracing` option. Throws InvalidCall. */
 export function checkedTracing(call: string, tracing: Tracing | undefined): Tracing | undefined {
   if (tracing === undefined || typeof tracing?.module === 'string') return tracing
   throw new InvalidCall(`${call}: tracing is ${inWords(tracing)}; pass tracing from '@troupe/actors/metrics'`)

@@ -1,17 +1,19 @@
-// A host thread: the task that Piscina runs in each worker of a system, for as long as the system lives.
+// A host thread: the task that Piscina runs in each worker for the lifetime of the system.
 //
-// Invariants: an unhandled rejection is an event, and the fault of its actor where only one can have caused it; it
-// never ends the thread. The task ends when the first thread has said that the system is closed, or is gone itself; a
-// thread that another has taken the place of ends with its worker.
+// Invariants:
+// - An unhandled rejection never ends the thread. It is an event, and also a fault if only one actor can have caused
+//   it.
+// - The task ends when the main thread reports that the system is closed, or is lost.
+// - The task of a thread that has been replaced ends only with its worker.
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
-import { NodePlatform, pathsFor } from '../runtime/threads/node-platform.ts'
+import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
-import { blame } from '../core/supervision/lifecycle.ts'
+import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
 import { coreMaker } from './tracing.ts'
 
 export async function host({
   thread,
-  inherits,
+  replaces: inherits,
   quarantined,
   upgrades,
   parts,
@@ -20,15 +22,15 @@ export async function host({
   wakePort,
 }: HostTask): Promise<void> {
   const makeCore = await coreMaker(coreFrom)
-  const platform = new NodePlatform(parts, thread, undefined, await pathsFor(parts.node))
+  const platform = new NodePlatform(parts, thread, undefined, await loadPathOpener(parts.node))
   const core = makeCore(platform, limits)
-  process.on('unhandledRejection', reason => blame(core, reason))
+  process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   const inOrder = await new Promise<boolean>(done => {
     platform.onGone = (other, inOrder) => {
       core.lostThread(other, undefined, inOrder)
       if (other === 0) done(false)
     }
-    platform.onHeir = (lost, heir) => core.heir(lost, heir)
+    platform.onReplacement = (lost, replacement) => core.heir(lost, replacement)
     core.onEnd = done
     platform.start(core, wakePort && new WakePorts().add(0, wakePort))
     void core.upgrades.begin(upgrades)
@@ -36,6 +38,6 @@ export async function host({
   })
   await core.flushSpans()
   platform.close()
-  // the pool would give this worker another task, and it has loaded old code: the first thread ends it
+  // Never return: the pool would reuse this worker, which has loaded old code. The main thread terminates it.
   if (inOrder) await new Promise<never>(() => {})
 }

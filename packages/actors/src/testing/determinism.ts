@@ -1,9 +1,10 @@
-// `assertDeterministic(behavior, init, calls)`: whether a behavior can be replicated. The same calls are run twice,
-// each time in another world: at another time of day, with other random numbers. What must be alike is each answer,
-// what is sent, and the state.
+// `assertDeterministic(behavior, init, calls)` checks whether a behavior can be replicated. It runs the same calls
+// twice, with different global clocks and random numbers, and compares the replies, the sent messages and the state.
 //
-// Invariants: both runs get the same time and chance from their host, so whatever differs was asked of somebody else.
-// The world is put back after each call, whatever that throws. Nothing is sent anywhere.
+// Invariants:
+// - `ctx` gives both runs the same time and random numbers, so any difference comes from another source.
+// - The globals are restored after each call, even if it throws.
+// - No message is actually sent.
 import { Core } from '../core/thread/core.ts'
 import type { BehaviorValue } from '../core/behaviors/definition.ts'
 import { RecordedActor, type RecordedOutcome } from '../core/groups/recorded-actor.ts'
@@ -13,7 +14,7 @@ import { RoutedRef } from '../core/actors/keyed-ref.ts'
 import { writtenKey } from '../core/values/sendable.ts'
 import type { Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
-import { BenchPlatform } from './probe-platform.ts'
+import { ProbePlatform } from './probe-platform.ts'
 
 /** A call of one of a behavior's methods: `['add', 5]`. */
 export type CallOf<B> = {
@@ -55,30 +56,30 @@ export function assertDeterministic<I extends unknown[], S, H>(
 
 class Run {
   readonly #actor: RecordedActor
-  /** Which of the two worlds. */
-  readonly #world: 0 | 1
+  /** Selects which of the two sets of fake globals this run uses. */
+  readonly #variant: 0 | 1
 
-  constructor(behavior: BehaviorValue, world: 0 | 1) {
-    const platform = new BenchPlatform()
+  constructor(behavior: BehaviorValue, variant: 0 | 1) {
+    const platform = new ProbePlatform()
     const core = new Core(platform, defaultLimits)
     platform.core = core as never
     const { none } = core.behaviors
     const self = new RoutedRef(core.groups.get(none, behavior.name), none, '', undefined)
     this.#actor = new RecordedActor(core, behavior, self)
-    this.#world = world
+    this.#variant = variant
   }
   begin(init: unknown): unknown {
-    return this.#in(() => [this.#actor.begin(init, { time: START, seed: 1 })])
+    return this.#observe(() => [this.#actor.begin(init, { time: START, seed: 1 })])
   }
   call(method: string, args: readonly unknown[], time: number): unknown {
     const { core, cell } = this.#actor
-    const own = core.copyFor(args, cell) as unknown[]
+    const copiedArgs = core.copyFor(args, cell) as unknown[]
     const at = { time, seed: time }
-    return this.#in(() => [...this.#actor.fire(at), this.#actor.call({ ...at, method, args: own, asked: true })])
+    return this.#observe(() => [...this.#actor.fire(at), this.#actor.call({ ...at, method, args: copiedArgs, asked: true })])
   }
-  /** All that can be seen of it, as a copy. */
-  #in(turns: () => RecordedOutcome[]): unknown {
-    const outcomes = elsewhere(this.#world, turns)
+  /** Runs turns with the fake globals, and returns a copy of their replies, their effects and the actor's state. */
+  #observe(turns: () => RecordedOutcome[]): unknown {
+    const outcomes = withFakeGlobals(this.#variant, turns)
     const ended = outcomes.map(({ answer, effects }) => ({ ...plain(answer), sent: effects }))
     return this.#actor.core.copyFor({ reply: ended, ...this.#actor.snapshot() }, undefined)
   }
@@ -87,24 +88,24 @@ function plain(answer: RecordedOutcome['answer']): object {
   return 'error' in answer ? { error: answer.error.message } : answer
 }
 
-/** Runs it at another time of day, and with other random numbers. */
-function elsewhere<T>(world: 0 | 1, run: () => T): T {
+/** Calls `run` with the global clocks and random number generators replaced by those of `variant`. */
+function withFakeGlobals<T>(variant: 0 | 1, run: () => T): T {
   const { Date: RealDate, Math: math, crypto, performance } = globalThis
-  const shift = world * 40_000_000_000 + world
+  const shift = variant * 40_000_000_000 + variant
   const { random } = math
   const { randomUUID, getRandomValues } = crypto
   const { now } = performance
-  const Elsewhere = new Proxy(RealDate, {
-    construct: (target, given: number[]) =>
-      new target(...((given.length === 0 ? [target.now() + shift] : given) as [number])),
+  const ShiftedDate = new Proxy(RealDate, {
+    construct: (target, args: number[]) =>
+      new target(...((args.length === 0 ? [target.now() + shift] : args) as [number])),
     get: (target, key) => (key === 'now' ? () => target.now() + shift : (Reflect.get(target, key) as unknown)),
   })
   try {
-    globalThis.Date = Elsewhere
-    math.random = () => (world + 1) / 3
-    crypto.randomUUID = () => `${world}0000000-0000-4000-8000-000000000000`
+    globalThis.Date = ShiftedDate
+    math.random = () => (variant + 1) / 3
+    crypto.randomUUID = () => `${variant}0000000-0000-4000-8000-000000000000`
     crypto.getRandomValues = array =>
-      (array instanceof Uint8Array ? array.fill(world + 1) : getRandomValues.call(crypto, array)) as never
+      (array instanceof Uint8Array ? array.fill(variant + 1) : getRandomValues.call(crypto, array)) as never
     performance.now = () => now.call(performance) + shift
     return run()
   } finally {
@@ -116,13 +117,13 @@ function elsewhere<T>(world: 0 | 1, run: () => T): T {
   }
 }
 
-/** In words, where two values first differ. */
-function difference(one: unknown, other: unknown, path: string): string | undefined {
-  if (Object.is(one, other)) return undefined
-  const parts = [one, other].map(partsOf)
+/** Describes the first difference between two values, or returns undefined if they are equal. */
+function difference(first: unknown, second: unknown, path: string): string | undefined {
+  if (Object.is(first, second)) return undefined
+  const parts = [first, second].map(partsOf)
   const [left, right] = parts
   if (left === undefined || right === undefined)
-    return `${path.replace(/^\./, '')} is ${words(one)} in one run and ${words(other)} in another`
+    return `${path.replace(/^\./, '')} is ${describe(first)} in one run and ${describe(second)} in another`
   for (const key of new Set([...left.keys(), ...right.keys()])) {
     const found = difference(
       left.get(key),
@@ -133,7 +134,7 @@ function difference(one: unknown, other: unknown, path: string): string | undefi
   }
   return undefined
 }
-/** Of an object: what it holds, in order. */
+/** Returns the contents of an object in order, or undefined for a primitive. */
 function partsOf(value: unknown): Map<unknown, unknown> | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   if (value instanceof RoutedRef || 'address' in value) return new Map([['id', (value as { id: unknown }).id]])
@@ -142,5 +143,5 @@ function partsOf(value: unknown): Map<unknown, unknown> | undefined {
   if (value instanceof Date) return new Map([['time', value.getTime()]])
   return new Map(Object.entries(value))
 }
-const words = (value: unknown): string =>
+const describe = (value: unknown): string =>
   typeof value === 'object' && value !== null ? 'an object' : (JSON.stringify(value) ?? String(value))

@@ -1,7 +1,6 @@
-// What a probe's core stands on: one thread that sends nothing, whose time is the test's.
+// The platform of a probe's core: one thread that sends nothing, with a clock that the test controls.
 //
-// Invariant: nothing is ever read that goes elsewhere; whoever wants to know what was sent records it before
-// (probe.ts).
+// Invariant: frames to other threads are discarded. probe.ts records messages before they become frames.
 import type { Core } from '../core/thread/core.ts'
 import type { FrameCodec } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
@@ -10,31 +9,31 @@ import { Random } from './simulation/random.ts'
 import { EPOCH } from './simulation/platform.ts'
 import { SimSymbols } from './simulation/symbols.ts'
 
-export const HERE = 0
-/** Where everything else seems to be. */
-export const ELSEWHERE = 1
+export const PROBE_THREAD = 0
+/** The imaginary thread of all actors other than the probed one. */
+export const OTHER_THREAD = 1
 
 export interface Fault {
   readonly method: string
   readonly error: unknown
 }
 
-/** The core that runs on it. */
-interface Bench extends Core {
+/** The core that runs on a `ProbePlatform`. */
+interface ProbeCoreView extends Core {
   readonly faults: Fault[]
   runInPlace(): void
 }
 
-/** A platform whose time is the test's, and that sends nothing. */
-export class BenchPlatform implements ThreadPlatform {
+/** A platform that sends nothing, and whose clock the test controls. */
+export class ProbePlatform implements ThreadPlatform {
   readonly isProbe = true
-  readonly thread = HERE
+  readonly thread = PROBE_THREAD
   readonly threads = 2
   readonly lives = 2
   readonly methods = new SimSymbols()
   readonly protocols = new SimSymbols()
   readonly #random = new Random(1)
-  core!: Bench
+  core!: ProbeCoreView
   time = 0
   due = Infinity
 
@@ -59,8 +58,8 @@ export class BenchPlatform implements ThreadPlatform {
   load(): never {
     throw new Error('a probe loads nothing')
   }
-  place = (): number => HERE
-  current = (thread: number): number => (thread === HERE || thread === ELSEWHERE ? thread : -1)
+  place = (): number => PROBE_THREAD
+  current = (thread: number): number => (thread === PROBE_THREAD || thread === OTHER_THREAD ? thread : -1)
   awaited = (): boolean => false
   hosts(): void {}
   busy(): number {
@@ -76,13 +75,13 @@ export class BenchPlatform implements ThreadPlatform {
     return false
   }
   watch(): void {}
-  /** Whatever is not of this test ends with it. */
+  /** A probe has no vault, because nothing outlives its test. */
   readonly vault = undefined
   vaultOf(): [] {
     return []
   }
   emptyVault(): void {}
-  /** No select of a probe waits anywhere else. */
+  /** Empty, because a probe's selects never wait on another thread. */
   readonly claims = new Int32Array(0)
   readonly seat = 0
   readonly offloading = new OffloadingInPlace(() => Promise.resolve())
@@ -90,7 +89,7 @@ export class BenchPlatform implements ThreadPlatform {
     if (event === 'fault') this.core.faults.push(data as Fault)
   }
   readonly codec: FrameCodec = {
-    // What goes elsewhere has been checked and copied before, and nobody reads it.
+    // Outgoing values have already been checked and copied, and their frames are never read.
     writeFlat: () => -1,
     packInto: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
     findLoss: () => undefined,

@@ -1,11 +1,11 @@
-// `probe(behavior, init)`: one actor without a system. Its handlers run in place, on the same core as everywhere, and
-// what it sends to others is recorded instead of sent.
+// `probe(behavior, init)` runs one actor without a system. Its handlers run inline on the real core, and its outgoing
+// messages are recorded instead of sent.
 //
-// Invariants: a message to the probed actor is handled before `tell` or `ask` returns, as far as its handler is
-// synchronous; time stands still but for `advance`. Children it spawns are only recorded: what is told to them is in
-// `sent`, and an ask of one is rejected, since nobody would ever answer it: put a `stub` where an answer is needed.
-// Goroutines that it starts run in place, too, wherever they should stand.
-// A fault that nobody was told of is thrown by the call that caused it, or by the next `advance`.
+// Invariants:
+// - The synchronous part of a handler runs before `tell` or `ask` returns. Time passes only in `advance`.
+// - Children never run. Messages to them are in `sent`, and asks are rejected: use a `stub` to get answers.
+// - Goroutines run inline too, whatever their placement.
+// - A fault that no ask has reported is thrown by the call that caused it, or by the next `advance`.
 import { setImmediate } from 'node:timers'
 import { ActorRef } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
@@ -22,8 +22,8 @@ import { Spawning, type SpawnOptions } from '../core/context/spawn.ts'
 import type { Behavior, StateOf } from '../api/behavior.ts'
 import type { Channel, ChannelOptions } from '../api/channel.ts'
 import type { Asks, ProtocolOf, Tells } from '../api/ref.ts'
-import { eventLoopTurns, NotSimulated } from './simulation/course.ts'
-import { BenchPlatform, ELSEWHERE, type Fault, HERE } from './probe-platform.ts'
+import { nextEventLoopTurn, NotSimulated } from './simulation/scheduler.ts'
+import { ProbePlatform, OTHER_THREAD, type Fault, PROBE_THREAD } from './probe-platform.ts'
 import type { Recorder } from './stub.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../core/frames/message.ts'
 
@@ -53,26 +53,27 @@ export interface Sent {
 }
 
 /**
- * Turns that run in place before the event loop gets its time: an endless loop must not stop the test's own timeout.
+ * The limit of scheduler runs before yielding to the event loop, so that an endless loop cannot block the test's
+ * timeout.
  */
-const IN_PLACE = 10_000
+const MAX_INLINE_RUNS = 10_000
 
 /** Runs one actor without a system: `const p = probe(counter, 5)`. Its handlers run at once, in the test itself. */
 export function probe<I extends unknown[], S, H>(b: Behavior<I, S, H>, ...init: I): Probe<Behavior<I, S, H>> {
-  return new Bench(b as unknown as BehaviorValue, init[0]) as unknown as Probe<Behavior<I, S, H>>
+  return new ActorProbe(b as unknown as BehaviorValue, init[0]) as unknown as Probe<Behavior<I, S, H>>
 }
 
-class Bench {
+class ActorProbe {
   readonly ask: object
   readonly tell: object
   readonly sent: Sent[] = []
-  readonly #platform: BenchPlatform
-  readonly #core: BenchCore
+  readonly #platform: ProbePlatform
+  readonly #core: ProbeCore
   readonly #cell: Cell
 
   constructor(behavior: BehaviorValue, init: unknown) {
-    this.#platform = new BenchPlatform()
-    const core = new BenchCore(this.#platform, this.sent)
+    this.#platform = new ProbePlatform()
+    const core = new ProbeCore(this.#platform, this.sent)
     this.#core = core
     this.#platform.core = core
     const address = core.spawning.probed(behavior, init)
@@ -92,7 +93,7 @@ class Bench {
     if (status === 'waiting') {
       throw new InvalidCall(`${address.id} has had a fault and waits for its restart: advance(ms) lets time pass`)
     }
-    // of a wrapped behavior, the innermost: what its type says
+    // For a wrapped behavior, return the innermost state, as the type promises.
     for (let from = loaded!.behavior[source]; 'inner' in from; from = from.inner)
       state = (state as { inner: unknown }).inner
     return state
@@ -106,31 +107,31 @@ class Bench {
     if (!(ms >= 0 && ms < Infinity)) throw new InvalidCall(`advance(${ms}): pass a number of ms, 0 or more`)
     const platform = this.#platform
     const until = platform.time + ms
-    await eventLoopTurns()
+    await nextEventLoopTurn()
     while (platform.due <= until) {
       platform.time = Math.max(platform.time, platform.due)
       platform.due = Infinity
       this.#core.timers.advance()
       this.#core.runInPlace()
-      await eventLoopTurns()
+      await nextEventLoopTurn()
     }
     platform.time = until
     this.#core.throwFault()
   }
 }
 
-class BenchCore extends Core implements Recorder {
-  override readonly spawning: BenchSpawning
+class ProbeCore extends Core implements Recorder {
+  override readonly spawning: ProbeSpawning
   readonly #sent: Sent[]
-  readonly #platform: BenchPlatform
-  /** Those that nobody was told of yet. */
+  readonly #platform: ProbePlatform
+  /** The faults that have not yet been reported to the test. */
   readonly faults: Fault[] = []
 
-  constructor(platform: BenchPlatform, sent: Sent[]) {
+  constructor(platform: ProbePlatform, sent: Sent[]) {
     super(platform, defaultLimits)
     this.#platform = platform
     this.#sent = sent
-    this.spawning = new BenchSpawning(this)
+    this.spawning = new ProbeSpawning(this)
   }
 
   record(to: ActorId, method: string, args: readonly unknown[]): void {
@@ -138,7 +139,7 @@ class BenchCore extends Core implements Recorder {
   }
 
   override tell(to: Address, owner: Cell | undefined, method: number, shape: number, argument: unknown): void {
-    if (to.home === ELSEWHERE) return this.#send(to, method, shape, argument)
+    if (to.home === OTHER_THREAD) return this.#send(to, method, shape, argument)
     super.tell(to, owner, method, shape, argument)
     if (owner !== undefined) return
     const before = this.faults.length
@@ -148,7 +149,7 @@ class BenchCore extends Core implements Recorder {
 
   override async ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
     const { address: to, owner } = ref
-    if (to.home === ELSEWHERE) {
+    if (to.home === OTHER_THREAD) {
       this.#send(to, method, shape, argument)
       throw unanswered(to, name)
     }
@@ -158,22 +159,22 @@ class BenchCore extends Core implements Recorder {
     try {
       return await reply
     } catch (error) {
-      const told = this.faults.findIndex(fault => fault.method === name)
-      if (told >= 0 && !(error instanceof Refusal)) this.faults.splice(told, 1)
+      const reported = this.faults.findIndex(fault => fault.method === name)
+      if (reported >= 0 && !(error instanceof Refusal)) this.faults.splice(reported, 1)
       throw error
     }
   }
   override forward(to: Address, owner: Cell, head: number, from: From, argument: unknown): void {
-    if (to.home !== ELSEWHERE) return super.forward(to, owner, head, from, argument)
+    if (to.home !== OTHER_THREAD) return super.forward(to, owner, head, from, argument)
     const method = head >> METHOD_SHIFT
     this.#send(to, method, head & (ONE_ARGUMENT | MANY_ARGUMENTS), argument)
     if ((head & ASKED) !== 0) (from as Asker).fail(unanswered(to, this.platform.methods.text(method)))
   }
   override stop(address: Address, drain: boolean): Promise<void> {
-    return address.home === ELSEWHERE ? Promise.resolve() : super.stop(address, drain)
+    return address.home === OTHER_THREAD ? Promise.resolve() : super.stop(address, drain)
   }
   override ready(address: Address): Promise<void> {
-    return address.home === ELSEWHERE ? Promise.resolve() : super.ready(address)
+    return address.home === OTHER_THREAD ? Promise.resolve() : super.ready(address)
   }
 
   #send(to: Address, method: number, shape: number, argument: unknown): void {
@@ -183,10 +184,10 @@ class BenchCore extends Core implements Recorder {
     this.record(to.id, name, this.copyFor(args, this, root) as unknown[])
   }
 
-  /** Runs what is ready. */
+  /** Runs all turns that are ready, synchronously. */
   runInPlace(): void {
     if (this.scheduler.running) return
-    for (let left = IN_PLACE; left > 0; left--) if (!this.scheduler.run(this.#platform.time)) return
+    for (let left = MAX_INLINE_RUNS; left > 0; left--) if (!this.scheduler.run(this.#platform.time)) return
     setImmediate(() => this.runInPlace())
   }
   throwFault(at = 0): void {
@@ -200,20 +201,20 @@ function unanswered({ id }: Address, method: string): NotSimulated {
   return new NotSimulated(text, { actor: id, method })
 }
 
-/** Children stand elsewhere. */
-class BenchSpawning extends Spawning {
+/** Places children on the imaginary other thread, so that they never run. */
+class ProbeSpawning extends Spawning {
   readonly #core: Core
   constructor(core: Core) {
     super(core)
     this.#core = core
   }
-  /** Spawns the probed actor, with the test for a parent: who spawns a child hears at once what is wrong with it. */
+  /** Spawns the probed actor as a child of a dummy cell, because spawning a child reports errors synchronously. */
   probed(behavior: BehaviorValue, init: unknown): Address {
-    const test = new Address(this.#core.behaviors.none, HERE, ELSEWHERE, 1)
+    const test = new Address(this.#core.behaviors.none, PROBE_THREAD, OTHER_THREAD, 1)
     return super.child(new Cell(this.#core, test, 'running', undefined, undefined), behavior, init, {})
   }
   override child(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
-    return super.child(parent, behavior, init, { ...options, on: { thread: ELSEWHERE } })
+    return super.child(parent, behavior, init, { ...options, on: { thread: OTHER_THREAD } })
   }
   override goroutine(
     by: Cell | undefined,
@@ -221,7 +222,7 @@ class BenchSpawning extends Spawning {
     init: unknown[],
     options: SpawnOptions,
   ): { address: Address; outcome: Promise<unknown> } {
-    return super.goroutine(by, behavior, init, { ...options, on: { thread: HERE } })
+    return super.goroutine(by, behavior, init, { ...options, on: { thread: PROBE_THREAD } })
   }
   protected override checkDefined(): void {}
 }

@@ -1,10 +1,10 @@
-// `stub(answers)`: a stand-in for another actor, to put where a ref is wanted. Its answers run in place.
+// `stub(answers)` makes a fake ref whose answers run inline. It can be stored, sent within its thread, compared by id
+// and watched (`stub.stop()` notifies its watchers). Sending it to another thread throws NotSendable with its path.
 //
-// It looks like any ref: it can be kept, sent on within its thread, compared by id, watched (`stub.stop()` ends it for
-// those who do). It is no actor, so it cannot go to another thread: that is refused with the path to it.
-// Invariants: whoever gets it as a value gets one bound to him, so that a probe can record what its actor sends;
-// arguments and replies are copied then, as between actors. An ask of a method without an answer is rejected; a tell is
-// taken in.
+// Invariants:
+// - An actor that receives a stub gets a copy bound to itself, so that a probe can record what the actor sends.
+// - A bound stub copies arguments and replies, as messages do.
+// - An ask of a method without an answer is rejected, and a tell is ignored.
 import { ActorRef, type Receiver } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
 import type { Asker, From } from '../core/actors/ask.ts'
@@ -27,17 +27,17 @@ export function stub<P>(answers: Answers<P>): Ref<P> {
   return new StubRef(answers, new StubAddress(), undefined) as unknown as Ref<P>
 }
 
-/** A core that wants to know what its actor sends to stubs. */
+/** A core that records the messages that its actor sends to stubs. */
 export interface Recorder {
   record(to: ActorId, method: string, args: readonly unknown[]): void
 }
 
-let made = 0
+let stubCount = 0
 
-/** Where messages do not go, but where watchers may be kept, in place of a cell. */
+/** The address of a stub. It receives no messages, and has a fake cell that only holds watchers. */
 class StubAddress extends Address {
   constructor() {
-    super(undefined as never, -1, -1, ++made)
+    super(undefined as never, -1, -1, ++stubCount)
     const more = new Extra()
     this.cell = { more, extra: more } as unknown as Cell
   }
@@ -67,7 +67,7 @@ class StubRef extends ActorRef {
   override get ask(): object {
     return this.#asks
   }
-  /** It answers at once, or as late as its answer's promise: a deadline changes nothing. */
+  /** Ignores the options: a stub replies as soon as its answer does, whatever the deadline. */
   override with(): this {
     return this
   }
@@ -82,7 +82,9 @@ class StubRef extends ActorRef {
     }
     watchers?.clear()
   }
-  /** What an answer throws here reaches whoever tells, as an actor's fault would not: it is a test's own doing. */
+  /**
+   * Runs the answer of a tell. Unlike an actor's fault, its error is thrown to the sender, so that the test sees it.
+   */
   #tell(method: string, args: unknown[]): void {
     void this.#call(method, args)
   }
@@ -90,7 +92,7 @@ class StubRef extends ActorRef {
   async #ask(method: string, args: unknown[]): Promise<unknown> {
     if (this.#answers[method] === undefined) {
       const known = Object.keys(this.#answers).join(', ') || 'none'
-      this.#sent(method, args)
+      this.#record(method, args)
       const about = { actor: this.id, method }
       throw new UnknownMethod(`${this.id} has no answer for '${method}'; it has: ${known}`, about)
     }
@@ -103,7 +105,7 @@ class StubRef extends ActorRef {
     }
   }
 
-  /** Its answer is the reply to whoever has asked the actor that forwards. */
+  /** Handles a forwarded message: the stub's answer goes to the original asker. */
   override sendForward(_owner: Cell, from: From, asked: boolean, method: string, args: readonly unknown[]): void {
     if (!asked) return this.#tell(method, [...args])
     const asker = from as Asker
@@ -114,11 +116,11 @@ class StubRef extends ActorRef {
   }
 
   #call(method: string, args: unknown[]): unknown {
-    const own = this.#sent(method, args)
-    return this.#answers[method]?.(...own)
+    const copiedArgs = this.#record(method, args)
+    return this.#answers[method]?.(...copiedArgs)
   }
-  /** The arguments as the stub's own; refs in them belong to nobody. */
-  #sent(method: string, args: unknown[]): unknown[] {
+  /** Records a call, and returns a copy of its arguments in which refs are bound to no actor. */
+  #record(method: string, args: unknown[]): unknown[] {
     const holder = this.#holder
     if (holder === undefined) return args
     const copy = this.#copied(args, `${this.id}.${method}: arguments`, holder.core) as unknown[]
@@ -146,7 +148,7 @@ const stubTravel: TravelKind<StubRef> = {
 }
 Object.defineProperty(StubRef.prototype, travel, { value: stubTravel })
 
-// What programs ask of any object to find out what it is.
+// Properties that tools read on any object to detect its kind, and that must not look like methods.
 const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])
 
 function methods(call: (method: string, args: unknown[]) => unknown): object {

@@ -1,11 +1,11 @@
-// `judge(history, model)`: whether what clients saw of an object could have come of one that does everything in an
-// instant, at some moment between call and return (Herlihy and Wing, 1990). That holds for the whole exactly if it
-// holds for each part that has nothing to do with the others, so each key is searched by itself.
+// `judge(history, model)` checks linearizability: whether each operation can have taken effect atomically at some
+// moment between its call and its return (Herlihy and Wing, 1990). A history is linearizable exactly if each
+// independent part is, so each key is searched separately.
 //
-// An operation that failed did not happen. One of unknown outcome may have happened at any time after its call, or
-// never. Two that touch in one instant overlap. The verdict is right, or `undecided` by name: finding an order can take
-// time that grows beyond any bound with the number of operations that overlap.
-import { checked } from './history.ts'
+// A failed operation did not happen. An operation of unknown outcome may have happened at any time after its call, or
+// never. Two operations that share an instant overlap. The verdict is either correct or `undecided`, because the search
+// can take exponential time in the number of overlapping operations.
+import { checkOperation } from './history.ts'
 import type { Operation, SequentialModel } from './model.ts'
 import { explain } from './report.ts'
 import { search } from './search.ts'
@@ -15,25 +15,25 @@ import { search } from './search.ts'
  * some seconds.
  */
 export interface JudgeOptions {
-  /**
-   * After how many steps of the model and comparisons of one part the search gives up; 5,000,000 by default, some
-   * seconds.
-   */
+  /** The limit of model steps and state comparisons for one key; 5,000,000 by default, which takes some seconds. */
   steps?: number
 }
 
-/** What is wrong with a history, or could not be found out. `explanation` says it in a few lines. */
+/**
+ * The result for a history that is not linearizable, or could not be decided. `explanation` describes it in a few
+ * lines.
+ */
 export interface Unexplained {
   readonly verdict: 'refused' | 'undecided'
   readonly operations: number
   readonly parts: number
-  /** The part that has no order, or none that was found. */
+  /** The key for which no valid order exists, or none was found. */
   readonly key: string
-  /** The longest order of its operations that was found. */
+  /** The longest valid order of that key's operations that was found. */
   readonly order: readonly Operation[]
-  /** One of these would have to come next, and none fits the state after that order. */
+  /** The operations that could come next after `order`. The model rejects each of them. */
   readonly stuck: readonly Operation[]
-  /** All this for people, in a few lines. */
+  /** A readable summary, in a few lines. */
   readonly explanation: string
 }
 
@@ -70,7 +70,7 @@ export function judge<State>(
   for (const part of parts.values()) operations += part.length
   const whole = { operations, parts: parts.size }
   let undecided: Unexplained | undefined
-  // The short ones first: a refusal there is found sooner, and is easier to understand.
+  // Check short parts first: a violation there is found sooner, and is easier to understand.
   for (const [key, part] of [...parts].sort(([, a], [, b]) => a.length - b.length)) {
     const found = search(part, model, steps)
     const { verdict } = found
@@ -97,7 +97,7 @@ function partsOf<State>(history: Iterable<Operation>, model: SequentialModel<Sta
   const parts = new Map<string, Operation[]>()
   let number = 0
   for (const op of history) {
-    checked(op, `operation ${++number}`)
+    checkOperation(op, `operation ${++number}`)
     if (op.status === 'fail') continue
     const key = model.key?.(op) ?? op.key ?? ''
     const part = parts.get(key)

@@ -1,10 +1,9 @@
-// Histories as text: JSON lines, one operation each, as `pnpm chaos` writes them and other checkers read them:
-//   {"client":3,"call":1001,"return":1042,"op":"write","key":"a","input":7,"output":null,"status":"ok"}
+// Reads and writes histories as JSON lines, one operation per line, as `pnpm chaos` writes and other checkers read
+// them: `{"client":3,"call":1001,"return":1042,"op":"write","key":"a","input":7,"output":null,"status":"ok"}`
 //
-// What makes no sense is an error that names its line, for a checker that guesses what was meant proves nothing.
-// Clients do one thing after the other, and one that does not know what came of an operation is not heard of again: if
-// a recorded history says otherwise, it was recorded wrongly.
-import { type Operation, shown } from './model.ts'
+// Invalid input is an error that names its line, because a checker that guesses proves nothing. A client runs one
+// operation at a time, and none after an operation of unknown outcome. A history that breaks this was recorded wrongly.
+import { type Operation, formatValue } from './model.ts'
 
 /** The codes of a HistoryError: `not-json`, `bad-operation`, `bad-time`, `client-overlaps`, `client-used-again`. */
 export type HistoryErrorCode = 'not-json' | 'bad-operation' | 'bad-time' | 'client-overlaps' | 'client-used-again'
@@ -30,7 +29,7 @@ export function readHistory(text: string): Operation[] {
   const lineOf = new Map<Operation, number>()
   for (const [at, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue
-    const op = checked(parsed(line, at + 1), `line ${at + 1}`, at + 1)
+    const op = checkOperation(parseLine(line, at + 1), `line ${at + 1}`, at + 1)
     history.push(op)
     lineOf.set(op, at + 1)
   }
@@ -48,7 +47,7 @@ export function writeHistory(history: Iterable<Operation>): string {
   return text
 }
 
-function parsed(line: string, number: number): unknown {
+function parseLine(line: string, number: number): unknown {
   try {
     return JSON.parse(line)
   } catch (error) {
@@ -59,29 +58,29 @@ function parsed(line: string, number: number): unknown {
 const isTime = (value: unknown): value is number =>
   typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER
 
-/** That it is an operation, with times that can be. */
-export function checked(value: unknown, where: string, line?: number): Operation {
+/** Validates the fields and times of an operation. Throws HistoryError. */
+export function checkOperation(value: unknown, where: string, line?: number): Operation {
   const wrong = (code: HistoryErrorCode, what: string) => new HistoryError(code, `${where} ${what}`, line)
-  if (typeof value !== 'object' || value === null) throw wrong('bad-operation', `is not an operation: ${shown(value)}`)
+  if (typeof value !== 'object' || value === null) throw wrong('bad-operation', `is not an operation: ${formatValue(value)}`)
   const { client, call, return: end, op, key, status } = value as { [field in keyof Operation]?: unknown }
   if (typeof client !== 'number' && typeof client !== 'string')
-    throw wrong('bad-operation', `has the client ${shown(client)}: it must be a number or a string`)
+    throw wrong('bad-operation', `has the client ${formatValue(client)}: it must be a number or a string`)
   if (typeof op !== 'string')
-    throw wrong('bad-operation', `has the op ${shown(op)}: it must be a string such as "read"`)
+    throw wrong('bad-operation', `has the op ${formatValue(op)}: it must be a string such as "read"`)
   if (key !== undefined && typeof key !== 'string')
-    throw wrong('bad-operation', `has the key ${shown(key)}: it must be a string, or left out`)
+    throw wrong('bad-operation', `has the key ${formatValue(key)}: it must be a string, or left out`)
   if (status !== 'ok' && status !== 'fail' && status !== 'info')
-    throw wrong('bad-operation', `has the status ${shown(status)}: it must be "ok", "fail" or "info"`)
+    throw wrong('bad-operation', `has the status ${formatValue(status)}: it must be "ok", "fail" or "info"`)
   if (!isTime(call))
-    throw wrong('bad-time', `was called at ${shown(call)}: a time is a number up to 2^53, from any origin`)
+    throw wrong('bad-time', `was called at ${formatValue(call)}: a time is a number up to 2^53, from any origin`)
   if (status === 'ok' && !isTime(end))
-    throw wrong('bad-time', `returned at ${shown(end)}: a time is a number up to 2^53, from any origin`)
+    throw wrong('bad-time', `returned at ${formatValue(end)}: a time is a number up to 2^53, from any origin`)
   if (status !== 'info' && isTime(end) && end < call)
     throw wrong('bad-time', `returned at ${end}, before it was called at ${call}`)
   return value as Operation
 }
 
-/** That each client did one thing after the other, and nothing after what it has no outcome of. */
+/** Checks that no client has overlapping operations, or continues after an operation of unknown outcome. */
 function checkClients(history: readonly Operation[], lineOf: ReadonlyMap<Operation, number>): void {
   const last = new Map<Operation['client'], Operation>()
   for (const op of history.toSorted((a, b) => a.call - b.call)) {

@@ -1,32 +1,31 @@
-// Models of locks with fencing tokens, and of what they protect: acquire, renew and release, and the guarded write and
-// read.
+// Models of locks with fencing tokens (acquire, renew, release), and of the resource that they guard (write, read).
 //
-// A lapse is no operation, since no client does it, and none can come before its lease was over, which is counted from
-// the grant: not before the call, nor before the call of what happened earlier. Without leases in the history no grant
-// lapses. Which of several holders has lapsed may show much later: one that renews its lease, or gives back, was there
-// all the time. So from when a grant can have lapsed it is in doubt, and others may come into its place; `spare` says
-// how many permits they have left free at every moment since.
-// Invariants: a grant in doubt fits into what it has to spare, or it is gone for certain; those in doubt come first, in
-// the order in which they came to be.
-import { type Operation, same, type SequentialModel, shown } from './model.ts'
+// The expiry of a lease is not an operation. A lease runs from its grant, which is no earlier than its call or that of
+// any operation ordered before it. Without leases, no grant expires. Only a later renewal or release may show that a
+// grant was held all along. So once a grant may have expired it is *in doubt*, and others may take its permits.
+//
+// Invariants:
+// - A grant in doubt has at most `spare` permits. Otherwise it has certainly expired, and is removed.
+// - Grants in doubt come first in `held`, in the order in which they came into doubt.
+import { type Operation, same, type SequentialModel, formatValue } from './model.ts'
 
-interface Held {
-  /** Undefined: an acquire of which nobody knows what it gave. */
+interface Grant {
+  /** The fencing token, or undefined for an acquire of unknown outcome. */
   readonly token: bigint | undefined
   readonly permits: number
-  /** The earliest time at which it may lapse. */
+  /** The earliest time at which the lease may expire. */
   readonly until: number
   /**
-   * How many permits were free, without it, all the time that it has been in doubt; Infinity: it certainly has the
-   * lock.
+   * The fewest permits that other grants have left free since this one came into doubt. Infinity if it is certainly
+   * held.
    */
   readonly spare: number
 }
 
 /** The state of the lock models: a lock, and the resource that it protects. */
 export interface LockState {
-  readonly held: readonly Held[]
-  /** It is so late at least, as something had been called by then, or somebody's lease was over. */
+  readonly held: readonly Grant[]
+  /** A lower bound of the current time, from the calls and lease expiries so far. */
   readonly time: number
   /** The newest token that was granted, and the newest that the resource has seen. */
   readonly newest: bigint
@@ -54,7 +53,7 @@ export function fencedPermits(permits: number): SequentialModel<LockState> {
       const before = asOf(state, op)
       if (before === undefined) return undefined
       const then = { ...before, time: Math.max(before.time, op.call) }
-      const after = stepped(then, op, permits)
+      const after = applyOperation(then, op, permits)
       if (after === undefined) return undefined
       const isNothing = changesNothing(op) || (op.status === 'info' && after === then)
       return { state: isNothing ? state : after }
@@ -66,13 +65,15 @@ export function fencedPermits(permits: number): SequentialModel<LockState> {
       const holders = held.map(
         ({ token, until }) => `${token ?? '?'}${until < Infinity ? ` until ${until} at least` : ''}`,
       )
-      const guarded = seen > 0n ? `; guarded: ${shown(value)}, written with token ${seen} or before` : ''
+      const guarded = seen > 0n ? `; guarded: ${formatValue(value)}, written with token ${seen} or before` : ''
       return `held by ${holders.join(', ') || 'nobody'}, newest token ${newest}${guarded}`
     },
   }
 }
 
-/** Not so a renewal or release that was refused: it shows that a grant has lapsed, and frees it. */
+/**
+ * True if the operation cannot change the state. A refused renewal or release can: it shows that a grant has expired.
+ */
 const changesNothing = ({ op, output, input }: Operation) =>
   op === 'read' ? inputOf({ input }).token === undefined : output === false && (op === 'acquire' || op === 'write')
 
@@ -92,21 +93,21 @@ function inputOf({ input }: Pick<Operation, 'input'>): Input {
   }
 }
 function tokenOf(value: unknown): bigint | undefined {
-  const isOne =
+  const isToken =
     typeof value === 'bigint' || Number.isSafeInteger(value) || (typeof value === 'string' && /^\d+$/.test(value))
-  return isOne ? BigInt(value as bigint | number | string) : undefined
+  return isToken ? BigInt(value as bigint | number | string) : undefined
 }
 
-function stepped(state: LockState, op: Operation, permits: number): LockState | undefined {
+function applyOperation(state: LockState, op: Operation, permits: number): LockState | undefined {
   switch (op.op) {
     case 'acquire':
-      return acquired(state, op, permits)
+      return applyAcquire(state, op, permits)
     case 'renew': {
       const { token, lease } = inputOf(op)
-      return kept(state, op, held => ({ ...held, token, until: Math.max(held.until, state.time + lease) }))
+      return applyToGrant(state, op, held => ({ ...held, token, until: Math.max(held.until, state.time + lease) }))
     }
     case 'release':
-      return kept(state, op, () => undefined)
+      return applyToGrant(state, op, () => undefined)
     case 'write': {
       const { token, value } = inputOf(op)
       const fits = token !== undefined && token >= state.seen && token <= state.newest
@@ -119,20 +120,20 @@ function stepped(state: LockState, op: Operation, permits: number): LockState | 
       return token > state.seen ? { ...state, seen: token } : state
     }
     default:
-      throw new TypeError(`a lock knows acquire, renew, release, write and read, not ${shown(op.op)}`)
+      throw new TypeError(`a lock knows acquire, renew, release, write and read, not ${formatValue(op.op)}`)
   }
 }
 
-/** Whether a grant can have lapsed by the time the operation happened. */
-const mayHaveLapsed = ({ until }: Held, op: Operation) =>
+/** True if the grant may have expired by the time of the operation. */
+const mayHaveLapsed = ({ until }: Grant, op: Operation) =>
   until <= (op.status === 'ok' ? op.return! : Infinity) && until < Infinity
 
-function acquired(state: LockState, op: Operation, permits: number): LockState | undefined {
+function applyAcquire(state: LockState, op: Operation, permits: number): LockState | undefined {
   const asked = inputOf(op)
   if (op.status === 'ok' && op.output === false) return state.held.length > 0 ? state : undefined
   const token = tokenOf(op.output)
   if (op.status === 'ok' && (token === undefined || token <= state.newest)) return undefined
-  const isCertain = (held: Held): boolean => held.spare === Infinity && !mayHaveLapsed(held, op)
+  const isCertain = (held: Grant): boolean => held.spare === Infinity && !mayHaveLapsed(held, op)
   const certain = state.held.filter(isCertain)
   const spare = certain.reduce((left, held) => left - held.permits, permits - asked.permits)
   if (spare < 0) return undefined
@@ -143,10 +144,10 @@ function acquired(state: LockState, op: Operation, permits: number): LockState |
     ...inDoubt.map(each => ({ ...each, spare: Math.min(each.spare, spare) })),
     ...[...certain, granted].sort((a, b) => a.until - b.until),
   ]
-  return withoutGone({ ...state, held, time, newest: token ?? state.newest })
+  return withoutExpired({ ...state, held, time, newest: token ?? state.newest })
 }
-/** When so few of them can first have been left that they had this many permits at most. */
-function roomSince(held: readonly Held[], permits: number): number {
+/** Returns the earliest time by which enough grants can have expired that the rest hold at most `permits`. */
+function roomSince(held: readonly Grant[], permits: number): number {
   let taken = held.reduce((sum, each) => sum + each.permits, 0)
   let time = -Infinity
   for (const each of held.toSorted((a, b) => a.until - b.until)) {
@@ -157,52 +158,52 @@ function roomSince(held: readonly Held[], permits: number): number {
   return time
 }
 
-/** What renew and release do to a grant, and whether they can have given what they did. */
-function kept(state: LockState, op: Operation, change: (held: Held) => Held | undefined): LockState | undefined {
+/**
+ * Applies a renewal or a release to its grant. Returns undefined if the operation's output is impossible in this state.
+ */
+function applyToGrant(state: LockState, op: Operation, change: (held: Grant) => Grant | undefined): LockState | undefined {
   const { token } = inputOf(op)
-  const own = token === undefined ? undefined : state.held.find(each => each.token === token)
-  const without = ({ held }: LockState): readonly Held[] => held.filter(each => each.token !== token)
-  if (own === undefined) return op.status === 'ok' && op.output === true ? undefined : state
+  const grant = token === undefined ? undefined : state.held.find(each => each.token === token)
+  const without = ({ held }: LockState): readonly Grant[] => held.filter(each => each.token !== token)
+  if (grant === undefined) return op.status === 'ok' && op.output === true ? undefined : state
   if (op.status === 'ok' && op.output === false) {
-    // it had lapsed, though nobody may have come into its place yet
-    const time = Math.max(state.time, own.until)
-    return mayHaveLapsed(own, op) ? { ...state, held: without(state), time } : undefined
+    // The grant had expired, even if no other client has taken its permits yet.
+    const time = Math.max(state.time, grant.until)
+    return mayHaveLapsed(grant, op) ? { ...state, held: without(state), time } : undefined
   }
-  const after = change({ ...own, spare: Infinity })
-  // where nobody has said that a release found it held, it may as well have lapsed before
+  const after = change({ ...grant, spare: Infinity })
+  // A release without a confirmed result proves nothing: the grant may have expired before it.
   if (after === undefined && op.output !== true) return { ...state, held: without(state) }
-  const known = withCertain(state, own)
+  const known = withCertain(state, grant)
   return { ...known, held: after === undefined ? without(known) : [...without(known), after] }
 }
 
 /**
- * With those known who were there until this operation, as their leases cannot have been over; undefined: it cannot
- * come so late.
+ * Marks as certain the grants whose leases cannot have expired by the time of `op`. Returns undefined if `op` returned
+ * before the state's time.
  */
 function asOf(state: LockState, op: Operation): LockState | undefined {
   if (op.status === 'ok' && op.return! < state.time) return undefined
-  const there = state.held.find(each => each.spare < Infinity && !mayHaveLapsed(each, op))
-  return there === undefined ? state : asOf(withCertain(state, there), op)
+  const stillHeld = state.held.find(each => each.spare < Infinity && !mayHaveLapsed(each, op))
+  return stillHeld === undefined ? state : asOf(withCertain(state, stillHeld), op)
 }
 
-/**
- * The same, now that one of them is known to have had the lock all the time: others in doubt had so much less to spare.
- */
-function withCertain(state: LockState, known: Held): LockState {
+/** Marks a grant as held all along, and reduces the spare permits of the other grants in doubt accordingly. */
+function withCertain(state: LockState, known: Grant): LockState {
   if (known.spare === Infinity) return state
   const at = state.held.indexOf(known)
   const left = known.spare - known.permits
   const others = state.held.toSpliced(at, 1).map((each, n) => ({
     ...each,
-    // until it came to be in doubt, those before it had as much to spare as they had
+    // Grants that came into doubt earlier had already counted this one until it came into doubt itself.
     spare: n < at ? Math.min(each.spare, left) : each.spare - known.permits,
   }))
-  return withoutGone({ ...state, held: [...others, { ...known, spare: Infinity }] })
+  return withoutExpired({ ...state, held: [...others, { ...known, spare: Infinity }] })
 }
 
-function withoutGone(state: LockState): LockState {
-  const gone = state.held.filter(({ permits, spare }) => permits > spare)
-  if (gone.length === 0) return state
-  const time = Math.max(state.time, ...gone.map(({ until }) => until))
-  return { ...state, held: state.held.filter(each => !gone.includes(each)), time }
+function withoutExpired(state: LockState): LockState {
+  const expired = state.held.filter(({ permits, spare }) => permits > spare)
+  if (expired.length === 0) return state
+  const time = Math.max(state.time, ...expired.map(({ until }) => until))
+  return { ...state, held: state.held.filter(each => !expired.includes(each)), time }
 }

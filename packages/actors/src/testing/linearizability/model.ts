@@ -1,63 +1,63 @@
-// What an operation of a history is, and what says how it should behave: a sequential model, the object as it would be
-// if one operation after the other happened to it, each in an instant.
+// The types of a history's operations and of a sequential model, which specifies how an object behaves when operations
+// happen atomically, one at a time.
 //
-// A model is pure: `step` changes nothing, and gives the same for the same state and operation. What it is given as
-// state may be kept and given again, in any order, since the search goes back and forth between orders.
+// A model must be pure: `step` mutates nothing, and returns the same result for the same state and operation. The
+// search backtracks, so it may keep a state and pass it again in any order.
 import { isDeepStrictEqual } from 'node:util'
 
 /** One operation of a client, and its result. All times are of one clock that only goes forward, in any unit. */
 export interface Operation {
   readonly client: number | string
   readonly call: number
-  /** When its outcome was known; null, or anything, where it never was. */
+  /** The time at which the operation returned. It is null, or ignored, if the outcome is unknown. */
   readonly return: number | null
   readonly op: string
-  /** What it was done to; left out where there is one object only. */
+  /** The object that the operation applies to. Omit it if there is only one. */
   readonly key?: string
   readonly input?: unknown
-  /** What it gave; undefined in a `step` where nobody knows. */
+  /** The operation's result. `step` gets undefined if it is unknown. */
   readonly output?: unknown
   /**
-   * `fail`: it certainly did not happen. `info`: nobody knows; it may have happened at any time after its call, or not
-   * at all.
+   * `fail`: the operation certainly did not happen. `info`: the outcome is unknown; it may have happened at any time
+   * after its call, or not at all.
    */
   readonly status: 'ok' | 'fail' | 'info'
 }
 
 /** How an object behaves when operations happen one after the other. */
 export interface SequentialModel<State> {
-  /** Before the first operation; of each key by itself. */
+  /** The initial state of each key. */
   readonly init: State
   /**
-   * The state after the operation; undefined: it cannot have given this output in this state. Of an operation with
-   * status `info` the output is undefined, which stands for any.
+   * Returns the state after the operation, or undefined if its output is impossible in this state. An operation with
+   * status `info` has the output undefined, which matches any output.
    */
   step(state: State, op: Operation): { readonly state: State } | undefined
-  /** Operations of different parts have nothing to do with each other. Default: the operation's `key`. */
+  /** Returns the independent part of the object that an operation belongs to. Default: the operation's `key`. */
   key?(op: Operation): string
   /** Whether two states are the same. Default: by structure. */
   equal?(a: State, b: State): boolean
-  /** The same for equal states, and better different for others: it makes the search faster where there are many. */
+  /** Hashes a state, which speeds up a search with many states. Equal states must have equal hashes. */
   hash?(state: State): string | number
   /** True of operations that never change a state, whatever it is; it makes the search faster. Default: false. */
   readonly?(op: Operation): boolean
   /**
-   * It is so late at least in this state: what has returned before cannot happen any more. It ends a search in vain
-   * sooner.
+   * Returns a lower bound of the time in this state. An operation that returned earlier cannot come next, which prunes
+   * the search.
    */
   time?(state: State): number
-  /** The state for people, in a few words. Default: as JSON. */
+  /** Describes a state briefly, for reports. Default: as JSON. */
   show?(state: State): string
 }
 
-/** Whether two plain values are the same, by structure. */
+/** True if two plain values are structurally equal. */
 export const same = (a: unknown, b: unknown): boolean => a === b || isDeepStrictEqual(a, b)
 
-const LONGEST = 60
+const MAX_VALUE_CHARS = 60
 
-/** A plain value in a few words; bigints as in code. */
-export function shown(value: unknown): string {
+/** Formats a plain value as short JSON, with bigints as in code. */
+export function formatValue(value: unknown): string {
   const text =
     JSON.stringify(value, (_, inner: unknown) => (typeof inner === 'bigint' ? `${inner}n` : inner)) ?? 'undefined'
-  return text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text
+  return text.length > MAX_VALUE_CHARS ? `${text.slice(0, MAX_VALUE_CHARS)}…` : text
 }

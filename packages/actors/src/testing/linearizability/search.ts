@@ -1,39 +1,44 @@
-// Looks for an order in which operations could have happened one after the other: Wing and Gong's search as improved by
-// Lowe ("Testing for linearizability", 2017). Events are a linked list in order of time. An operation may come next if
-// its call stands before the first return in the list; to take it is to lift its call and its return out of the list,
-// to go back is to put them in again. A configuration (what has been taken, and the state after it) is looked into
-// once.
+// Searches for a valid sequential order of operations, by Wing and Gong's algorithm as improved by Lowe ("Testing for
+// linearizability", 2017). Calls and returns form a linked list in time order. An operation may come next if its call
+// precedes the first return. Taking it unlinks both events, and backtracking links them again. Each configuration (the
+// operations taken and the resulting state) is explored once.
 //
-// Operations of unknown outcome have no return, are not in the list, and need not be taken; they are tried when nothing
-// else fits. A configuration that took more of them than another one to come to the same is not looked into either.
-// Invariant: operations with an outcome are numbered in order of their calls, and the rest after them.
+// Operations of unknown outcome are not in the list. They are optional, and are tried last. A configuration is also
+// skipped if an equal one was reached with a subset of them.
+//
+// Invariant: completed operations are numbered in the order of their calls, and those of unknown outcome after them.
 import { type Operation, same, type SequentialModel } from './model.ts'
 
-/** How far a search came. */
-export interface Outcome<State> {
+/** The result of a search. */
+export interface SearchResult<State> {
   verdict: 'linearizable' | 'refused' | 'undecided'
-  /** The longest order found: all that have an outcome, if the verdict is good. */
+  /** The longest valid order found. If the history is linearizable, it has all completed operations. */
   order: Operation[]
-  /** After the last of them. */
+  /** The model's state after the last operation of `order`. */
   state: State
-  /** Which of those with an outcome could have come next as for the time, but not in this state. */
+  /** The completed operations that could come next by their times, but that the model rejects in this state. */
   stuck: Operation[]
 }
 
-/** Searches the operations of one part, without those that failed, with so many steps and comparisons at most. */
-export function search<State>(ops: readonly Operation[], model: SequentialModel<State>, most: number): Outcome<State> {
-  return new Search(ops, model, most).run()
+/**
+ * Searches the operations of one key, which must not include failed ones, in at most `maxSteps` steps and comparisons.
+ */
+export function search<State>(ops: readonly Operation[], model: SequentialModel<State>, maxSteps: number): SearchResult<State> {
+  return new Search(ops, model, maxSteps).run()
 }
 
 /**
- * Calls and returns in order of time; at the same time calls come first, since those two operations may have
- * overlapped.
+ * A doubly linked list of calls and returns in time order. At equal times calls come first, as the operations may
+ * overlap.
  */
-class Events {
+class EventList {
   readonly #next: Int32Array
   readonly #previous: Int32Array
   readonly #times: number[]
-  /** Operation n is called at node n and returns at node `count + n`; the last node is both ends. */
+  /**
+   * The number of operations. Node n is the call of operation n, node `count + n` its return, and the last node the
+   * sentinel.
+   */
   readonly count: number
 
   constructor(ops: readonly Operation[]) {
@@ -77,67 +82,69 @@ class Events {
   }
 }
 
-/** An operation that was taken, and what to go back to. */
+/** An operation that the search has taken, with the values to restore on backtracking. */
 interface Taken<State> {
   op: number
   state: State
   latest: number
   unknown: bigint
-  /** It changes nothing and fits, so that no other choice could have been better. */
+  /** True if the operation is read-only and valid here, so backtracking need not try alternatives. */
   settled: boolean
 }
 
 class Search<State> {
   readonly #model: SequentialModel<State>
   readonly #ops: readonly Operation[]
-  readonly #events: Events
+  readonly #events: EventList
   readonly #equal: (a: State, b: State) => boolean
   readonly #seen = new Map<string, { state: State; unknown: bigint }[]>()
   readonly #trail: Taken<State>[] = []
   #state: State
-  /** Of the operations taken that have an outcome: how many, and the highest number. */
+  /** The number of completed operations taken. `#latest` is the highest index among them. */
   #known = 0
   #latest = -1
-  /** Those without, as bits. */
+  /** The taken operations of unknown outcome, as a bit set. */
   #unknown = 0n
-  /** How many steps and comparisons it may still take. */
-  #left: number
+  /** The remaining budget of steps and comparisons. */
+  #stepsLeft: number
   #best: { known: number; order: Operation[]; state: State; stuck: Operation[] }
 
-  constructor(ops: readonly Operation[], model: SequentialModel<State>, most: number) {
+  constructor(ops: readonly Operation[], model: SequentialModel<State>, maxSteps: number) {
     const known = ops.filter(op => op.status === 'ok').sort((a, b) => a.call - b.call)
     const unknown = ops
       .filter(op => op.status === 'info')
       .map(op => ({ ...op, output: undefined }))
-      .filter(op => model.readonly?.(op) !== true) // of what changes nothing, an unknown output says nothing
+      .filter(op => model.readonly?.(op) !== true) // A read-only operation of unknown outcome constrains nothing.
     this.#model = model
-    this.#left = most
+    this.#stepsLeft = maxSteps
     this.#equal = model.equal?.bind(model) ?? same
-    this.#events = new Events(known)
+    this.#events = new EventList(known)
     this.#ops = [...known, ...unknown.sort((a, b) => a.call - b.call)]
     this.#state = model.init
     this.#best = { known: -1, order: [], state: model.init, stuck: [] }
   }
 
-  run(): Outcome<State> {
+  run(): SearchResult<State> {
     let after = -1
     while (this.#known < this.#events.count) {
-      if (this.#left < 0) return this.#outcome('undecided')
-      const settled = after < 0 ? this.#settled() : -1
+      if (this.#stepsLeft < 0) return this.#outcome('undecided')
+      const settled = after < 0 ? this.#findReadonly() : -1
       if (settled >= 0 ? this.#take(settled, true) : this.#takeNext(after)) {
         after = -1
       } else {
-        this.#note()
-        after = this.#back()
+        this.#saveIfLongest()
+        after = this.#backtrack()
         if (after < 0) return this.#outcome('refused')
       }
     }
-    this.#note()
+    this.#saveIfLongest()
     return this.#outcome('linearizable')
   }
 
-  /** One that may come next, fits, and never changes anything: it can be taken now as well as later. */
-  #settled(): number {
+  /**
+   * Returns a read-only operation that may come next and is valid now, or -1. Taking it at once excludes no solution.
+   */
+  #findReadonly(): number {
     if (this.#model.readonly === undefined) return -1
     for (let op = this.#events.first; this.#events.isCall(op); op = this.#events.after(op)) {
       if (this.#model.readonly(this.#ops[op]!) && this.#model.step(this.#state, this.#ops[op]!) !== undefined) return op
@@ -145,10 +152,7 @@ class Search<State> {
     return -1
   }
 
-  /**
-   * Takes the next one that fits after this one (-1: the first), in order of their calls, those without an outcome
-   * last.
-   */
+  /** Takes the next valid operation after `after` (-1 to start), in call order. Those of unknown outcome come last. */
   #takeNext(after: number): boolean {
     const { count } = this.#events
     let node = after < 0 || after >= count ? this.#events.first : this.#events.after(after)
@@ -165,9 +169,9 @@ class Search<State> {
     return 1n << BigInt(op - this.#events.count)
   }
 
-  /** Takes it if it fits, and if this leads to something that has not been seen. */
+  /** Takes an operation if the model accepts it and it leads to a new configuration. */
   #take(op: number, settled: boolean): boolean {
-    this.#left--
+    this.#stepsLeft--
     const step = this.#model.step(this.#state, this.#ops[op]!)
     if (step === undefined) return false
     const before = { op, state: this.#state, latest: this.#latest, unknown: this.#unknown, settled }
@@ -185,7 +189,7 @@ class Search<State> {
     this.#undo()
     return false
   }
-  /** Whether something is left that has returned before the state can be. */
+  /** True if a remaining operation returned before the state's time, so that it can never be taken. */
   #isTooLate(): boolean {
     const time = this.#model.time?.(this.#state) ?? -Infinity
     if (time === -Infinity) return false
@@ -204,8 +208,8 @@ class Search<State> {
     this.#unknown = taken.unknown
     return taken
   }
-  /** Goes back to the last choice, and gives what was chosen there; -1: there is none. */
-  #back(): number {
+  /** Backtracks to the last choice, and returns the operation chosen there, or -1 if there is none. */
+  #backtrack(): number {
     while (this.#trail.length > 0) {
       const { op, settled } = this.#undo()
       if (!settled) return op
@@ -214,8 +218,8 @@ class Search<State> {
   }
 
   /**
-   * What has been taken is all up to the latest one, but for those that still are in the list before it: they overlap
-   * its call, so they are few.
+   * Records the current configuration, and returns false if it was already explored. Its key is the latest operation
+   * taken and the earlier ones not yet taken. Those overlap its call, so they are few.
    */
   #isNew(): boolean {
     let name = String(this.#latest)
@@ -225,22 +229,22 @@ class Search<State> {
     const seen = this.#seen.get(name) ?? []
     if (seen.length === 0) this.#seen.set(name, seen)
     for (const other of seen) {
-      this.#left--
+      this.#stepsLeft--
       if ((other.unknown & unknown) === other.unknown && this.#equal(other.state, state)) return false
     }
     seen.push({ state, unknown })
     return true
   }
 
-  /** Keeps what has been taken, if it is the longest so far. */
-  #note(): void {
+  /** Saves the current order if it is the longest so far. */
+  #saveIfLongest(): void {
     if (this.#known <= this.#best.known) return
     const stuck: Operation[] = []
     for (let op = this.#events.first; this.#events.isCall(op); op = this.#events.after(op)) stuck.push(this.#ops[op]!)
     this.#best = { known: this.#known, order: this.#trail.map(({ op }) => this.#ops[op]!), state: this.#state, stuck }
   }
-  #outcome(verdict: Outcome<State>['verdict']): Outcome<State> {
-    this.#note()
+  #outcome(verdict: SearchResult<State>['verdict']): SearchResult<State> {
+    this.#saveIfLongest()
     const { order, state, stuck } = this.#best
     return { verdict, order, state, stuck }
   }

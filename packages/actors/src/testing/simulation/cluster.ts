@@ -1,16 +1,16 @@
-// Several nodes in one simulation: worlds with one course of time, a hub each, and a link between any two.
+// Simulates a cluster: one world and hub per node on a shared scheduler, with a link between each pair. An oracle
+// replaces the membership protocol, which has its own simulation, and gives the same guarantees.
 //
-// Who is there is not found out by the protocol of real nodes, which has a simulation of its own, but said by an
-// oracle, which keeps to what that protocol promises. Invariants: a node that cannot be heard is suspect after a while,
-// and no longer once it can be; one that was killed, or declared down, is down at all others at times of the seed's
-// choice, for good. Who was declared down goes on for a while, hears of it, closes, and ends. Who leaves does what a
-// real node does. Who comes knows of all that are there when it begins, and its hub of the last that have ended before;
-// the others hear of it by and by.
-import { type Again, bidFarewell } from '../../core/cluster/farewell.ts'
-import { REMEMBERED } from '../../core/membership/members.ts'
+// Invariants:
+// - An unreachable node becomes suspect after a delay, and up again once it is reachable.
+// - A killed or expelled node is permanently down at all others, at times that the seed chooses.
+// - An expelled node runs on for a while, learns of it, closes, and ends. A leaving node acts like a real one.
+// - A joining node knows all members at once, and its hub knows the recently ended nodes. The others learn of it later.
+import { type RejoinedNode, runLastHandoffs } from '../../core/cluster/last-handoff.ts'
+import { MIN_REMEMBERED_MEMBERS } from '../../core/membership/members.ts'
 import { type Drained, leaveNode } from '../../core/cluster/leave.ts'
 import type { SystemScope } from '../../core/context/scope.ts'
-import { Course, type CourseOptions } from './course.ts'
+import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { type LinkLimits, SimLink } from './link.ts'
 import { SimPipes } from './pipe.ts'
 import { SimNode } from './node.ts'
@@ -18,261 +18,267 @@ import type { SimThread } from './thread.ts'
 import { SimulationFailed } from './simulation.ts'
 import type { WorldOptions } from './world.ts'
 
-export interface ClusterParts
-  extends Omit<WorldOptions, 'emit' | 'node' | 'count'>, Omit<CourseOptions, 'heard'>, Pick<LinkLimits, 'room'> {
-  /** How many threads each node has, thread 0 included. */
+export interface SimClusterOptions
+  extends Omit<WorldOptions, 'emit' | 'node' | 'count'>, Omit<SimSchedulerOptions, 'hasListeners'>, Pick<LinkLimits, 'room'> {
+  /** The number of threads of each node, including thread 0. */
   readonly counts: readonly number[]
-  /** Whether threads speak by connections of their own, too; and first find strangers where they seek each other. */
+  /**
+   * Whether threads also connect directly. With 'among strangers', they advertise wrong addresses before the right one.
+   */
   readonly paths?: boolean | 'among strangers'
 }
 
-/** ms. */
-const SUSPECTED = 30
-const KNOWN = 40
-const EXPELLED = 60
+/** The longest delay until an unreachable node is suspected. */
+const MAX_SUSPICION_DELAY_MS = 30
+/** The longest delay until a node learns of a membership change. */
+const MAX_GOSSIP_DELAY_MS = 40
+/** The longest additional delay until a node learns of its own expulsion. */
+const MAX_EXPULSION_DELAY_MS = 60
 
-/** After which nobody waits any more for a node that is no member. */
-const UNKNOWN = 1_000
-/** ms that actors have to leave a node, as by default. */
-const LEAVE_WITHIN = 30_000
+/** The time after which a hub stops waiting for a node that is not a member. */
+const UNKNOWN_NODE_TIMEOUT_MS = 1_000
+/** The default time limit for moving all actors off a leaving node. */
+const DRAIN_TIMEOUT_MS = 30_000
 /** How long a node that has left waits for others to confirm what it sent last, as a real hub does. */
 const LINGER_MS = 500
 
 export class SimCluster {
-  readonly course: Course
+  readonly scheduler: SimScheduler
   readonly nodes: SimNode[] = []
-  readonly #parts: ClusterParts
-  #senior = ''
+  readonly #options: SimClusterOptions
+  #registryNode = ''
 
-  constructor(course: Course, parts: ClusterParts) {
-    this.course = course
-    this.#parts = parts.paths ? { ...parts, pipes: new SimPipes(course, parts.paths !== true) } : parts
-    for (const count of parts.counts) this.#add(count)
+  constructor(scheduler: SimScheduler, options: SimClusterOptions) {
+    this.scheduler = scheduler
+    this.#options = options.paths ? { ...options, pipes: new SimPipes(scheduler, options.paths !== true) } : options
+    for (const count of options.counts) this.#add(count)
   }
-  /** a, b, c, …, z, a1, b1, … unless it has a name. One that comes back is another incarnation. */
+  /** Adds a node, by default named a, b, …, z, a1, b1, …. A name that returns gets a new incarnation. */
   #add(count: number, name = nameOf(this.nodes.length)): SimNode {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
-    const node = new SimNode(this.course, `${name}~${incarnation}`, this.nodes.length, count, this.#parts)
+    const node = new SimNode(this.scheduler, `${name}~${incarnation}`, this.nodes.length, count, this.#options)
     for (const other of this.members) this.#link(node, other)
     node.hub.onThread = () => {
-      this.#tellAgain(node)
+      this.#resendMembers(node)
       this.#announce(node)
     }
     node.hub.onChange = () => {
-      this.#lead()
+      this.#assignRegistry()
       this.#announce(node)
     }
     this.nodes.push(node)
     return node
   }
   #link(one: SimNode, two: SimNode): void {
-    const [near, far] = SimLink.pair(one.hub, two.hub, this.#parts)
-    one.links.set(two.id, near)
-    two.links.set(one.id, far)
+    const [local, remote] = SimLink.pair(one.hub, two.hub, this.#options)
+    one.links.set(two.id, local)
+    two.links.set(one.id, remote)
     for (const [node, link] of [
-      [one, near],
-      [two, far],
+      [one, local],
+      [two, remote],
     ] as const) {
-      this.course.addStepper(link)
+      this.scheduler.addStepper(link)
       node.hub.hub.attached(link)
     }
   }
 
-  /** Resolves when all know of each other. */
+  /** Introduces the initial nodes, and resolves when every thread knows all of them. */
   async begin(): Promise<void> {
-    for (const node of this.nodes) for (const other of this.#others(node)) this.#see(node, other, 'up')
-    this.#lead()
+    for (const node of this.nodes) for (const other of this.#others(node)) this.#updateView(node, other, 'up')
+    this.#assignRegistry()
     while (
       this.nodes.some(({ world }) => world.threads.some(({ core }) => core.nodes.all.length < this.nodes.length - 1))
     ) {
-      await this.course.sleep(1)
+      await this.scheduler.sleep(1)
     }
   }
-  /** Those that it has had to do with. */
+  /** Returns the nodes to which `node` has a link. */
   #others(node: SimNode): SimNode[] {
     return this.nodes.filter(other => node.links.has(other.id))
   }
   get living(): SimNode[] {
-    return this.nodes.filter(({ life }) => life === 'runs')
+    return this.nodes.filter(({ status: life }) => life === 'runs')
   }
-  /** Those that are there, whether or not they are about to leave. */
+  /** The nodes that have not ended or been expelled, including those that are joining or leaving. */
   get members(): SimNode[] {
-    return this.nodes.filter(({ life }) => life !== 'expelled' && life !== 'over')
+    return this.nodes.filter(({ status: life }) => life !== 'expelled' && life !== 'over')
   }
 
-  // ── who is there ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── membership ────────────────────────────────────────────────────────────────────────────────────────────────
 
-  async #in(longest: number, run: () => void): Promise<void> {
-    await this.course.after(this.course.random.delay(longest) + this.course.random.unit() * 0.1 * longest, undefined)
+  async #afterDelay(longest: number, run: () => void): Promise<void> {
+    await this.scheduler.after(this.scheduler.random.delay(longest) + this.scheduler.random.unit() * 0.1 * longest, undefined)
     run()
   }
-  #see(node: SimNode, other: SimNode, wanted: 'up' | 'suspect'): void {
-    // of who leaves nothing else is said, unless it cannot be heard
-    const state = other.life === 'leaving' && wanted === 'up' ? 'leaving' : wanted
-    if (node.life === 'over' || node.sees.get(other.id) === state || node.sees.get(other.id) === 'down') return
-    node.sees.set(other.id, state)
-    node.hub.hub.tellOf(other.info(state))
+  #updateView(node: SimNode, other: SimNode, reachability: 'up' | 'suspect'): void {
+    // A leaving node is reported as leaving, unless it is unreachable.
+    const state = other.status === 'leaving' && reachability === 'up' ? 'leaving' : reachability
+    if (node.status === 'over' || node.view.get(other.id) === state || node.view.get(other.id) === 'down') return
+    node.view.set(other.id, state)
+    node.hub.hub.announceNode(other.info(state))
   }
-  #end(node: SimNode, other: SimNode, why: string, hasLeft = false): void {
-    if (node.life === 'over' || node.life === 'expelled' || node.sees.get(other.id) === 'down') return
-    node.sees.set(other.id, 'down')
+  #markDown(node: SimNode, other: SimNode, why: string, hasLeft = false): void {
+    if (node.status === 'over' || node.status === 'expelled' || node.view.get(other.id) === 'down') return
+    node.view.set(other.id, 'down')
     node.hub.end(other.id, why, hasLeft)
   }
-  /** A thread has begun: it hears of all. */
-  #tellAgain(node: SimNode): void {
+  /** Resends the membership of all nodes to a node's threads, after a new thread has started there. */
+  #resendMembers(node: SimNode): void {
     for (const other of this.#others(node)) {
-      const state = node.sees.get(other.id)
-      if (state !== undefined && state !== 'down') node.hub.hub.tellOf(other.info(state))
+      const state = node.view.get(other.id)
+      if (state !== undefined && state !== 'down') node.hub.hub.announceNode(other.info(state))
     }
-    if (this.members.includes(node)) node.hub.hub.tellKeeper(this.#senior)
+    if (this.members.includes(node)) node.hub.hub.announceRegistry(this.#registryNode)
   }
-  /** The others hear by and by which threads a node has, and whether its main thread is blocked. */
+  /** Notifies the other nodes, after random delays, of a node's threads and of whether its main thread is blocked. */
   #announce(node: SimNode): void {
     for (const other of this.#others(node)) {
-      void this.#in(KNOWN, () => {
-        const state = other.sees.get(node.id)
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => {
+        const state = other.view.get(node.id)
         if (this.members.includes(other) && state !== undefined && state !== 'down')
-          other.hub.hub.tellOf(node.info(state))
+          other.hub.hub.announceNode(node.info(state))
       })
     }
   }
-  /** The node that has been there longest keeps the names, unless it computes; each hears who that is when it does. */
-  #lead(): void {
-    const senior = this.members.find(({ hub }) => !hub.hub.computes) ?? this.members[0]
-    if (senior === undefined || senior.id === this.#senior) return
-    // one that computes knows before all others that it keeps them no more
-    const before = this.members.find(({ id }) => id === this.#senior)
-    this.#senior = senior.id
-    before?.hub.hub.tellKeeper(senior.id)
+  /**
+   * Assigns the name registry to the oldest member whose main thread is not blocked. Nodes learn of it after random
+   * delays.
+   */
+  #assignRegistry(): void {
+    const senior = this.members.find(({ hub }) => !hub.hub.isMainBlocked) ?? this.members[0]
+    if (senior === undefined || senior.id === this.#registryNode) return
+    // The previous holder learns before all others that it has lost the registry.
+    const before = this.members.find(({ id }) => id === this.#registryNode)
+    this.#registryNode = senior.id
+    before?.hub.hub.announceRegistry(senior.id)
     for (const node of this.members) {
-      void this.#in(KNOWN, () => {
-        if (this.members.includes(node)) node.hub.hub.tellKeeper(this.#senior)
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => {
+        if (this.members.includes(node)) node.hub.hub.announceRegistry(this.#registryNode)
       })
     }
   }
 
   // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** What `from` sends to `to` arrives no more until that is mended. */
+  /** Stops delivery from `from` to `to` until `mend` is called. */
   cut(from: SimNode, to: SimNode): void {
-    const way = from.links.get(to.id)
-    if (way === undefined) return // one of them had ended before the other came
-    way.isCut = true
+    const link = from.links.get(to.id)
+    if (link === undefined) return // One of the nodes ended before the other joined.
+    link.isCut = true
     for (const [node, other] of [
       [from, to],
       [to, from],
     ] as const) {
-      void this.#in(SUSPECTED, () => {
-        if (this.isCut(from, to)) this.#see(node, other, 'suspect')
+      void this.#afterDelay(MAX_SUSPICION_DELAY_MS, () => {
+        if (this.isCut(from, to)) this.#updateView(node, other, 'suspect')
       })
     }
   }
   isCut(one: SimNode, two: SimNode): boolean {
     return one.links.get(two.id)?.isCut === true || two.links.get(one.id)?.isCut === true
   }
-  /** Both ways are whole again. */
+  /** Restores delivery between two nodes, in both directions. */
   mend(one: SimNode, two: SimNode): void {
     for (const [node, other] of [
       [one, two],
       [two, one],
     ] as const) {
       node.links.get(other.id)?.mend()
-      void this.#in(SUSPECTED, () => {
-        if (!this.isCut(one, two) && one.life !== 'expelled' && two.life !== 'expelled') this.#see(node, other, 'up')
+      void this.#afterDelay(MAX_SUSPICION_DELAY_MS, () => {
+        if (!this.isCut(one, two) && one.status !== 'expelled' && two.status !== 'expelled') this.#updateView(node, other, 'up')
       })
     }
   }
-  /** A process ends as by `kill -9`. */
+  /** Ends a node's process at once, like `kill -9`. */
   kill(node: SimNode): void {
-    if (node.life === 'over') return
-    const known = node.life === 'expelled'
+    if (node.status === 'over') return
+    const known = node.status === 'expelled'
     node.stop()
-    this.#lead()
+    this.#assignRegistry()
     if (known) return
-    for (const other of this.#others(node)) void this.#in(KNOWN, () => this.#end(other, node, 'it was killed'))
+    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was killed'))
   }
   /**
-   * A node is declared down by others while it runs; it learns that some time later, and closes. Resolves when it has
-   * ended.
+   * Makes the other nodes declare a running node down. It learns of that later, and closes. Resolves when it has ended.
    */
   async expel(node: SimNode): Promise<void> {
-    if (node.life !== 'runs') return
-    node.life = 'expelled'
-    node.world.leased = false // nobody is declared down before that
-    this.#lead()
+    if (node.status !== 'runs') return
+    node.status = 'expelled'
+    node.world.leased = false // A node always loses its lease before it is declared down.
+    this.#assignRegistry()
     for (const other of this.#others(node)) {
-      void this.#in(KNOWN, () => this.#end(other, node, 'it was not heard'))
-      void this.#in(SUSPECTED, () => this.#see(node, other, 'suspect'))
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was not heard'))
+      void this.#afterDelay(MAX_SUSPICION_DELAY_MS, () => this.#updateView(node, other, 'suspect'))
     }
-    await this.course.after(KNOWN + this.course.random.delay(EXPELLED), undefined)
-    if (node.life !== 'expelled') return
+    await this.scheduler.after(MAX_GOSSIP_DELAY_MS + this.scheduler.random.delay(MAX_EXPULSION_DELAY_MS), undefined)
+    if (node.status !== 'expelled') return
     node.hub.hub.expelled()
     const { core } = node.world.threads[0]!
-    if (core.farewells.size > 0) await bidFarewell(core, () => this.#again(node))
+    if (core.farewells.size > 0) await runLastHandoffs(core, () => this.#rejoin(node))
     await node.system.close()
     node.stop()
   }
-  /** Its process as a new node, for as long as it takes. */
-  async #again({ name }: SimNode): Promise<Again> {
+  /** Rejoins an expelled node's process as a temporary node, for its last handoff. */
+  async #rejoin({ name }: SimNode): Promise<RejoinedNode> {
     const next = await this.join(1, name)
     return { system: next.system as unknown as SystemScope, leave: () => this.leave(next) }
   }
 
-  // ── who leaves, and who comes ─────────────────────────────────────────────────────────────────────────────────
+  // ── leaving and joining ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** Resolves when it has left, as `system.leave()` does. */
-  async leave(node: SimNode, within = LEAVE_WITHIN): Promise<Drained> {
-    node.life = 'leaving'
-    for (const other of this.#others(node)) void this.#in(KNOWN, () => this.#see(other, node, 'up'))
+  /** Drains a node and removes it from the cluster, like `system.leave()`. */
+  async leave(node: SimNode, within = DRAIN_TIMEOUT_MS): Promise<Drained> {
+    node.status = 'leaving'
+    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
     const { threads } = node.world
     const [{ core }] = threads as [SimThread]
     const others = threads.flatMap(({ thread, gone }) => (gone || thread === 0 ? [] : [thread]))
     const drained = await leaveNode(core, others, core.platform.now() + within)
-    const lingerEnd = this.course.now + LINGER_MS
-    while (node.life === 'leaving' && node.hub.hub.pending && this.course.now < lingerEnd)
-      await this.course.after(1, undefined)
-    if (node.life !== 'leaving') return drained
-    node.life = 'expelled'
-    this.#lead()
-    for (const other of this.#others(node)) void this.#in(KNOWN, () => this.#end(other, node, 'it has left', true))
+    const lingerEnd = this.scheduler.now + LINGER_MS
+    while (node.status === 'leaving' && node.hub.hub.pending && this.scheduler.now < lingerEnd)
+      await this.scheduler.after(1, undefined)
+    if (node.status !== 'leaving') return drained
+    node.status = 'expelled'
+    this.#assignRegistry()
+    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
     await node.system.close()
     node.stop()
     return drained
   }
-  /** One more comes; resolves when it knows of the others. */
+  /** Adds a node with `count` threads, and resolves when it knows all other members. */
   async join(count: number, name?: string): Promise<SimNode> {
     const node = this.#add(count, name)
-    node.life = 'joining'
+    node.status = 'joining'
     const others = this.#others(node)
-    const ended = this.nodes.filter(({ life }) => life === 'over' || life === 'expelled')
-    for (const { id } of ended.slice(-REMEMBERED)) node.hub.hub.endedBefore(id, 'it had ended before')
-    // whoever lets it in knows of it from then on
+    const ended = this.nodes.filter(({ status: life }) => life === 'over' || life === 'expelled')
+    for (const { id } of ended.slice(-MIN_REMEMBERED_MEMBERS)) node.hub.hub.endedBefore(id, 'it had ended before')
+    // The member that admits the node knows of it at once.
     const [first] = others
-    if (first !== undefined) this.#see(first, node, 'up')
+    if (first !== undefined) this.#updateView(first, node, 'up')
     for (const other of others) {
-      this.#see(node, other, 'up')
-      void this.#in(KNOWN, () => this.#see(other, node, 'up'))
+      this.#updateView(node, other, 'up')
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
     }
-    node.hub.hub.tellKeeper(this.#senior)
+    node.hub.hub.announceRegistry(this.#registryNode)
     void this.#giveUpUnknown(node)
     while (node.world.threads.some(({ core }) => core.nodes.all.length < others.length))
-      await this.course.after(1, undefined)
-    if (node.life === 'joining') node.life = 'runs'
+      await this.scheduler.after(1, undefined)
+    if (node.status === 'joining') node.status = 'runs'
     return node
   }
-  /** What it has for nodes that were gone before it came does not wait for ever. */
+  /** Periodically abandons frames for nodes that ended before `node` joined, so that they do not wait forever. */
   async #giveUpUnknown(node: SimNode): Promise<void> {
     const { hub, links } = node
-    while (node.life !== 'over') {
-      await this.course.after(UNKNOWN, undefined)
+    while (node.status !== 'over') {
+      await this.scheduler.after(UNKNOWN_NODE_TIMEOUT_MS, undefined)
       for (const peer of hub.hub.peers()) {
-        if (!peer.over && peer.waits && !links.has(peer.id))
+        if (!peer.isEnded && peer.waits && !links.has(peer.id))
           hub.end(peer.id, 'it is not a member of this cluster', false)
       }
     }
   }
 
-  /** All nodes end in order. */
+  /** Closes all nodes in an orderly way. */
   async close(): Promise<void> {
     for (const { world } of this.members) for (const thread of world.threads) thread.hangs = false
     await Promise.all(this.members.map(({ system }) => system.close()))
@@ -284,19 +290,19 @@ function nameOf(at: number): string {
   return at < 26 ? letter : `${letter}${Math.floor(at / 26)}`
 }
 
-/** Runs nodes a, b, … in virtual time, and gives what the callback returns. Rejects with SimulationFailed. */
-export async function runCluster<T>(parts: ClusterParts, run: (cluster: SimCluster) => Promise<T>): Promise<T> {
-  const course: Course = new Course({ ...parts, heard: () => true })
+/** Runs a simulated cluster in virtual time, and returns the callback's result. Rejects with SimulationFailed. */
+export async function runCluster<T>(options: SimClusterOptions, run: (cluster: SimCluster) => Promise<T>): Promise<T> {
+  const scheduler: SimScheduler = new SimScheduler({ ...options, hasListeners: () => true })
   try {
-    const cluster = new SimCluster(course, parts)
-    const value = await course.go(async () => {
+    const cluster = new SimCluster(scheduler, options)
+    const value = await scheduler.go(async () => {
       await cluster.begin()
       return await run(cluster)
     })
-    await course.go(() => cluster.close())
-    if (course.outsider !== undefined) throw course.outsider
+    await scheduler.go(() => cluster.close())
+    if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
-    throw new SimulationFailed(parts.seed, course.now, error)
+    throw new SimulationFailed(options.seed, scheduler.now, error)
   }
 }

@@ -1,9 +1,11 @@
-// The core of one simulated thread: the real one, whose promises to users are noted (waiting.ts), and whose behaviors
-// run their handlers in a scope of their own.
+// The core of a simulated thread. It is the real core, except that it tracks the promises that it returns to users
+// (waiting.ts), and runs each actor's handlers in their own scope.
 //
-// Behaviors go to other simulated threads by value: their source carries a number besides, so that one that was made in
-// the middle of a test, or twice under one name, is found. Invariant: whatever the real core refuses is refused here.
-import { describedAs } from '../../api/takes.ts'
+// A behavior's source also carries a number, so that other simulated threads find even a behavior that was defined
+// inside a test, or twice under one name.
+//
+// Invariant: this core refuses everything that the real core refuses.
+import { copySchemas } from '../../api/takes.ts'
 import type { ActorRef } from '../../core/actors/ref.ts'
 import type { Address } from '../../core/actors/address.ts'
 import type { LiveActor } from '../../core/actors/live-actor.ts'
@@ -18,7 +20,7 @@ import type { Limits } from '../../core/platform.ts'
 import { Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { SimThread } from './thread.ts'
-import { Scope, waiting, within } from './waiting.ts'
+import { WaitScope, trackWait, within } from './waiting.ts'
 
 export class SimCore extends Core {
   override readonly names: Names
@@ -30,25 +32,25 @@ export class SimCore extends Core {
     this.spawning = new SimSpawning(this, thread.world.behaviors)
   }
   override ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
-    return waiting(`${ref.id}.${name}`, super.ask(ref, method, name, shape, argument))
+    return trackWait(`${ref.id}.${name}`, super.ask(ref, method, name, shape, argument))
   }
   override noted<T>(promise: Promise<T>, what: string): Promise<T> {
-    return waiting(what, promise)
+    return trackWait(what, promise)
   }
   override stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
-    return waiting(`the end of ${address.id}`, super.stop(address, drain, by))
+    return trackWait(`the end of ${address.id}`, super.stop(address, drain, by))
   }
   override move(address: Address, to: number): Promise<void> {
-    return waiting(`the move of ${address.id}`, super.move(address, to))
+    return trackWait(`the move of ${address.id}`, super.move(address, to))
   }
   override ready(address: Address): Promise<void> {
-    return waiting(`room in the mailbox of ${address.id}`, super.ready(address))
+    return trackWait(`room in the mailbox of ${address.id}`, super.ready(address))
   }
 }
 
 class SimNames extends Names {
   override find(behavior: BehaviorValue, name: string): Promise<Address | undefined> {
-    return waiting(`the lookup of '${name}'`, super.find(behavior, name))
+    return trackWait(`the lookup of '${name}'`, super.find(behavior, name))
   }
 }
 
@@ -65,7 +67,7 @@ class SimSpawning extends Spawning {
   }
   override root(behavior: BehaviorValue, init: unknown, options: SpawnOptions, isHost?: boolean): Promise<Address> {
     const started = super.root(this.#simulated(behavior), init, options, isHost)
-    return waiting(`the start of '${String(behavior?.name)}'`, started)
+    return trackWait(`the start of '${String(behavior?.name)}'`, started)
   }
   override goroutine(
     by: Cell | undefined,
@@ -78,64 +80,64 @@ class SimSpawning extends Spawning {
   #simulated<B extends BehaviorValue>(behavior: B): B {
     return this.#behaviors.simulated(this.#core.upgrades.newest(behavior))
   }
-  /** Simulated threads find a behavior by its number. */
+  /** Skips the check for a module-level definition, because simulated threads find a behavior by its number. */
   protected override checkDefined(): void {}
 }
 
 type NumberedSource = Source & { readonly number: number }
 
-/** The behaviors that a simulation has met. */
+/** The registry of the behaviors that a simulation has used. */
 export class SimBehaviors {
-  readonly #found: BehaviorValue[] = []
-  readonly #made = new Map<BehaviorValue, BehaviorValue>()
-  readonly #scopes = new WeakMap<Cell, Scope>()
-  /** Turns whose handlers have returned a promise, and some that have ended since. */
+  readonly #byNumber: BehaviorValue[] = []
+  readonly #instrumented = new Map<BehaviorValue, BehaviorValue>()
+  readonly #scopes = new WeakMap<Cell, WaitScope>()
+  /** The turns whose handlers have returned a promise. Ended turns are removed lazily. */
   readonly open = new Set<Turn>()
 
-  /** The same behavior, as simulated threads run it. */
+  /** Returns the instrumented version of a behavior, which simulated threads run. */
   simulated<B extends BehaviorValue>(behavior: B): B {
-    // what is no behavior is the core's to refuse
+    // Pass an invalid value through, so that the core refuses it.
     if (typeof behavior !== 'object' || behavior?.[source] === undefined) return behavior
-    let made = this.#made.get(behavior)
-    if (made === undefined) {
-      made = this.#make(behavior, this.#found.length)
-      this.#found.push(made)
-      this.#made.set(behavior, made).set(made, made)
+    let instrumented = this.#instrumented.get(behavior)
+    if (instrumented === undefined) {
+      instrumented = this.#instrument(behavior, this.#byNumber.length)
+      this.#byNumber.push(instrumented)
+      this.#instrumented.set(behavior, instrumented).set(instrumented, instrumented)
     }
-    return made as B
+    return instrumented as B
   }
 
   numberOf(from: Source): number {
-    // without one it is wrapped anew, around what an upgrade has brought
+    // A source without a number was wrapped again around an upgraded behavior.
     return (from as Partial<NumberedSource>).number ?? (this.simulated(defined(from)!)[source] as NumberedSource).number
   }
   /**
-   * For the thread that got this source. What was wrapped is made again there, as on real threads: refs in its options
-   * are that thread's own.
+   * Loads a behavior for the thread that has received its source. As on real threads, wrappers are applied again there,
+   * so that refs in their options belong to that thread.
    */
   load(number: number, from: Source): BehaviorValue {
-    const found = this.#found[number]!
-    const own = found[remake]?.(from)
-    if (own === undefined) return found
-    const made = this.#make(own, number)
-    this.#made.set(own, made).set(made, made)
-    return made
+    const found = this.#byNumber[number]!
+    const rewrapped = found[remake]?.(from)
+    if (rewrapped === undefined) return found
+    const instrumented = this.#instrument(rewrapped, number)
+    this.#instrumented.set(rewrapped, instrumented).set(instrumented, instrumented)
+    return instrumented
   }
 
-  scopeOf(cell: Cell): Scope {
+  scopeOf(cell: Cell): WaitScope {
     let scope = this.#scopes.get(cell)
     if (scope === undefined) {
-      this.#scopes.set(cell, (scope = new Scope(cell.core.platform as SimThread, cell)))
+      this.#scopes.set(cell, (scope = new WaitScope(cell.core.platform as SimThread, cell)))
     }
     return scope
   }
 
-  #make(behavior: BehaviorValue, number: number): BehaviorValue {
+  #instrument(behavior: BehaviorValue, number: number): BehaviorValue {
     const { started, stopping, [body]: run } = behavior
     const from: NumberedSource = { ...behavior[source], number }
     const handlers = Object.entries(behavior.handlers).map(([name, handler]) => [
       name,
-      describedAs(handler, (ctx: unknown, ...args: unknown[]) => this.#turn(cellOf(ctx), () => handler(ctx, ...args))),
+      copySchemas(handler, (ctx: unknown, ...args: unknown[]) => this.#turn(cellOf(ctx), () => handler(ctx, ...args))),
     ])
     return {
       ...behavior,
@@ -151,7 +153,7 @@ export class SimBehaviors {
 
   #turn(cell: Cell, run: () => unknown): unknown {
     const scope = this.scopeOf(cell)
-    // a lost thread runs nothing any more, not even the rest of the stretch in which it was lost
+    // A lost thread runs no more handlers, not even in the step in which it was lost.
     if (scope.thread.state === 'lost') return new Promise(() => {})
     const result = within(scope, run)
     const held = typeof (result as PromiseLike<unknown> | undefined | null)?.then === 'function'

@@ -1,61 +1,63 @@
-// The hub of a simulated node: the real one, between simulated lanes and simulated links, as a thread that takes steps
-// of its own.
+// The hub of a simulated node: the real hub between simulated lanes and links, stepped like a thread.
 //
-// Invariants: it reads what a thread has sent before it notices that the thread is gone. Lanes never refuse what it
-// posts, but it is told that they hold more than they do (`MAGNIFIED`), so that other nodes are told to wait in small
-// programs too. Once its process has been killed it does nothing.
+// Invariants:
+// - The hub reads all frames of a thread before it notices that the thread is gone.
+// - Lanes never refuse the hub's frames. They overstate their backlog (`BACKLOG_FACTOR`), so that small tests also
+//   trigger backpressure.
+// - The hub does nothing after its process has been killed.
 import { Hub, type HubLanes } from '../../runtime/hub/hub.ts'
-import { FarLanes } from '../../runtime/lanes/far-lanes.ts'
-import { FarMarks } from '../../runtime/paths/marks.ts'
+import { RemoteLanes } from '../../runtime/lanes/remote-lanes.ts'
+import { RemoteFlags } from '../../runtime/paths/remote-flags.ts'
 import { PathMemory } from '../../runtime/paths/memory.ts'
 import { wireNames } from '../../runtime/codec/wire-tables.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
-import type { Stepper } from './course.ts'
+import type { Stepper } from './scheduler.ts'
 import type { SimLane } from './lane.ts'
 import { SimNotices } from './notices.ts'
 import type { SimThread } from './thread.ts'
 import type { World } from './world.ts'
 
-/** Frames that it reads at once, at most. */
-const READ = 8
-/** Threads of other nodes that one can tell apart. */
-const MOST_PLACES = 8_192
-const MAGNIFIED = 1_024
-const SHORTEST_STEP = 0.001
-/** ms after which it looks whether threads have room again, or stand still; and those for which one may. */
-const LOOK = 5
-const PATIENCE = 20
+/** The maximum number of frames that the hub reads in one step. */
+const MAX_FRAMES_PER_STEP = 8
+/** The maximum number of remote thread ids that a node can distinguish. */
+const MAX_THREAD_IDS = 8_192
+const BACKLOG_FACTOR = 1_024
+const MIN_STEP_MS = 0.001
+/** The interval at which the hub polls for threads that have room again, or are stalled. */
+const POLL_INTERVAL_MS = 5
+/** A thread that reads no frame for this long counts as blocked. */
+const STALL_TIMEOUT_MS = 20
 
-// What a step did, for the trace.
-const READING = 7
-const NOTICING = 8
+// The kinds of step, for the trace.
+const STEP_READ = 7
+const STEP_NOTICE = 8
 
 export class SimHub implements HubLanes, Stepper {
   readonly world: World
   readonly hub: Hub
   onGone: HubLanes['onGone']
-  onHeir: HubLanes['onHeir']
-  /** Called when a thread has begun to run after the others. */
+  onReplacement: HubLanes['onReplacement']
+  /** Called when a replacement thread has started. */
   onThread: () => void = () => {}
-  /** Called when its first thread has begun to compute, or goes on. */
+  /** Called when the node's main thread becomes blocked or unblocked. */
   onChange: () => void = () => {}
   killed = false
-  readonly marks = new FarMarks(new SharedArrayBuffer(MOST_PLACES))
-  /** From each thread, by its number. */
+  readonly marks = new RemoteFlags(new SharedArrayBuffer(MAX_THREAD_IDS))
+  /** The lanes from this node's threads to the hub, by thread number. */
   readonly #lanes: SimLane[] = []
   readonly #notices = new SimNotices(thread => this.#lanes[thread]!.size === 0)
-  readonly #stops = new SharedArrayBuffer(MOST_PLACES * 4)
+  readonly #stops = new SharedArrayBuffer(MAX_THREAD_IDS * 4)
   readonly #replaced = new SharedArrayBuffer(4)
   #busyUntil = 0
-  #look = Infinity
+  #nextPollAt = Infinity
 
   constructor(world: World) {
     this.world = world
     const { places: texts, protocols, methods, node, shapes } = world
-    const places = new Places({ id: node!.id, places: texts })
+    const places = new ThreadIds({ id: node!.id, places: texts })
     const now = (): number => world.threads[0]!.now()
     const names = wireNames(places, protocols, now)
     const codec = new Codec(new SharedTable(shapes.memory), travelKinds, undefined, names)
@@ -72,30 +74,30 @@ export class SimHub implements HubLanes, Stepper {
       },
       marks: this.marks,
       now,
-      patience: PATIENCE,
+      blockedAfterMs: STALL_TIMEOUT_MS,
     })
     world.hub = this
-    for (const thread of world.threads) this.meet(thread)
+    for (const thread of world.threads) this.connect(thread)
   }
 
-  /** A thread of its process. */
-  meet(thread: SimThread): void {
+  /** Connects a thread of this node to the hub, with a lane in each direction. */
+  connect(thread: SimThread): void {
     const lane = (this.#lanes[thread.thread] = this.world.lane())
     const post = (bytes: Uint8Array, length: number, system: boolean, kept: boolean): boolean =>
-      lane.post(bytes, length, system, this.#soon(), kept)
-    thread.join(this.world.lane(), new FarLanes(post, thread.codec, this.#stops), {
+      lane.post(bytes, length, system, this.#arrivalTime(), kept)
+    thread.join(this.world.lane(), new RemoteLanes(post, thread.codec, this.#stops), {
       post: (bytes, length, system) => void post(bytes, length, system, true),
       publish() {
-        lane.show()
+        lane.publish()
         return true
       },
     })
   }
-  /** Whether another node keeps the names. */
+  /** True if another node holds the name registry. */
   get isReplaced(): boolean {
     return new Int32Array(this.#replaced)[0] === 1
   }
-  #soon(): number {
+  #arrivalTime(): number {
     return this.world.now + this.world.random.delay(this.world.latency)
   }
 
@@ -109,33 +111,33 @@ export class SimHub implements HubLanes, Stepper {
   }
   post(to: number, bytes: Uint8Array, length: number, system: boolean): boolean {
     if (this.gone(to)) return false
-    return this.world.threads[to]!.fromHub!.post(bytes, length, system, this.#soon(), true)
+    return this.world.threads[to]!.fromHub!.post(bytes, length, system, this.#arrivalTime(), true)
   }
   barrier(to: number): void {
     this.world.threads[to]!.fromHub!.barrier()
   }
   backlog(to: number): { messages: number; bytes: number } {
     const { size } = this.world.threads[to]!.fromHub!
-    const bytes = size * MAGNIFIED
-    if (size > 0 && this.#look === Infinity) this.#look = this.world.now + LOOK
-    return { messages: size, bytes: bytes * READ }
+    const bytes = size * BACKLOG_FACTOR
+    if (size > 0 && this.#nextPollAt === Infinity) this.#nextPollAt = this.world.now + POLL_INTERVAL_MS
+    return { messages: size, bytes: bytes * MAX_FRAMES_PER_STEP }
   }
   unread(to: number): number | undefined {
     const { size, taken } = this.world.threads[to]!.fromHub!
     return size > 0 ? taken : undefined
   }
-  forsake(thread: number, report: Parameters<HubLanes['forsake']>[1]): number {
-    for (const { bytes, words } of this.world.threads[thread]!.fromHub!.rest()) {
+  reclaim(thread: number, report: Parameters<HubLanes['reclaim']>[1]): number {
+    for (const { bytes, words } of this.world.threads[thread]!.fromHub!.takeAll()) {
       report(bytes, words, 0, bytes.length, thread)
     }
     return 0
   }
 
-  // ── in the world ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── as a stepper ──────────────────────────────────────────────────────────────────────────────────────────────
 
   get next(): number {
     if (this.killed) return Infinity
-    let next = Math.min(this.#notices.next, this.#look)
+    let next = Math.min(this.#notices.next, this.#nextPollAt)
     for (const lane of this.#lanes) next = Math.min(next, lane.next)
     return Math.max(next, this.#busyUntil)
   }
@@ -144,16 +146,16 @@ export class SimHub implements HubLanes, Stepper {
     const due = this.#due(now)
     due[random.below(due.length)]!()
     this.#settle()
-    this.#busyUntil = now + SHORTEST_STEP
+    this.#busyUntil = now + MIN_STEP_MS
   }
-  /** Another node is down, or has left. */
+  /** Notifies the hub that another node is down or has left. */
   end(id: string, why: string, hasLeft: boolean): void {
     this.hub.end(id, why, hasLeft)
     this.#settle()
   }
   #settle(): void {
     this.hub.flush()
-    if (this.hub.isWaiting && this.#look === Infinity) this.#look = this.world.now + LOOK
+    if (this.hub.isWaiting && this.#nextPollAt === Infinity) this.#nextPollAt = this.world.now + POLL_INTERVAL_MS
   }
   #due(now: number): (() => void)[] {
     const due: (() => void)[] = []
@@ -161,48 +163,51 @@ export class SimHub implements HubLanes, Stepper {
       if (lane.next <= now) due.push(() => this.#read(lane, from))
     })
     for (const thread of this.#notices.gone(now)) due.push(() => this.#notice(thread))
-    for (const { lost, heir } of this.#notices.heirs(now)) due.push(() => this.#noticeHeir(lost, heir))
-    if (this.#look <= now) due.push(() => this.#lookAround())
+    for (const { lost, replacement } of this.#notices.replacements(now)) due.push(() => this.#noticeReplacement(lost, replacement))
+    if (this.#nextPollAt <= now) due.push(() => this.#poll())
     return due
   }
-  #lookAround(): void {
-    this.#look = Infinity
-    const { computes } = this.hub
-    this.hub.look()
-    if (this.hub.computes !== computes) this.onChange()
+  #poll(): void {
+    this.#nextPollAt = Infinity
+    const { isMainBlocked: computes } = this.hub
+    this.hub.poll()
+    if (this.hub.isMainBlocked !== computes) this.onChange()
   }
   #read(lane: SimLane, from: number): void {
     const { trace, random, now } = this.world
-    for (let left = 1 + random.below(READ); left > 0; left--) {
+    for (let left = 1 + random.below(MAX_FRAMES_PER_STEP); left > 0; left--) {
       const frame = lane.take(now)
       if (frame === undefined) return
-      trace.step(READING, from, now)
+      trace.step(STEP_READ, from, now)
       this.hub.receive(frame.bytes, frame.words, 0, frame.bytes.length, from)
     }
   }
 
   // ── threads that are gone ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** Of what it had sent last, some was not yet published if it was lost. */
+  /**
+   * Handles the end of a thread. If it was lost, a random number of its last frames count as unpublished, and are
+   * dropped.
+   */
   ended({ thread }: SimThread, how: 'ended' | 'lost'): void {
     const { random } = this.world
     const lane = this.#lanes[thread]!
     if (how === 'lost') lane.cut(random.below(lane.size + 1) + random.below(2) * lane.size)
-    this.#notices.goneAt(thread, this.#soon())
+    this.#notices.goneAt(thread, this.#arrivalTime())
   }
-  follow(lost: number, heir: number): void {
-    this.#notices.followedAt(lost, heir, this.#soon())
+  follow(lost: number, replacement: number): void {
+    this.#notices.replacedAt(lost, replacement, this.#arrivalTime())
   }
   #notice(thread: number): void {
     const { trace, now, threads } = this.world
-    trace.step(NOTICING, thread, now)
+    trace.step(STEP_NOTICE, thread, now)
     this.#notices.noticed(thread)
     this.onGone?.(thread, threads[thread]!.state === 'ended' ? 'ended' : 'lost')
   }
-  #noticeHeir(lost: number, heir: number): void {
-    this.world.trace.step(NOTICING, lost, this.world.now)
-    this.#notices.heirNoticed(lost)
-    this.onHeir?.(lost, heir)
+  #noticeReplacement(lost: number, replacement: number): void {
+    this.world.trace.step(STEP_NOTICE, lost, this.world.now)
+    this.#notices.replacementNoticed(lost)
+    this.onReplacement?.(lost, replacement)
     this.onThread()
   }
 }

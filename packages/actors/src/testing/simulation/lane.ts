@@ -1,8 +1,10 @@
-// The way of frames from one simulated thread to another, as real lanes are: bytes that nobody shares, in two classes.
+// A simulated lane, which copies frames from one thread to another. Like a real one it has a system and a user queue.
 //
-// Invariants: frames of one class arrive in the order in which they were posted; a system frame may overtake user
-// frames and is never overtaken by a later one; none overtakes what is ahead of a barrier; a user frame past the limits
-// is refused, except one alone.
+// Invariants:
+// - Frames of one queue arrive in the order in which they were posted.
+// - A system frame may overtake user frames, but no later frame overtakes it.
+// - No frame overtakes the frames before a barrier.
+// - A user frame that exceeds the limits is refused, unless the user queue is empty.
 export interface SimFrame {
   readonly bytes: Uint8Array
   readonly words: Int32Array
@@ -14,8 +16,8 @@ export interface LaneLimits {
   readonly bytes: number
 }
 
-/** ms: of two that arrive at the same time the system frame goes first. */
-const MOMENT = 1e-6
+/** The delay that keeps a system frame behind a barrier, because system frames win ties. */
+const TIE_BREAK_MS = 1e-6
 
 export class SimLane {
   readonly #limits: LaneLimits
@@ -24,16 +26,19 @@ export class SimLane {
   #userBytes = 0
   #lastUser = 0
   #lastSystem = 0
-  /** How many frames have been taken. */
+  /** The number of frames that the receiver has taken. */
   taken = 0
-  /** The last one that its sender has shown, and so cannot take along. */
-  #shown: SimFrame | undefined
+  /** The last frame that the sender has published. It and all earlier frames survive the loss of the sender. */
+  #lastPublished: SimFrame | undefined
 
   constructor(limits: LaneLimits) {
     this.#limits = limits
   }
 
-  /** Copies the frame; it arrives at `at`, or behind those that it may not overtake. False when it is refused. */
+  /**
+   * Queues a copy of the frame to arrive at the time `at`, or later if ordering requires it. Returns false if it is
+   * refused.
+   */
   post(frame: Uint8Array, length: number, system: boolean, at: number, kept = false): boolean {
     const { messages, bytes } = this.#limits
     const { user } = this
@@ -52,12 +57,12 @@ export class SimLane {
     return true
   }
 
-  /** What is posted from now on arrives behind all that was posted before. */
+  /** Makes all later frames arrive after all frames posted so far. */
   barrier(): void {
-    this.#lastSystem = Math.max(this.#lastSystem, this.#lastUser + MOMENT)
+    this.#lastSystem = Math.max(this.#lastSystem, this.#lastUser + TIE_BREAK_MS)
   }
 
-  /** When the next frame arrives; Infinity when none is on its way. */
+  /** The arrival time of the next frame, or Infinity if the lane is empty. */
   get next(): number {
     return Math.min(this.system[0]?.at ?? Infinity, this.user[0]?.at ?? Infinity)
   }
@@ -65,7 +70,7 @@ export class SimLane {
     return this.system.length + this.user.length
   }
 
-  /** The frame that has come, if one has by `now`. */
+  /** Removes and returns the next frame, if it has arrived by `now`. */
   take(now: number): SimFrame | undefined {
     const queue = (this.system[0]?.at ?? Infinity) <= (this.user[0]?.at ?? Infinity) ? this.system : this.user
     if (queue.length === 0 || queue[0]!.at > now) return undefined
@@ -75,23 +80,23 @@ export class SimLane {
     return frame
   }
 
-  /** Takes all frames, also those that are on their way still. */
-  *rest(): Iterable<SimFrame> {
+  /** Removes and yields all frames, including those that have not arrived yet. */
+  *takeAll(): Iterable<SimFrame> {
     for (let frame = this.take(Infinity); frame !== undefined; frame = this.take(Infinity)) yield frame
   }
 
-  /** All that was posted is there for good. */
-  show(): void {
-    this.#shown = this.#newest
+  /** Publishes all posted frames, so that they survive the loss of the sender. */
+  publish(): void {
+    this.#lastPublished = this.#newest
   }
   get #newest(): SimFrame | undefined {
     const [user, system] = [this.user.at(-1), this.system.at(-1)]
     return (system?.at ?? -1) > (user?.at ?? -1) ? system : user
   }
 
-  /** Loses the newest frames, all but `kept` of them: those that a thread had not yet published when it was lost. */
+  /** Simulates the loss of the sender: drops the newest unpublished frames until at most `kept` frames remain. */
   cut(kept: number): void {
-    while (this.size > kept && this.#newest !== this.#shown) {
+    while (this.size > kept && this.#newest !== this.#lastPublished) {
       const last = (queue: SimFrame[]): number => queue.at(-1)?.at ?? -1
       if (last(this.system) > last(this.user)) this.system.pop()
       else this.user.pop()

@@ -1,55 +1,56 @@
-// A simulated link between two nodes: what one hub says to the other, in order, at times of the seed's choice.
+// One direction of a simulated link between two hubs. It delivers records after delays that the seed chooses.
 //
-// Invariants, as of a real link: a record arrives once, behind all before it; one that was not acknowledged is kept,
-// and is handed out by `forsake`, though it may have arrived. While the way is cut nothing arrives, and no word of what
-// has arrived; what was under way comes when it is mended. A side that has given the other up takes nothing from it any
-// more.
+// Invariants, as for a real link:
+// - A record arrives once, and in order.
+// - An unacknowledged record is retained, and is returned when the link is abandoned, even if it has arrived.
+// - While a direction is cut, it delivers neither records nor acknowledgements. They arrive after it is mended.
+// - A side that has abandoned its peer accepts nothing more from it.
 import type { HubLink } from '../../runtime/hub/hub.ts'
 import type { NodeId } from '../../core/links/errors.ts'
 import { RELEASE } from '../../core/peers/release.ts'
 import type { TakeBack } from '../../core/links/outgoing.ts'
-import type { Stepper } from './course.ts'
+import type { Stepper } from './scheduler.ts'
 import type { SimHub } from './hub.ts'
 
-interface Sent {
+interface SentRecord {
   readonly kind: number
-  /** 8-aligned parts, one behind the other. */
+  /** The record's parts, concatenated at 8-byte boundaries. */
   readonly bytes: Uint8Array
   at: number
 }
 
 export interface LinkLimits {
-  /** ms that a record takes at most. */
+  /** The longest delay of a record, in ms. */
   readonly latency: number
-  /** Bytes that may be under way until the sender is told to wait. */
+  /** The number of unacknowledged bytes above which the sender must wait. */
   readonly room: number
 }
 
-// What a step did, for the trace.
+// The kinds of step, for the trace.
 const RECORD = 9
 const ACKNOWLEDGED = 10
 
 export class SimLink implements HubLink, Stepper {
-  /** Of the node at the other end. */
+  /** The id of the node at the other end. */
   readonly id: NodeId
   readonly peer = { release: RELEASE.number }
   readonly #hub: SimHub
   readonly #limits: LinkLimits
   #other!: SimLink
-  /** Not acknowledged, in order; the first `#arrived` of them have arrived. */
-  readonly #sent: Sent[] = []
+  /** The unacknowledged records, in order. The first `#arrived` of them have been delivered. */
+  readonly #sent: SentRecord[] = []
   #arrived = 0
-  /** How many of those the other side will have acknowledged, and when. */
+  /** The time at which the acknowledgement of each delivered record arrives. */
   readonly #acknowledged: number[] = []
-  /** What may still grow. */
-  #open: Sent | undefined
+  /** The last record, while more parts may be appended to it. */
+  #open: SentRecord | undefined
   #last = 0
-  /** Bytes that were not acknowledged. */
+  /** The number of unacknowledged bytes. */
   pending = 0
   full = false
-  /** Nothing that is sent here arrives. */
+  /** True while this direction of the link delivers nothing. */
   isCut = false
-  /** The other side was given up. */
+  /** True once this side has abandoned its peer. */
   over = false
 
   constructor(hub: SimHub, id: NodeId, limits: LinkLimits) {
@@ -57,13 +58,13 @@ export class SimLink implements HubLink, Stepper {
     this.id = id
     this.#limits = limits
   }
-  /** The two ends of a link. */
+  /** Creates both ends of a link between two hubs. */
   static pair(one: SimHub, two: SimHub, limits: LinkLimits): [SimLink, SimLink] {
-    const near = new SimLink(one, two.world.node!.id as NodeId, limits)
-    const far = new SimLink(two, one.world.node!.id as NodeId, limits)
-    near.#other = far
-    far.#other = near
-    return [near, far]
+    const local = new SimLink(one, two.world.node!.id as NodeId, limits)
+    const remote = new SimLink(two, one.world.node!.id as NodeId, limits)
+    local.#other = remote
+    remote.#other = local
+    return [local, remote]
   }
 
   // ── as a link ─────────────────────────────────────────────────────────────────────────────────────────────────
@@ -86,7 +87,7 @@ export class SimLink implements HubLink, Stepper {
     this.pending -= open.bytes.length
     this.#open = this.#add(kind, joined, open.at)
   }
-  #add(kind: number, bytes: Uint8Array, at = this.#soon()): Sent {
+  #add(kind: number, bytes: Uint8Array, at = this.#arrivalTime()): SentRecord {
     const sent = { kind, bytes, at: Math.max(at, this.#last) }
     this.#last = sent.at
     this.#sent.push(sent)
@@ -94,42 +95,42 @@ export class SimLink implements HubLink, Stepper {
     if (this.pending > this.#limits.room) this.full = true
     return sent
   }
-  #soon(): number {
+  #arrivalTime(): number {
     const { now, random } = this.#hub.world
     return now + random.delay(this.#limits.latency)
   }
   flush(): void {
     this.#open = undefined
   }
-  forsake(take: TakeBack): void {
+  reclaim(take: TakeBack): void {
     this.over = true
-    // of those that have not arrived some had been written, the first ones
+    // Report the first half of the undelivered records as already written to the socket.
     const written = (this.#arrived + this.#sent.length) >> 1
     for (const [at, { kind, bytes }] of this.#sent.splice(0).entries()) take(kind, bytes, 0, bytes.length, at < written)
     this.#arrived = this.#acknowledged.length = 0
   }
 
-  // ── in the world ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── as a stepper ──────────────────────────────────────────────────────────────────────────────────────────────
 
   get next(): number {
     if (this.over) return Infinity
-    return Math.min(this.#nextArrival, this.#nextWord)
+    return Math.min(this.#nextArrival, this.#nextAck)
   }
   get #nextArrival(): number {
-    return this.isCut || !this.#other.hears ? Infinity : (this.#sent[this.#arrived]?.at ?? Infinity)
+    return this.isCut || !this.#other.isReceiving ? Infinity : (this.#sent[this.#arrived]?.at ?? Infinity)
   }
-  get #nextWord(): number {
+  get #nextAck(): number {
     return this.#other.isCut || this.#hub.killed ? Infinity : (this.#acknowledged[0] ?? Infinity)
   }
-  /** Whether it takes what comes from the other side. */
-  get hears(): boolean {
+  /** True if this side accepts records from its peer. */
+  get isReceiving(): boolean {
     return !this.over && !this.#hub.killed
   }
 
   step(): void {
     const { random, now, trace, threads } = this.#hub.world
     const arrives = this.#nextArrival <= now
-    if (arrives && (this.#nextWord > now || random.below(2) === 0)) {
+    if (arrives && (this.#nextAck > now || random.below(2) === 0)) {
       trace.step(RECORD, threads.length, now)
       this.#arrive()
     } else {
@@ -141,14 +142,14 @@ export class SimLink implements HubLink, Stepper {
     const { kind, bytes } = this.#sent[this.#arrived++]!
     this.#open = undefined
     const last = this.#acknowledged.at(-1) ?? 0
-    this.#acknowledged.push(Math.max(last, this.#soon() + this.#limits.latency * this.#hub.world.random.unit()))
+    this.#acknowledged.push(Math.max(last, this.#arrivalTime() + this.#limits.latency * this.#hub.world.random.unit()))
     const { hub } = this.#other.#hub
-    const own = bytes.slice() // it is translated where it is
+    const copy = bytes.slice() // Copied, because the receiver translates the record in place.
     try {
-      hub.record(this.#other, kind, own, 0, own.length)
+      hub.record(this.#other, kind, copy, 0, copy.length)
       hub.flush()
     } catch (error) {
-      this.#hub.world.course.fail(error)
+      this.#hub.world.scheduler.fail(error)
     }
   }
   #acknowledge(): void {
@@ -164,14 +165,14 @@ export class SimLink implements HubLink, Stepper {
 
   // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** What was under way comes after a while. */
+  /** Ends a cut. The records in transit arrive after a delay. */
   mend(): void {
     this.isCut = false
-    const at = this.#soon()
+    const at = this.#arrivalTime()
     for (const sent of this.#sent) sent.at = Math.max(sent.at, at)
     this.#last = Math.max(this.#last, at)
   }
-  /** Its process is no more: of what is under way, some arrives. */
+  /** Simulates the death of the sending process: only a random prefix of the records in transit arrives. */
   breakOff(): void {
     const left = this.#sent.length - this.#arrived
     this.#sent.length = this.#arrived + this.#hub.world.random.below(left + 1)

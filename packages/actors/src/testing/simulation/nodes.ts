@@ -1,15 +1,15 @@
-// `simulateNodes(seed, async cluster => …)`: several processes as one system, on one virtual clock, decided by the seed
-// like all else.
+// `simulateNodes(seed, async cluster => …)` simulates a cluster of processes in virtual time, determined by the seed.
 //
-// Invariants: each node has a system of its own, threads of its own, and a clock of its own that was begun at another
-// time. A node that cannot be heard is suspect after a while, and no longer once it can be; it is down only when the
-// test says so.
+// Invariants:
+// - Each node has its own system, its own threads, and its own clock offset.
+// - An unreachable node becomes suspect after a delay, and up again once it is reachable.
+// - A node is down only when the test kills or expels it.
 import { InvalidCall, inWords } from '../../core/errors.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/links/handshake-messages.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
-import { checkedOptions, type Simulation, type SimulationOptions } from './simulation.ts'
+import { checkSimulationOptions, type Simulation, type SimulationOptions } from './simulation.ts'
 
 /** The options of `simulateNodes`. It also takes those of `simulate`, except `balance`. */
 export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
@@ -19,7 +19,7 @@ export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
 
 /** The nodes of a simulated cluster, by their names. `node('b')` works as a place in each of their systems. */
 export interface SimulatedNodes {
-  /** The names of all nodes that there have been. */
+  /** The names of all nodes, including those that have ended. */
   readonly names: readonly string[]
   /** The system of this node. */
   system(name: string): Simulation
@@ -31,19 +31,19 @@ export interface SimulatedNodes {
   kill(name: string): void
   /** Blocks a thread of the node, as a long computation does, until you call the function that it returns. */
   block(name: string, thread?: number): () => void
-  /** The other nodes declare this one down while it still runs. Resolves when it has heard of that and ended. */
+  /** The other nodes declare this one down while it still runs. Resolves when it has learned of that and ended. */
   expel(name: string): Promise<void>
   /** The node leaves, as by `system.leave()`. */
   leave(name: string, options?: { deadline?: number }): Promise<Drained>
   /**
-   * Starts one more node, or one that has ended, with nothing of what it had. Resolves with its system when it is a
+   * Starts a new node, or restarts one that has ended, without its former state. Resolves with its system when it is a
    * member. Throws InvalidCall while a node of that name runs.
    */
   join(name: string, options?: { threads?: number }): Promise<Simulation>
 }
 
-/** Room of a link, in bytes. */
-const ROOM = 2 ** 20
+/** The number of unacknowledged bytes that a link accepts before it applies backpressure. */
+const LINK_WINDOW_BYTES = 2 ** 20
 
 /**
  * Runs a cluster of nodes in virtual time, and gives what the callback returns: `await simulateNodes(1, async cluster
@@ -56,13 +56,15 @@ export async function simulateNodes<T>(
 ): Promise<T> {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 26)
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)
-  const { count, ...parts } = checkedOptions('simulateNodes', { threads, ...options })
+  const { count, ...parts } = checkSimulationOptions('simulateNodes', { threads, ...options })
   const counts = Array.from({ length: nodes }, () => count)
-  return await runCluster({ seed, counts, room: ROOM, ...parts }, async cluster => await run(named(cluster, count)))
+  return await runCluster({ seed, counts, room: LINK_WINDOW_BYTES, ...parts }, async cluster => await run(toPublicApi(cluster, count)))
 }
 
-/** `count`: the threads of a node. */
-function named(cluster: SimCluster, count: number): SimulatedNodes {
+/**
+ * Wraps a cluster in the public API, which addresses nodes by name. `count` is the default thread count of a new node.
+ */
+function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
   const of = (name: string): SimNode => {
     const found = cluster.nodes.findLast(node => node.name === name)
     if (found !== undefined) return found
@@ -86,11 +88,11 @@ function named(cluster: SimCluster, count: number): SimulatedNodes {
     expel: name => cluster.expel(of(name)),
     leave: (name, options) => cluster.leave(of(name), options?.deadline),
     async join(name, options) {
-      const { count: own } = options === undefined ? { count } : checkedOptions('join', options)
+      const { count: threadCount } = options === undefined ? { count } : checkSimulationOptions('join', options)
       if (!isNodeName(name)) throw new InvalidCall(`'${String(name)}' is not the name of a node`)
-      if (names().includes(name) && of(name).life !== 'over')
+      if (names().includes(name) && of(name).status !== 'over')
         throw new InvalidCall(`there is a simulated node '${name}' already`)
-      return (await cluster.join(own, name)).system
+      return (await cluster.join(threadCount, name)).system
     },
   }
 }

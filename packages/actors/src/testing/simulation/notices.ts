@@ -1,19 +1,19 @@
-// What one simulated thread, or hub, is still to notice of the threads beside it: that some are gone, and who follows
-// them.
+// The pending notifications of a simulated thread or hub: which other threads are gone, and which replace them.
 //
-// Invariants: each is noticed once, at a time of the seed's choice; that a thread is gone when all that it had sent has
-// been read; and who follows it only after that.
-export interface Heir {
+// Invariants:
+// - Each notification is delivered once, at a time that the seed chooses.
+// - A thread's end is delivered only after all its frames have been read, and its replacement only after its end.
+export interface ReplacementNotice {
   readonly lost: number
-  readonly heir: number
+  readonly replacement: number
 }
 
 export class SimNotices {
-  /** Threads that are gone, and when that will be noticed. */
+  /** The time at which the end of each thread will be noticed. */
   readonly #gone = new Map<number, number>()
-  /** Of threads that are gone: who follows them, and when that will be noticed. */
-  readonly #heirs = new Map<number, { readonly heir: number; readonly at: number }>()
-  /** Whether all has been read that a thread had sent. */
+  /** The replacement of each ended thread, and the time at which it will be noticed. */
+  readonly #replacements = new Map<number, { readonly replacement: number; readonly at: number }>()
+  /** Returns true if all frames from a thread have been read. */
   readonly #isRead: (thread: number) => boolean
 
   constructor(isRead: (thread: number) => boolean) {
@@ -23,35 +23,35 @@ export class SimNotices {
   goneAt(thread: number, at: number): void {
     this.#gone.set(thread, at)
   }
-  followedAt(lost: number, heir: number, at: number): void {
-    this.#heirs.set(lost, { heir, at })
+  replacedAt(lost: number, replacement: number, at: number): void {
+    this.#replacements.set(lost, { replacement, at })
   }
-  /** Whether that a thread is gone is still to be noticed. */
+  /** True if the thread has ended, and that has not been noticed yet. */
   awaits(thread: number): boolean {
     return this.#gone.has(thread)
   }
   noticed(thread: number): void {
     this.#gone.delete(thread)
   }
-  heirNoticed(lost: number): void {
-    this.#heirs.delete(lost)
+  replacementNoticed(lost: number): void {
+    this.#replacements.delete(lost)
   }
 
   get next(): number {
     let next = Infinity
     for (const [thread, at] of this.#gone) if (this.#isRead(thread)) next = Math.min(next, at)
-    for (const [thread, { at }] of this.#heirs) if (!this.#gone.has(thread)) next = Math.min(next, at)
+    for (const [thread, { at }] of this.#replacements) if (!this.#gone.has(thread)) next = Math.min(next, at)
     return next
   }
-  /** Threads whose end can be noticed now. */
+  /** Returns the threads whose end can be noticed at the time `now`. */
   gone(now: number): number[] {
     const due: number[] = []
     for (const [thread, at] of this.#gone) if (at <= now && this.#isRead(thread)) due.push(thread)
     return due
   }
-  heirs(now: number): Heir[] {
-    const due: Heir[] = []
-    for (const [lost, { heir, at }] of this.#heirs) if (at <= now && !this.#gone.has(lost)) due.push({ lost, heir })
+  replacements(now: number): ReplacementNotice[] {
+    const due: ReplacementNotice[] = []
+    for (const [lost, { replacement, at }] of this.#replacements) if (at <= now && !this.#gone.has(lost)) due.push({ lost, replacement })
     return due
   }
 }

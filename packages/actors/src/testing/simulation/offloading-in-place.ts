@@ -1,9 +1,10 @@
-// Functions that `run` is given, in a simulation or a probe: called in place, on the thread of the test, as there are
-// no other threads. Values go there and back as they do in earnest.
+// Runs offloaded functions on the test's own thread, in a simulation or a probe. Arguments and results are serialized
+// as in production.
 //
-// Invariants: a function takes no virtual time itself; `pause` is how long it waits before it is called, and its result
-// before it comes. One that is cancelled before it is called never is; afterwards only its result can be lost. Nothing
-// here is the machine's: how many run at once, and the order in which they do, are the same everywhere.
+// Invariants:
+// - A function takes no virtual time. `pause` delays its call, and then its result.
+// - A job that is cancelled before its call never runs. A later cancellation only discards its result.
+// - The number of concurrent jobs and their order do not depend on the machine.
 import type { Job, Outcome } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
@@ -23,7 +24,7 @@ export class OffloadingInPlace implements Offloading {
   async run(job: Job, signal: AbortSignal): Promise<Outcome> {
     await this.#pause()
     signal.throwIfAborted()
-    // whoever asks for it has it, and there is only this one process
+    // The function is always defined here, because the caller runs in this same process.
     const outcome = await perform(definedOffload(job)!.work, job, this.codec)
     await this.#pause()
     signal.throwIfAborted()

@@ -1,7 +1,9 @@
-// What a simulated thread has of its world, as a platform: tables, clock, chance, code, the lines of threads, vaults.
+// The part of a simulated thread's platform that delegates to its world: symbol tables, clock, randomness, code
+// loading, logical threads and vaults.
 //
-// Invariants: whatever all threads of a process share is the world's; nothing here is the machine's. `now` is the time
-// of the thread's node; all that is asked of the world is in the course's time.
+// Invariants:
+// - The world owns everything that the threads of a process share. Nothing comes from the real machine.
+// - `now` returns the clock of the thread's node. All calls to the world use the scheduler's time.
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
 import type { NodeIdentity, SimulatedTime, Symbols, VaultRecord } from '../../core/platform.ts'
@@ -11,12 +13,12 @@ import type { SimThread } from './thread.ts'
 import { SimVault } from './vault.ts'
 import type { World } from './world.ts'
 
-/** People's clock at the start of every simulation: 2001-01-01. */
+/** The wall-clock time at the start of every simulation: 2001-01-01. */
 export const EPOCH = Date.UTC(2001, 0, 1)
-/** ms that short things take at most. */
-export const SHORT_STEP = 0.02
-/** Operations on channels that a goroutine gets done in one stretch, at most. */
-const MOST_PACE = 8
+/** The longest duration of an ordinary step. */
+export const MAX_STEP_MS = 0.02
+/** The maximum number of channel operations that a goroutine completes before it yields. */
+const MAX_PACE = 8
 
 export abstract class SimPlatform {
   readonly world: World
@@ -27,7 +29,7 @@ export abstract class SimPlatform {
   actors = 0
   #ids = 0
   readonly #loaded = new Map<number, BehaviorValue>()
-  /** Thread 0 has none. */
+  /** The vault that outlives this thread. Thread 0 has none. */
   readonly vault: SimVault | undefined
 
   constructor(world: World, thread: number, seat: number, vault: number) {
@@ -36,19 +38,19 @@ export abstract class SimPlatform {
     this.seat = seat
     this.vault = thread === 0 ? undefined : new SimVault(vault)
   }
-  /** Begins to serve the core. */
+  /** Attaches this thread's core and codec. */
   start(core: SimCore, codec: Codec): void {
     this.core = core
     this.codec = codec
   }
-  /** This very object, as the thread that it is. */
+  /** This object, typed as its subclass. */
   protected abstract get self(): SimThread
 
   get node(): NodeIdentity | undefined {
     const { node, places } = this.world
     return node && { id: node.id, places }
   }
-  /** ms that its clock is ahead of the course's. */
+  /** The offset of this node's clock from the scheduler's time, in ms. */
   protected get ahead(): number {
     return this.world.node?.ahead ?? 0
   }
@@ -80,21 +82,24 @@ export abstract class SimPlatform {
   }
   readonly simulated: SimulatedTime = {
     now: () => this.now(),
-    after: (ms, run) => this.world.course.timer(ms, this.self, run),
-    sleep: ms => this.world.course.sleep(ms),
+    after: (ms, run) => this.world.scheduler.timer(ms, this.self, run),
+    sleep: ms => this.world.scheduler.sleep(ms),
     id: () => `${this.world.node?.id ?? ''}/${this.thread}.${++this.#ids}`,
   }
-  /** Seldom the same: so that goroutines on one thread come between each other in many ways. */
+  /**
+   * The number of channel operations before a goroutine yields. It is random, so that goroutines interleave in many
+   * ways.
+   */
   get pace(): number {
-    return 1 + this.world.random.below(MOST_PACE)
+    return 1 + this.world.random.below(MAX_PACE)
   }
   overdue(): boolean {
     return this.world.random.below(2) === 0
   }
   rest(): Promise<void> {
-    return this.world.after(this.world.random.delay(SHORT_STEP), this.self)
+    return this.world.after(this.world.random.delay(MAX_STEP_MS), this.self)
   }
-  /** What is collected, and when, is no matter of the seed. */
+  /** Does nothing, because garbage collection is not deterministic. */
   watch(): void {}
   get offloading(): Offloading {
     return this.world.offloading
@@ -116,19 +121,20 @@ export abstract class SimPlatform {
 
   readonly module = (url: string): Promise<BehaviorValue[]> => this.world.module(url)
   place(): number {
-    return this.world.lines.place()
+    return this.world.logicalThreads.place()
   }
   current(thread: number): number {
-    return this.world.lines.current(thread)
+    return this.world.logicalThreads.current(thread)
   }
   awaited(thread: number): boolean {
-    return this.world.lines.awaited(thread)
+    return this.world.logicalThreads.awaited(thread)
   }
   hosts(change: number): void {
     this.actors += change
   }
   vaultOf(thread: number): Iterable<VaultRecord> {
-    return this.world.threads[thread]?.vault ?? [] // what was on another node has gone with its process
+    // A thread of another node has no vault here: it was lost with its process.
+    return this.world.threads[thread]?.vault ?? []
   }
   emptyVault(thread: number): void {
     this.world.threads[thread]?.vault?.empty()

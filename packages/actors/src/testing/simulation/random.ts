@@ -1,7 +1,7 @@
-// Seeded randomness: sfc32, the Small Fast Counter of Chris Doty-Humphrey (PractRand), whose 128 bits of state are a
-// counter and three words. All that a simulation chooses comes from here.
+// A seeded random number generator: sfc32, the Small Fast Counter of Chris Doty-Humphrey (PractRand). Its 128 bits of
+// state are a counter and three words. Every random choice of a simulation comes from here.
 //
-// Invariant: the same seed gives the same numbers on every machine: integers and one exact division, nothing else.
+// Invariant: a seed gives the same numbers on every machine, because only integers and one exact division are used.
 const WARM_UP = 12
 
 export class Random {
@@ -10,7 +10,7 @@ export class Random {
   #c = 0
   #counter = 1
 
-  /** Any number; the whole part of it, up to 2^53, tells seeds apart. */
+  /** `seed` can be any number. Its integer part, up to 2^53, determines the sequence. */
   constructor(seed: number) {
     this.#a = seed | 0
     this.#b = Math.floor(seed / 2 ** 32) | 0
@@ -26,15 +26,18 @@ export class Random {
     this.#c = (((this.#c << 21) | (this.#c >>> 11)) + sum) | 0
     return sum >>> 0
   }
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   unit(): number {
     return this.word() / 2 ** 32
   }
-  /** A whole number in [0, end). */
+  /** Returns an integer in [0, end). */
   below(end: number): number {
     return Math.floor(this.unit() * end)
   }
-  /** In [0, longest), mostly far below: a median of 1.6 % and a mean of 14 % of it. Delays are like that. */
+  /**
+   * Returns a delay in [0, longest) with a long tail, like real delays: the median is 1.6% and the mean 14% of
+   * `longest`.
+   */
   delay(longest: number): number {
     const unit = this.unit()
     const cube = unit * unit * unit

@@ -1,9 +1,10 @@
-// `simulate(seed, async sim => …)`: a whole system on a virtual clock, whose every delay and order is the seed's
-// choice.
+// `simulate(seed, async sim => …)` runs a whole system on a virtual clock. The seed decides every delay and order.
 //
-// Invariants: one seed, one course of events (`sim.trace` is its hash), as long as the code under test takes time and
-// chance from the framework. Whatever goes wrong is thrown with the seed that brings it back. The system is closed when
-// the callback is through, and closing is part of the simulation.
+// Invariants:
+// - A seed always gives the same run (`sim.trace` is its hash), if the code takes time and randomness from the
+//   framework.
+// - Every failure is thrown with the seed that reproduces it.
+// - The system is closed when the callback has finished, and closing is simulated too.
 import { EventEmitter } from 'eventemitter3'
 import { balanceSettings, startBalancing } from '../../core/balance/rounds.ts'
 import { checkParts } from '../../core/behaviors/definition.ts'
@@ -23,11 +24,11 @@ import {
   threadOptions,
 } from '../../system/options.ts'
 import type { Methods, System } from '../../system/system.ts'
-import { Course, type CourseOptions } from './course.ts'
+import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
-import { type Health, healthAlone } from '../../system/cluster.ts'
+import { type Health, standaloneHealth } from '../../system/cluster.ts'
 import type { SimThread } from './thread.ts'
-import { waiting } from './waiting.ts'
+import { trackWait } from './waiting.ts'
 import { World, type WorldOptions } from './world.ts'
 
 /**
@@ -52,7 +53,7 @@ export interface SimulationOptions extends Omit<
  * A system in virtual time. It has all members of `System`, and these. Nothing in it touches the real clock or threads.
  */
 export interface Simulation extends System {
-  /** The seed that decides its course. */
+  /** The seed that determines this run. */
   readonly seed: number
   /** A hash of all that has happened so far. It is the same for the same seed. */
   readonly trace: string
@@ -91,7 +92,7 @@ export class SimulationFailed extends Error {
 
 /**
  * Runs a system on simulated threads and in virtual time, and gives what the callback returns: `await simulate(1, async
- * sim => …)`. The same `seed` gives the same course. Rejects with SimulationFailed, which names the seed: when the
+ * sim => …)`. The same `seed` gives the same run. Rejects with SimulationFailed, which names the seed: when the
  * callback throws, when code waits for real time or I/O, or when nothing is left to happen and the callback still
  * waits.
  */
@@ -102,18 +103,20 @@ export async function simulate<T>(
 ): Promise<T> {
   if (!Number.isSafeInteger(seed)) throw new InvalidCall(`simulate: the seed is a whole number, not ${String(seed)}`)
   const balance = balanceSettings('simulate', options.balance)
-  return await runWorld({ seed, ...checkedOptions('simulate', options) }, (sim, world) => {
+  return await runWorld({ seed, ...checkSimulationOptions('simulate', options) }, (sim, world) => {
     if (balance !== undefined) startBalancing(world.threads[0]!.core, balance)
     return run(sim)
   })
 }
 
-/** What it takes to simulate one process. */
-export type WorldParts = Omit<WorldOptions, 'emit' | 'node'> & Omit<CourseOptions, 'heard'>
+/** The options for simulating one process. */
+export type SimProcessOptions = Omit<WorldOptions, 'emit' | 'node'> & Omit<SimSchedulerOptions, 'hasListeners'>
 
-/** The same over a world as given: how a test breaks it on purpose, or looks into it. */
+/**
+ * Like `simulate`, with internal options and access to the world, so that a test can inspect it or break it on purpose.
+ */
 export async function runWorld<T>(
-  parts: WorldParts,
+  parts: SimProcessOptions,
   run: (sim: Simulation, world: World) => Promise<T> | T,
 ): Promise<T> {
   const events = new EventEmitter()
@@ -121,29 +124,29 @@ export async function runWorld<T>(
     try {
       events.emit(event, data)
     } catch (error) {
-      course.fail(error)
+      scheduler.fail(error)
     }
   }
-  const course = new Course({ ...parts, heard: () => events.eventNames().length > 0 })
-  const world = new World(course, { ...parts, emit })
+  const scheduler = new SimScheduler({ ...parts, hasListeners: () => events.eventNames().length > 0 })
+  const world = new World(scheduler, { ...parts, emit })
   const sim = new SimulatedSystem(world, events, parts.seed) as unknown as Simulation
   try {
-    const value = await course.go(async () => await run(sim, world))
-    await course.go(async () => await sim[Symbol.asyncDispose]())
-    if (course.outsider !== undefined) throw course.outsider
+    const value = await scheduler.go(async () => await run(sim, world))
+    await scheduler.go(async () => await sim[Symbol.asyncDispose]())
+    if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
-    throw new SimulationFailed(parts.seed, course.now, error)
+    throw new SimulationFailed(parts.seed, scheduler.now, error)
   }
 }
 
-/** As a real system has it. */
-const END_WITHIN = 1_000
+/** How long threads get to exit during a close, as in a real system. */
+const THREAD_EXIT_TIMEOUT_MS = 1_000
 
-/** The system of one world. */
+/** The `Simulation` handle of one simulated process. */
 export class SimulatedSystem extends SystemScope implements Methods<Simulation> {
   readonly seed: number
-  /** It can have doors, too. */
+  /** The gateway registry, so that HTTP gateways also work on a simulated system. */
   readonly [gateways] = new Gateways()
   readonly #world: World
   readonly #events: EventEmitter
@@ -155,14 +158,14 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     this.#world = world
     this.#events = events
     this.seed = seed
-    this.#rollout = new Rollout(this.#core, world.lines)
+    this.#rollout = new Rollout(this.#core, world.logicalThreads)
   }
 
   nodes(): [] {
     return []
   }
   health(): Health {
-    return healthAlone(this.#core, this.#closing !== undefined)
+    return standaloneHealth(this.#core, this.#closing !== undefined)
   }
   drain(): Promise<never> {
     return Promise.reject(new InvalidCall('drain: a simulated system is not a node; use simulateNodes()'))
@@ -186,7 +189,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
 
   upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded> {
-    return waiting('the upgrade', this.#rollout.upgrade(module, options))
+    return trackWait('the upgrade', this.#rollout.upgrade(module, options))
   }
 
   protected get isClosing(): boolean {
@@ -198,17 +201,17 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     } catch (error) {
       return Promise.reject(error)
     }
-    return waiting('the close of the system', (this.#closing ??= this.#close(options)))
+    return trackWait('the close of the system', (this.#closing ??= this.#close(options)))
   }
-  /** Whoever began an earlier close has got its error. */
+  /** Closes the system. The error of an earlier `close` is ignored, because its caller has received it. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.isClosing ? this.close().catch(() => {}) : this.close()
   }
-  /** In the order of a real system's close. */
+  /** Closes the system in the same steps as a real one. */
   async #close(options: CloseOptions): Promise<void> {
     const world = this.#world
     const core = this.#core
-    world.lines.close()
+    world.logicalThreads.close()
     const others = world.threads.slice(1).filter(({ gone }) => !gone)
     const hooksOn = (thread: number): number => world.threads[thread]!.core.closeStages.pendingHooks
     const incomplete = await stopActors(
@@ -230,7 +233,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
           core.calls.send(other.thread, 'end', undefined)
         }),
     )
-    await Promise.race([Promise.all(ended), core.sleep(END_WITHIN)])
+    await Promise.race([Promise.all(ended), core.sleep(THREAD_EXIT_TIMEOUT_MS)])
     for (const other of others) other.end('ended')
     core.deadLetters.publish()
     core.over = true
@@ -248,22 +251,22 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
   sleep(ms: number): Promise<void> {
     if (!(ms >= 0 && ms < Infinity)) throw new InvalidCall(`sim.sleep(${ms}): pass a number of ms, 0 or more`)
-    return this.#world.course.sleep(ms)
+    return this.#world.scheduler.sleep(ms)
   }
   loseThread(n: number): void {
-    this.#world.lines.lose(this.#hostThread('loseThread', n), new Error('lost by the simulation'))
+    this.#world.logicalThreads.lose(this.#hostThread('loseThread', n), new Error('lost by the simulation'))
   }
   hangThread(n: number): void {
-    this.#world.lines.hang(this.#hostThread('hangThread', n))
+    this.#world.logicalThreads.hang(this.#hostThread('hangThread', n))
   }
   jumpClock(ms: number): void {
     if (!Number.isSafeInteger(ms))
       throw new InvalidCall(`sim.jumpClock(${String(ms)}): it must be a whole number of ms`)
     this.#world.jumped += ms
   }
-  /** The thread that is there now where thread `n` was. */
+  /** Returns the current incarnation of host thread `n`. Throws InvalidCall if there is no such thread. */
   #hostThread(call: string, n: number): SimThread {
-    const { threads, lines, count } = this.#world
+    const { threads, logicalThreads: lines, count } = this.#world
     if (n === 0 || threads[n] === undefined) {
       throw new InvalidCall(`sim.${call}(${n}): there are threads 1 to ${count - 1} that can be lost`)
     }
@@ -283,8 +286,8 @@ const OPTIONS = [
   ...threadOptions,
 ] satisfies (keyof SimulationOptions)[]
 
-/** `call`: what was called, for errors. */
-export function checkedOptions(call: string, options: SimulationOptions): Omit<WorldParts, 'seed'> {
+/** Validates a simulation's options and fills in their defaults. `call` names the calling function in errors. */
+export function checkSimulationOptions(call: string, options: SimulationOptions): Omit<SimProcessOptions, 'seed'> {
   checkParts(call, options, OPTIONS)
   const { threads = 2 } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 63) {

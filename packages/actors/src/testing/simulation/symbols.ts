@@ -1,8 +1,8 @@
-// Method names and protocols of a simulation, or a probe, by number.
+// The symbol tables of a simulation or a probe, which number its method names and protocols.
 import { InvalidCall } from '../../core/errors.ts'
 import type { Symbols } from '../../core/platform.ts'
 
-/** Texts by number, for all threads of a simulation. */
+/** A table of interned strings, shared by all threads of a simulated process. */
 export class SimSymbols implements Symbols {
   readonly #texts: string[] = []
   readonly #numbers = new Map<string, number>()

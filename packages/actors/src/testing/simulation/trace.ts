@@ -1,17 +1,17 @@
-// What has happened in a simulation, as one number: two runs are the same if their traces are.
+// A hash of all steps of a simulation. Two runs with the same trace are the same.
 //
-// Two 32-bit multiplicative hashes side by side, finished as in MurmurHash3: no defence against an adversary, and far
-// more than enough to tell runs apart.
+// It consists of two 32-bit multiplicative hashes with the finalizer of MurmurHash3. That is not cryptographic, but
+// easily enough to distinguish runs.
 const doubles = new Float64Array(1)
 const halves = new Int32Array(doubles.buffer)
 
 export class Trace {
   #low = 0x6a09e667
   #high = 0x510e527f
-  /** How much has happened. */
+  /** The number of steps so far. */
   steps = 0
 
-  /** One step: of which kind, on which thread, when. */
+  /** Adds a step to the hash: its kind, its thread and its time. */
   step(kind: number, thread: number, now: number): void {
     this.steps++
     doubles[0] = now
@@ -19,7 +19,7 @@ export class Trace {
     this.#add(halves[0]!)
     this.#add(halves[1]!)
   }
-  /** What a step was about. */
+  /** Adds the data of a step, such as a frame, to the hash. */
   add(words: Int32Array): void {
     for (const word of words) this.#add(word)
   }
@@ -28,7 +28,7 @@ export class Trace {
     this.#high = Math.imul(this.#high ^ (word + (this.#low >>> 15)), 0x5f356495)
   }
 
-  /** 16 hexadecimal digits. */
+  /** The hash, as 16 hexadecimal digits. */
   get hash(): string {
     return finished(this.#high ^ (this.#low >>> 13)) + finished(this.#low ^ (this.#high >>> 16))
   }

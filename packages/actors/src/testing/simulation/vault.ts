@@ -1,25 +1,25 @@
-// A simulated thread's vault: what it keeps there is whole whenever the thread is lost, as a real one's is, and
-// outlasts it. It has the same limit, in the bytes of its records alone.
+// The vault of a simulated thread. Like a real one it outlives the thread, and its records are complete whenever the
+// thread is lost. It has the same size limit, but counts only the bytes of its records.
 import type { ActorNumbers, RecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
 export class SimVault implements Vault {
-  readonly #most: number
+  readonly #maxBytes: number
   readonly #records = new Map<number, VaultRecord>()
   #handles = 0
   bytes = 0
 
-  constructor(most: number) {
-    this.#most = most
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
   }
 
   put(record: number, kind: RecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
     const old = this.#records.get(record)
     const grown = this.bytes + (end - start) - (old?.bytes.length ?? 0)
-    if (grown > this.#most) return 0
+    if (grown > this.#maxBytes) return 0
     const { home, birth, serial, protocol } = actor
     const handle = record === 0 ? ++this.#handles : record
-    const own = bytes.slice(start, end)
-    this.#records.set(handle, { kind, handle, home, birth, serial, protocol: protocol.number, bytes: own })
+    const copy = bytes.slice(start, end)
+    this.#records.set(handle, { kind, handle, home, birth, serial, protocol: protocol.number, bytes: copy })
     this.bytes = grown
     return handle
   }

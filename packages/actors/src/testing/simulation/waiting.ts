@@ -1,17 +1,19 @@
-// Who waits for what in a simulation: so that a turn that waits for the real world is found, and a deadlock explained.
+// Tracks what each actor of a simulation waits for, to detect turns that wait for the real world and to explain
+// deadlocks.
 //
-// Every handler, and the simulation's callback, runs in a Scope that the asynchronous context carries through whatever
-// it awaits. Each promise that the framework gives out notes itself in the scope that asked for it, until it settles.
-// Invariant: a promise is as handled or unhandled as its user leaves it: noting it does not count as handling.
+// Each handler, and the simulation's callback, runs in a WaitScope that follows it across awaits. Each promise that the
+// framework returns is recorded in the caller's scope until it settles.
+//
+// Invariant: recording a promise does not count as handling it, so unhandled rejections are still reported.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cell } from '../../core/turns/cell.ts'
 import type { SimThread } from './thread.ts'
 
-export class Scope {
-  /** Undefined for the callback. */
+export class WaitScope {
+  /** The actor that owns this scope, or undefined for the simulation's callback. */
   readonly cell: Cell | undefined
   readonly thread: SimThread
-  /** What it waits for, in words. */
+  /** The descriptions of the pending waits in this scope. */
   readonly waits = new Set<{ readonly what: string }>()
 
   constructor(thread: SimThread, cell?: Cell) {
@@ -20,18 +22,18 @@ export class Scope {
   }
 }
 
-const scopes = new AsyncLocalStorage<Scope>()
+const scopes = new AsyncLocalStorage<WaitScope>()
 
-export function within<T>(scope: Scope, run: () => T): T {
+export function within<T>(scope: WaitScope, run: () => T): T {
   return scopes.run(scope, run)
 }
 
-export function currentScope(): Scope | undefined {
+export function currentScope(): WaitScope | undefined {
   return scopes.getStore()
 }
 
-/** The promise, noted as something simulated that the code which called this waits for. */
-export function waiting<T>(what: string, promise: Promise<T>): Promise<T> {
+/** Records the promise as a simulated wait of the calling code until it settles, and returns an equivalent promise. */
+export function trackWait<T>(what: string, promise: Promise<T>): Promise<T> {
   const scope = scopes.getStore()
   if (scope === undefined) return promise
   const wait = { what }

@@ -1,88 +1,88 @@
-// One process of a simulation: its threads, and what they share. The course of time is course.ts's; several worlds may
-// have one course, and are then nodes of a cluster (cluster.ts).
+// A world is one simulated process: its threads and what they share. Several worlds on one scheduler are the nodes of a
+// cluster (cluster.ts).
 //
-// Invariants: threads of one world share its tables and nothing else; a number of any table means something in this
-// world only. A world that is a node has a clock of its own, ahead of the course's by a whole number of ms; steps are
-// told in the course's time.
+// Invariants:
+// - The threads of a world share only its tables, and a table's numbers are valid only in that world.
+// - A node's clock is ahead of the scheduler's by a whole number of ms. Steps use the scheduler's time.
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
-import { CLAIMS } from '../../core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
 import type { Limits } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
 import { wireNames } from '../../runtime/codec/wire-tables.ts'
 import type { ThreadRules } from '../../system/options.ts'
-import type { Course } from './course.ts'
+import type { SimScheduler } from './scheduler.ts'
 import { OffloadingInPlace } from './offloading-in-place.ts'
 import type { Random } from './random.ts'
 import { SimBehaviors, SimCore } from './core.ts'
 import type { SimHub } from './hub.ts'
 import { type LaneLimits, SimLane } from './lane.ts'
-import { SimLines } from './lines.ts'
+import { SimLogicalThreads } from './logical-threads.ts'
 import type { SimPipes } from './pipe.ts'
 import { SimSymbols } from './symbols.ts'
 import { SimThread } from './thread.ts'
 import type { Trace } from './trace.ts'
 
 export interface WorldOptions {
-  /** Thread 0 included. */
+  /** The number of threads, including thread 0. */
   readonly count: number
   readonly limits: Limits
-  /** ms that a frame, a pause of a thread, or a behavior's loading takes at most. */
+  /** The longest delay of a frame, a thread's pause, or the loading of a behavior, in ms. */
   readonly latency: number
-  /** When a thread that hangs is lost, and whether another takes its place; it is for ever, and none does. */
+  /** When a blocked thread is terminated, and whether it is replaced. By default neither happens. */
   readonly rules?: ThreadRules
   readonly lane?: LaneLimits
-  /** The lanes between threads; a test may break them. */
+  /** The class of the lanes between threads. A test may pass a faulty subclass. */
   readonly Lane?: typeof SimLane
-  /** Which node it is, if it is one. */
-  readonly node?: NodeParts
-  /** Where its threads have connections of their own to those of other nodes. */
+  /** The world's identity as a cluster node, if it is one. */
+  readonly node?: SimNodeSettings
+  /** The simulated network for direct connections to threads of other nodes, if those are enabled. */
   readonly pipes?: SimPipes | undefined
   emit(event: string, data: unknown): void
 }
 
-/** What a world has besides as a node. */
-export interface NodeParts {
-  /** `name~incarnation` */
+/** The extra settings of a world that is a cluster node. */
+export interface SimNodeSettings {
+  /** The node's id, `name~incarnation`. */
   readonly id: string
-  /** ms that its clock is ahead of the course's. */
+  /** The offset of the node's clock from the scheduler's time, in ms. */
   readonly ahead: number
-  /** Texts that its tables begin with, so that its numbers are its own. */
+  /** The initial entries of the node's symbol tables, which make its numbers differ from those of other nodes. */
   readonly first: Readonly<Record<'methods' | 'protocols' | 'places', readonly string[]>>
 }
 
 const NO_RULES: ThreadRules = { replaceThreads: false, blockedAfter: Infinity, endBlockedAfter: Infinity }
 
 export class World {
-  readonly course: Course
+  readonly scheduler: SimScheduler
   readonly count: number
   readonly latency: number
-  readonly node: NodeParts | undefined
+  readonly node: SimNodeSettings | undefined
   readonly pipes: SimPipes | undefined
   readonly behaviors = new SimBehaviors()
   readonly offloading = new OffloadingInPlace(() => this.after(this.random.delay(this.latency), this.threads[0]!))
-  /** As all threads of a real system share them. */
+  /** The claims by which selects pick one case, shared by all threads as in a real system. */
   readonly claims: Int32Array
   readonly methods: SimSymbols
   readonly protocols: SimSymbols
   readonly places: SimSymbols
   readonly shapes = SharedTable.create({ entries: 1_024, units: 2 ** 14 })
-  /** By number: also those that are gone. */
+  /** All threads by number, including those that are gone. */
   readonly threads: SimThread[] = []
-  readonly lines: SimLines
+  readonly logicalThreads: SimLogicalThreads
   readonly emit: (event: string, data: unknown) => void
-  /** By how many ms the machine's clock was set. */
+  /** The total offset of the wall clock from `jumpClock`, in ms. */
   jumped = 0
-  /** Whether it holds the leases of a majority. */
+  /** True while this node holds the leases of a majority. */
   leased = true
-  /** Carries frames between its threads and other nodes, once it is one of a cluster. */
+  /** The hub, which carries frames between this world's threads and other nodes. Undefined outside a cluster. */
   hub: SimHub | undefined
   readonly #options: WorldOptions
 
-  constructor(course: Course, options: WorldOptions) {
+  constructor(scheduler: SimScheduler, options: WorldOptions) {
     const { count, latency, emit, node } = options
-    this.course = course
+    this.scheduler = scheduler
     this.#options = options
     this.count = count
     this.latency = latency
@@ -92,13 +92,13 @@ export class World {
     this.methods = new SimSymbols(node?.first.methods)
     this.protocols = new SimSymbols(node?.first.protocols)
     this.places = new SimSymbols(node?.first.places)
-    this.claims = new Int32Array(CLAIMS * 2 * count)
-    this.lines = new SimLines(this, options.rules ?? NO_RULES)
+    this.claims = new Int32Array(CLAIMS_PER_THREAD * 2 * count)
+    this.logicalThreads = new SimLogicalThreads(this, options.rules ?? NO_RULES)
     for (let number = 0; number < count; number++) this.addThread(number, 'running')
-    course.add(this)
+    scheduler.add(this)
   }
 
-  /** A thread of the next number. `seat`: which part of what all share is its own. */
+  /** Adds a thread with the next free number, in the given slot of the shared memory. */
   addThread(seat: number, state: 'starting' | 'running'): SimThread {
     const { limits } = this.#options
     const thread = new SimThread(this, this.threads.length, seat, state, limits.vault)
@@ -110,8 +110,8 @@ export class World {
     const core = new SimCore(thread, limits)
     const names = this.node && wireNames(core.places, this.protocols, () => thread.now())
     thread.start(core, new Codec(new SharedTable(this.shapes.memory), travelKinds, core, names))
-    this.hub?.meet(thread)
-    core.onEnd = () => this.lines.ended(thread)
+    this.hub?.connect(thread)
+    core.onEnd = () => this.logicalThreads.ended(thread)
     return thread
   }
   lane(): SimLane {
@@ -119,27 +119,27 @@ export class World {
     return new Lane(lane)
   }
 
-  /** Loads a real module: all stands still meanwhile. */
+  /** Imports a real module, and returns its behaviors. The simulation pauses meanwhile. */
   async module(url: string): Promise<BehaviorValue[]> {
     const loading = import(url)
-    this.course.waitFor(loading)
+    this.scheduler.waitFor(loading)
     await loading
     return definedIn(url).map(behavior => this.behaviors.simulated(behavior))
   }
 
-  // ── of the course ─────────────────────────────────────────────────────────────────────────────────────────────
+  // ── delegated to the scheduler ────────────────────────────────────────────────────────────────────────────────
 
   get now(): number {
-    return this.course.now
+    return this.scheduler.now
   }
   get random(): Random {
-    return this.course.random
+    return this.scheduler.random
   }
   get trace(): Trace {
-    return this.course.trace
+    return this.scheduler.trace
   }
-  /** Resolves in `ms` of virtual time, as far as the thread lives. */
+  /** Resolves after `ms` of virtual time, or never if the thread is lost before. */
   after(ms: number, thread: SimThread): Promise<void> {
-    return this.course.after(ms, thread)
+    return this.scheduler.after(ms, thread)
   }
 }

@@ -1,20 +1,22 @@
-// The course of a simulation: its virtual time, its randomness, and what happens next, in one process or in several.
+// The scheduler of a simulation. It owns virtual time and randomness, and picks the next step among all processes.
 //
-// Invariants: everything that happens is a step of one thread, hub or link, or a sleep that ends, in order of virtual
-// time; the seed chooses among what is due together. Time goes on only when the event loop has turned, so that every
-// microtask has run. Nothing reads the machine's clock; nothing that real time brings is waited for: a turn that waits
-// for it is found when time goes on without anything simulated being under way for its actor (`#findOutsiders`).
+// Invariants:
+// - Every event is a step of a thread, hub or link, or the end of a sleep. Events run in order of virtual time, and the
+//   seed breaks ties.
+// - Time advances only after a turn of the event loop, so all microtasks have run.
+// - Nothing reads the real clock or waits for real time. A turn that does is detected when time would advance while its
+//   actor waits for nothing simulated (`#failUnsimulatedWaits`).
 import { setImmediate } from 'node:timers'
-import { blame } from '../../core/supervision/lifecycle.ts'
+import { reportUnhandledRejection } from '../../core/supervision/lifecycle.ts'
 import type { Cell } from '../../core/turns/cell.ts'
 import { type ErrorAbout, TroupeError } from '../../core/errors.ts'
-import * as life from '../../core/supervision/lifecycle.ts'
+import * as lifecycle from '../../core/supervision/lifecycle.ts'
 import { bareClock } from '../../core/channels/select.ts'
-import '../../runtime/threads/bare-clock.ts' // first: whoever loads it later would have simulated selects take real time
+import '../../runtime/threads/bare-clock.ts' // Loaded first: a later import would reset simulated selects to real time.
 import { Random } from './random.ts'
 import { SimThread } from './thread.ts'
 import { Trace } from './trace.ts'
-import { currentScope, Scope, waiting, within } from './waiting.ts'
+import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
 import type { World } from './world.ts'
 
 /**
@@ -26,72 +28,72 @@ export class NotSimulated extends TroupeError {
   }
 }
 
-export interface CourseOptions {
+export interface SimSchedulerOptions {
   readonly seed: number
-  /** Steps after which the simulation goes round in circles. */
+  /** The number of steps after which the simulation fails as endless. */
   readonly steps: number
-  /** Called after each step: a test looks at all threads at once. */
+  /** Called after each step, so that a test can check invariants across all threads. */
   readonly onStep?: () => void
-  /** Whether somebody listens to events, so that the callback may be waiting for one. */
-  heard(): boolean
+  /** True if the system has event listeners, in which case the callback may be waiting for an event. */
+  hasListeners(): boolean
 }
 
-/** What does something at times: a thread, a hub, a link. */
+/** A simulated component that takes steps: a thread, a hub or a link. */
 export interface Stepper {
-  /** When it next has something to do; Infinity when nothing is on its way. */
+  /** The virtual time of the next step, or Infinity if nothing is pending. */
   readonly next: number
   step(): void
 }
 
 interface Sleep {
   readonly at: number
-  /** Undefined for the callback. */
+  /** The sleeping thread, or undefined for the simulation's callback. */
   readonly thread: SimThread | undefined
   readonly done: () => void
 }
 
-const SLEEP = 5
+const STEP_SLEEP = 5
 
-export class Course {
+export class SimScheduler {
   now = 0
   readonly random: Random
   readonly trace = new Trace()
-  /** The first turn that waited for the real world. */
-  outsider: NotSimulated | undefined
-  readonly #options: CourseOptions
+  /** The error of the first turn that waited for something that is not simulated. */
+  unsimulatedWait: NotSimulated | undefined
+  readonly #options: SimSchedulerOptions
   readonly #worlds: World[] = []
-  /** Beside the worlds' threads. */
+  /** The steppers other than threads: hubs, links and pipes. */
   readonly #others: Stepper[] = []
-  #main!: Scope
+  #main!: WaitScope
   readonly #sleeps: Sleep[] = []
   #last!: SimThread
   #failed: { reason: unknown } | undefined
-  /** What all waits for without time going on. */
+  /** A real promise that must settle before the simulation continues. No virtual time passes meanwhile. */
   #outside: Promise<unknown> | undefined
 
-  constructor(options: CourseOptions) {
+  constructor(options: SimSchedulerOptions) {
     this.#options = options
     this.random = new Random(options.seed)
   }
 
-  /** A process begins; the callback's calls are those of the first one. */
+  /** Adds a simulated process. The simulation's callback runs on thread 0 of the first one. */
   add(world: World): void {
     this.#worlds.push(world)
     if (this.#worlds.length > 1) return
     this.#last = world.threads[0]!
-    this.#main = new Scope(this.#last)
+    this.#main = new WaitScope(this.#last)
   }
   addStepper(stepper: Stepper): void {
     this.#others.push(stepper)
   }
 
-  /** Resolves in `ms` of virtual time, as far as the thread lives. */
+  /** Resolves after `ms` of virtual time, or never if the thread is lost before. */
   after(ms: number, thread: SimThread | undefined): Promise<void> {
     return new Promise(done => this.#sleeps.push({ at: this.now + ms, thread, done }))
   }
   /**
-   * Calls `run` in `ms` of virtual time, in the name of whoever wanted it, as far as the thread lives. What it gives
-   * prevents that.
+   * Calls `run` in the caller's scope after `ms` of virtual time, unless the thread is lost. Returns a function to
+   * cancel it.
    */
   timer(ms: number, thread: SimThread, run: () => void): () => void {
     const scope = currentScope()
@@ -102,17 +104,19 @@ export class Course {
       if (at >= 0) this.#sleeps.splice(at, 1)
     }
   }
-  /** The same for whoever calls it, which waits for that. */
+  /** Sleeps for `ms` of virtual time, and records the wait in the caller's scope. */
   sleep(ms: number): Promise<void> {
     const scope = currentScope() ?? this.#main
-    return waiting(`${ms} ms`, this.after(ms, scope === this.#main ? undefined : scope.thread))
+    return trackWait(`${ms} ms`, this.after(ms, scope === this.#main ? undefined : scope.thread))
   }
-  /** All stands still until that has settled. */
+  /** Pauses the simulation until a real promise has settled. */
   waitFor(outside: Promise<unknown>): void {
     this.#outside = outside.catch(() => {})
   }
 
-  /** Goes on until what `run` returns has settled; gives its result, or rejects with what went wrong. */
+  /**
+   * Steps the simulation until the promise of `run` has settled. Returns its result, or rejects with the first failure.
+   */
   async go<T>(run: () => Promise<T>): Promise<T> {
     const stray = (reason: unknown): void => this.#blame(reason)
     process.on('unhandledRejection', stray)
@@ -130,14 +134,17 @@ export class Course {
     }
   }
 
-  /** Ends the simulation with what no actor is to blame for: a listener's error, a rejection in the callback. */
+  /**
+   * Fails the simulation with an error that belongs to no actor, such as a listener's error or a rejection in the
+   * callback.
+   */
   fail(reason: unknown): void {
     this.#failed ??= { reason }
   }
 
   async #until(settled: () => boolean): Promise<void> {
     for (;;) {
-      await this.#stretch()
+      await this.#runUntilBlocked()
       this.#last.core.scheduler.settled()
       if (settled()) return
       if (this.#failed !== undefined) throw this.#failed.reason
@@ -145,24 +152,24 @@ export class Course {
     }
   }
 
-  /** Lets all that runs now run to where it waits for something simulated. */
-  async #stretch(): Promise<void> {
+  /** Lets all running code proceed until it waits for something simulated. */
+  async #runUntilBlocked(): Promise<void> {
     let outside: Promise<unknown> | undefined
     do {
-      await eventLoopTurns()
+      await nextEventLoopTurn()
       await (outside = this.#outside)
       if (outside === this.#outside) this.#outside = undefined
     } while (outside !== undefined)
   }
 
-  // ── what happens next ─────────────────────────────────────────────────────────────────────────────────────────
+  // ── choosing the next step ────────────────────────────────────────────────────────────────────────────────────
 
   #step(): void {
     const next = this.#next()
-    if (next > this.now && this.#findOutsiders()) return
+    if (next > this.now && this.#failUnsimulatedWaits()) return
     if (next === Infinity) throw this.#deadlock()
     if (this.trace.steps >= this.#options.steps) {
-      throw new NotSimulated(`no end after ${this.trace.steps} steps: ${this.#whoWaits()}`)
+      throw new NotSimulated(`no end after ${this.trace.steps} steps: ${this.#describeWaits()}`)
     }
     this.now = Math.max(this.now, next)
     const due: (Stepper | Sleep)[] = []
@@ -180,7 +187,7 @@ export class Course {
     this.#options.onStep?.()
   }
   #wakeUp(sleep: Sleep): void {
-    this.trace.step(SLEEP, sleep.thread?.thread ?? 0, this.now)
+    this.trace.step(STEP_SLEEP, sleep.thread?.thread ?? 0, this.now)
     this.#sleeps.splice(this.#sleeps.indexOf(sleep), 1)
     if (sleep.thread?.state !== 'lost') sleep.done()
   }
@@ -193,13 +200,13 @@ export class Course {
     return next
   }
 
-  // ── what waits in vain ────────────────────────────────────────────────────────────────────────────────────────
+  // ── waits that cannot end ─────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Ends turns that can only be waiting for the real world: nothing simulated is under way for their actor, and no
-   * other turn of it may run meanwhile and bring what they wait for. True when there was one.
+   * Fails the turns that can only be waiting for the real world: their actor waits for nothing simulated, and no
+   * interleaved turn could resolve their promise. Returns true if it found any.
    */
-  #findOutsiders(): boolean {
+  #failUnsimulatedWaits(): boolean {
     let found = false
     for (const { behaviors } of this.#worlds) {
       for (const turn of behaviors.open) {
@@ -213,12 +220,12 @@ export class Course {
         if (another || scope.waits.size > 0) continue
         found = true
         const name = turn.method.name
-        const error = outsider(cell, name)
-        this.outsider ??= error
-        life.expire(cell, turn, error)
+        const error = unsimulatedWaitError(cell, name)
+        this.unsimulatedWait ??= error
+        lifecycle.expire(cell, turn, error)
       }
     }
-    if (!found && this.#main.waits.size === 0 && !this.#options.heard()) {
+    if (!found && this.#main.waits.size === 0 && !this.#options.hasListeners()) {
       throw new NotSimulated(
         'the callback waits for something that is not simulated: a real timer, I/O, or a promise that nothing resolves',
       )
@@ -227,52 +234,55 @@ export class Course {
   }
 
   #deadlock(): NotSimulated {
-    return new NotSimulated(`nothing is left to happen, and the callback still waits: ${this.#whoWaits()}`)
+    return new NotSimulated(`nothing is left to happen, and the callback still waits: ${this.#describeWaits()}`)
   }
 
-  #whoWaits(): string {
-    const lines = [`the callback for ${listed(this.#main)}`]
+  #describeWaits(): string {
+    const lines = [`the callback for ${listWaits(this.#main)}`]
     for (const { behaviors } of this.#worlds) {
       for (const { cell, method, ended } of behaviors.open) {
-        if (!ended) lines.push(`${cell.address.id}.${method.name} for ${listed(behaviors.scopeOf(cell))}`)
+        if (!ended) lines.push(`${cell.address.id}.${method.name} for ${listWaits(behaviors.scopeOf(cell))}`)
       }
     }
     return lines.join('; ')
   }
 
-  /** A rejection that nobody handled: its actor's, as the core sees it, or the callback's own. */
+  /**
+   * Attributes an unhandled rejection to its actor as the core would, or fails the simulation if the callback caused
+   * it.
+   */
   #blame(reason: unknown): void {
     const scope = currentScope()
     if (scope === this.#main) this.fail(reason)
-    else if (scope?.thread.world.course === this) blame(scope.thread.core, reason)
+    else if (scope?.thread.world.scheduler === this) reportUnhandledRejection(scope.thread.core, reason)
   }
 }
 
-// a select without channels belongs to no system: in a simulation its time is that of whoever waits
+// A select without channels belongs to no system. In a simulation it uses the virtual clock of the code that waits.
 const real = bareClock.after
 bareClock.after = (ms, fire) => {
   const scope = currentScope()
   if (scope === undefined) return real(ms, fire)
   let live = true
-  void scope.thread.world.course.sleep(ms).then(() => live && fire())
+  void scope.thread.world.scheduler.sleep(ms).then(() => live && fire())
   return () => (live = false)
 }
-const chance = bareClock.random
-bareClock.random = () => currentScope()?.thread.random() ?? chance()
-bareClock.noted = promise => waiting('a select', promise)
+const realRandom = bareClock.random
+bareClock.random = () => currentScope()?.thread.random() ?? realRandom()
+bareClock.noted = promise => trackWait('a select', promise)
 
-/** The cheapest thing that comes after all microtasks, also those that they make: 1 to 2 µs. */
-export function eventLoopTurns(): Promise<void> {
+/** Resolves after all microtasks, including nested ones. This is the cheapest way to do so, at 1 to 2 µs. */
+export function nextEventLoopTurn(): Promise<void> {
   return new Promise(done => setImmediate(done))
 }
 
-function outsider(cell: Cell, method: string): NotSimulated {
+function unsimulatedWaitError(cell: Cell, method: string): NotSimulated {
   const { id } = cell.address
   const text = `${id}.${method} waits for something that is not simulated: a real timer, I/O, or a promise that nothing in its actor resolves; put that behind an actor or a stub, or use sim.sleep()`
   return new NotSimulated(text, { actor: id, method, ran: 'unknown' })
 }
 
-function listed({ waits }: Scope): string {
+function listWaits({ waits }: WaitScope): string {
   const names = [...waits].map(({ what }) => what)
   return names.length === 0 ? 'nothing simulated' : names.slice(0, 8).join(', ') + (names.length > 8 ? ', …' : '')
 }

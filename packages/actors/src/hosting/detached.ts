@@ -1,38 +1,37 @@
-// What code needs that keeps something in the name of an actor for longer than a turn, such as a lock. For packages;
-// programs use what these make.
+// Functions for packages that hold something on behalf of an actor for longer than a turn, such as a lock.
 //
-// Invariant: whose name it is, is that of the ref: the actor that holds it, or nobody.
+// Invariant: the ref decides on whose behalf that is: the actor that holds the ref, or no actor.
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import { nameOf } from '../core/peers/places.ts'
+import { nameOf } from '../core/peers/thread-ids.ts'
 import type { SimulatedTime } from '../core/platform.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 
 /**
- * The same ref, whose asks end by their own deadline alone: they are not made for whoever waits for the turn that is
- * open just now.
+ * Returns a copy of the ref whose asks end only at their own deadline. They do not end with the ask that the current
+ * turn handles.
  */
-export function lasting<B>(ref: Ref<B>): Ref<B> {
+export function detached<B>(ref: Ref<B>): Ref<B> {
   const { owner, limits } = ref as unknown as ActorRef
   return (ref as unknown as ActorRef).bound(owner, { ...limits, lasting: true }) as unknown as Ref<B>
 }
 
 /**
- * The clock of the system that a ref is of (`clock`), for code that belongs to no actor; undefined where it is of none.
+ * Returns the `clock` of the ref's system, for code outside actors. Returns undefined if the ref belongs to no system.
  */
 export function clockOf(ref: AnyRef): (() => number) | undefined {
   const platform = (ref as unknown as Partial<ActorRef>).address?.protocol.core.platform
   return platform && (() => platform.awake?.() ?? platform.now())
 }
 
-/** The name of the node on which a ref is held; undefined where the process is no node. */
+/** Returns the name of the node on which the ref is held, or undefined if this process is not a cluster node. */
 export function localNodeOf(ref: AnyRef): string | undefined {
   const self = (ref as unknown as Partial<ActorRef>).address?.protocol.core.places.self
   return self === undefined || self === '' ? undefined : nameOf(self)
 }
 
 /**
- * The time of the simulation that a ref is of, for code that measures time by itself; undefined where it is of none.
+ * Returns the simulated clock of the ref's system, for code that measures time itself. Undefined outside simulations.
  */
 export function simulatedTime(ref: AnyRef): SimulatedTime | undefined {
   // a stub has no address
@@ -40,9 +39,9 @@ export function simulatedTime(ref: AnyRef): SimulatedTime | undefined {
 }
 
 /**
- * Aborted when the present life of the actor that holds the ref is over: by a fault, a stop, or a move, which takes
- * nothing along but state. Undefined where that is no actor, or a goroutine: it has one life, and its code ends in its
- * own time.
+ * Returns a signal that is aborted when the current incarnation of the ref's holder ends: by a fault, a stop, or a
+ * move, which carries only the state. Returns undefined if the holder is not an actor. That includes goroutines, which
+ * have a single incarnation and finish their own code.
  */
 export function lifeOf(ref: AnyRef): AbortSignal | undefined {
   const owner = (ref as unknown as ActorRef).owner as Cell | undefined

@@ -1,0 +1,34 @@
+// Places actors that others depend on, such as a group's supervisor.
+//
+// Invariant: such an actor does not run on a main thread if any node has worker threads. A program may block its main
+// thread for any time, while a blocked worker thread is terminated and replaced.
+import type { AnyBehavior } from '../api/behavior.ts'
+import type { Scope } from '../api/scope.ts'
+import { NameTaken } from '../core/errors.ts'
+import type { HandleOf } from './hosted.ts'
+import { spawnRoot } from './recorded.ts'
+import { type Site, sites } from './routing.ts'
+
+const hasWorkerThreads = ({ state, threads }: Site): boolean => state === 'up' && threads.length > 0 && !threads.includes(0)
+
+/**
+ * Like `spawnRoot`, but on a worker thread: of this node, or of another node that knows the behavior. If no node has
+ * worker threads, the actor runs on this node.
+ */
+export async function spawnOnWorker<B extends AnyBehavior>(
+  by: Pick<Scope, 'lookup'>,
+  behavior: B,
+  init: unknown,
+  name: string,
+): Promise<HandleOf<B>> {
+  const [localNode, ...others] = sites(by)
+  const remoteNode = hasWorkerThreads(localNode!) ? undefined : others.find(hasWorkerThreads)
+  if (remoteNode !== undefined) {
+    try {
+      return await spawnRoot(by, behavior, init, { name, on: { node: remoteNode.name }, pinned: false })
+    } catch (error) {
+      if (error instanceof NameTaken) throw error
+    }
+  }
+  return await spawnRoot(by, behavior, init, { name })
+}
