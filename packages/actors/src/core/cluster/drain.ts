@@ -1,89 +1,91 @@
-// How a node is emptied, so that its process can end: its actors go to the other nodes, in turn.
+// Drains one thread of a node: moves its actors to the other nodes, round-robin, so that the process can exit.
 //
-// Invariants: an actor goes only to a node that is up and has its behavior, of the same version where there is one; it
-// stays only when all of them have refused it. What cannot move stays alive here, and is named with the reason. What
-// belongs to this node stays, too, and is not left behind. What begins here meanwhile goes, too: it is over when
-// nothing is left but what cannot move, or when the time is.
+// Invariants:
+// - An actor moves only to a node that is up and has its behavior, preferably in the same version. It stays only after
+//   all such nodes have refused it.
+// - An actor that cannot move stays alive here, and is reported with the reason.
+// - Actors that are pinned to this node stay, and are not reported.
+// - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
 import { source, type Source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type ActorId, MoveFailed, words } from '../errors.ts'
-import { isGateway } from '../groups/groups.ts'
+import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
-import { nameOf } from '../peers/places.ts'
-import { before } from './deadline.ts'
+import { nameOf } from '../peers/thread-ids.ts'
+import { withDeadline } from './deadline.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** ms between two looks at what is left. */
-const PAUSE = 5
-/** ms after which a thread has heard of a node that its program knows. */
-const HEARD = 100
+/** The pause between two checks for remaining actors. */
+const POLL_INTERVAL_MS = 5
+/** The time within which a thread learns of a node that the application already knows. */
+const NODE_DISCOVERY_MS = 100
 /** How long after the deadline a committed move may still be confirmed. */
 const COMMIT_GRACE_MS = 1_000
 
-/** An actor that could not leave. */
+/** An actor that could not be moved off the node, and the reason. */
 export interface Left {
   readonly actor: ActorId
   readonly why: string
 }
 
-/** `busy`: something was there, or passed, beside what stays. */
-export type Emptied = [moved: number, left: Left[], busy: boolean]
+/** The result of draining one thread. `busy`: the thread had a movable actor, or a move was in progress. */
+export type ThreadDrainResult = [moved: number, left: Left[], busy: boolean]
 
 export class Drain {
   readonly #core: ClusterThread
-  /** By the common clock. */
-  readonly #begun: number
+  /** The start of the drain, by `platform.now()`. */
+  readonly #startedAt: number
   readonly #until: number
-  /** Why those stay that will never move. */
+  /** Actors that can never move, each with the reason. */
   readonly #staying = new Map<Cell, string>()
-  /** Why the code of a node does not take an actor, by the node. */
+  /** For each actor, by node id: why that node's code refused the actor. */
   readonly #refusals = new Map<Cell, Map<string, string>>()
   #moved = 0
   readonly #seen = new Set<Cell>()
-  /** Whether an actor was on its way to or from here. */
-  #passing = false
-  #turn = 0
+  /** True if an actor was moving to or from this thread during the drain. */
+  #sawMove = false
+  #nextTarget = 0
 
-  /** `last`: nothing may begin on this thread from now on. */
+  /** `last`: this is the final drain, so no actor may start on this thread from now on. */
   constructor(core: ClusterThread, until: number, last: boolean) {
     this.#core = core
     core.leaving = true
     core.retired = last
     this.#until = until
-    this.#begun = core.platform.now()
+    this.#startedAt = core.platform.now()
   }
 
-  /** All that should go, and those of them that cannot. */
-  get #guests(): Cell[] {
-    return [...this.#core.directory].filter(cell => !isGateway(cell) && cell.extra?.resident !== true)
+  /** The actors that should leave this thread, including those that cannot. */
+  get #actorsToMove(): Cell[] {
+    return [...this.#core.directory].filter(cell => !isGroupProxy(cell) && cell.extra?.resident !== true)
   }
 
-  /** Resolves when all have gone that can. */
-  async run(): Promise<Emptied> {
+  /** Resolves when all movable actors have left, or at the deadline. */
+  async run(): Promise<ThreadDrainResult> {
     const { handoffs, platform } = this.#core
     for (;;) {
-      const here = this.#guests.filter(cell => !this.#staying.has(cell))
+      const here = this.#actorsToMove.filter(cell => !this.#staying.has(cell))
       const moving = handoffs.departures.leaving.length + handoffs.arrivals.size
       if (platform.now() > this.#until) break
       for (const cell of here) this.#seen.add(cell)
-      if (moving > 0) this.#passing = true
-      // what was piped here is told from here, wherever its actor is by now
+      if (moving > 0) this.#sawMove = true
+      // The result of a pipe that started here is sent from here, even if its actor has moved.
       if (here.length === 0 && moving === 0 && this.#core.piping === 0) {
-        // what it has sent to others of this node, spawns among it, is there when this ends
+        // Wait until the other threads of this node have received what this thread sent, including spawns.
         await Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))
-        if (this.#guests.every(cell => this.#staying.has(cell))) break
+        if (this.#actorsToMove.every(cell => this.#staying.has(cell))) break
       }
       // A move that is committed has no deadline, and its target may be blocked.
-      await before(this.#core, this.#until + COMMIT_GRACE_MS, this.#moveAll(here))
-      await this.#core.sleep(PAUSE)
+      await withDeadline(this.#core, this.#until + COMMIT_GRACE_MS, this.#moveAll(here))
+      await this.#core.sleep(POLL_INTERVAL_MS)
     }
     return [
       this.#moved,
-      this.#guests.map(cell => this.#left(cell)),
-      this.#passing || this.#seen.size > this.#staying.size,
+      this.#actorsToMove.map(cell => this.#describeLeftover(cell)),
+      this.#sawMove || this.#seen.size > this.#staying.size,
     ]
   }
-  #left(cell: Cell): Left {
+  #describeLeftover(cell: Cell): Left {
     return {
       actor: cell.address.id,
       why: this.#staying.get(cell) ?? 'its handler or its move did not end in time, or no other node was up',
@@ -91,17 +93,17 @@ export class Drain {
   }
 
   async #moveAll(cells: readonly Cell[]): Promise<void> {
-    const { moved, refused } = await moveAway(this.#core, cells, cell => this.#target(cell), this.#until)
+    const { moved, refused } = await moveAway(this.#core, cells, cell => this.#pickTarget(cell), this.#until)
     this.#moved += moved
     for (const { cell, to, error } of refused) {
-      const isItsCode = error instanceof MoveFailed && (error.why === 'behavior' || error.why === 'upgrade')
+      const isCodeMismatch = error instanceof MoveFailed && (error.why === 'behavior' || error.why === 'upgrade')
       if (cell.status !== 'running') continue
-      if (!isItsCode) this.#staying.set(cell, words(error))
+      if (!isCodeMismatch) this.#staying.set(cell, words(error))
       else this.#refusals.set(cell, new Map(this.#refusals.get(cell)).set(this.#core.places.node(to), words(error)))
     }
   }
-  /** The next node's turn, of those that can have it. */
-  #target(cell: Cell): number | undefined {
+  /** Picks a target thread for an actor, round-robin among the nodes that can host it. */
+  #pickTarget(cell: Cell): number | undefined {
     const { nodes, platform } = this.#core
     if (cell.extra?.run !== undefined) {
       this.#staying.set(cell, 'a goroutine stays on its thread')
@@ -109,25 +111,25 @@ export class Drain {
     }
     const up = nodes.others.filter(({ state }) => state === 'up')
     if (up.length === 0) {
-      // one that is suspect, or joins, may be up in time
-      const hopeless = nodes.others.every(({ state }) => state === 'leaving') && platform.now() > this.#begun + HEARD
+      // A suspect or joining node may still come up before the deadline.
+      const hopeless = nodes.others.every(({ state }) => state === 'leaving') && platform.now() > this.#startedAt + NODE_DISCOVERY_MS
       if (hopeless) this.#staying.set(cell, 'no other node is up')
       return undefined
     }
     const { behavior, protocol } = cell.loaded!
     const name = `${baseName(behavior[source])}@`
     const refusals = this.#refusals.get(cell)
-    const capable = up.filter(one => !refusals?.has(one.id) && one.behaviors.some(known => known.startsWith(name)))
+    const capable = up.filter(node => !refusals?.has(node.id) && node.behaviors.some(known => known.startsWith(name)))
     if (capable.length === 0) {
       const why = [...(refusals?.values() ?? [])].join('; ') || `no other node has the behavior '${protocol.name}'`
       this.#staying.set(cell, why)
       return undefined
     }
     const responsive = capable.filter(({ computes, threads }) => computes !== true || threads[0]?.[0] !== 0)
-    const able = responsive.length > 0 ? responsive : capable
-    const same = able.filter(({ behaviors }) => behaviors.includes(`${name}${behavior.version}`))
-    const best = same.length > 0 ? same : able
-    return nodes.threadOf(nameOf(best[this.#turn++ % best.length]!.id), undefined, 'drain')
+    const candidates = responsive.length > 0 ? responsive : capable
+    const sameVersion = candidates.filter(({ behaviors }) => behaviors.includes(`${name}${behavior.version}`))
+    const best = sameVersion.length > 0 ? sameVersion : candidates
+    return nodes.threadOf(nameOf(best[this.#nextTarget++ % best.length]!.id), undefined, 'drain')
   }
 }
 

@@ -1,22 +1,24 @@
-// How a node leaves, so that nobody hears of it but by its events: it is drained, another one agrees to stand in for
-// it, what cannot move ends, and all others part from its threads (retire.ts).
+// The graceful leave of a node, which applications notice only through events. The node is drained, immovable actors
+// stop, another node agrees to replace it, and all other threads disconnect from its threads (retire.ts).
 //
-// Invariants: what begins here while it is drained goes, too. The heir does not leave before it has inherited, and
-// refuses if it leaves already: so nobody stands in for whoever is to stand in for him. Who cannot be reached in time
-// hears from others who the heir is (node-down.ts).
-import { before } from './deadline.ts'
-import { Drain, type Emptied, type Left } from './drain.ts'
+// Invariants:
+// - Actors that start here during the drain move too.
+// - The replacement does not leave before it has taken over, and a leaving node refuses to be a replacement. So
+//   replacements form no cycle.
+// - A thread that is unreachable until the deadline learns the replacement from other threads (node-down.ts).
+import { withDeadline } from './deadline.ts'
+import { Drain, type ThreadDrainResult, type Left } from './drain.ts'
 import { isLoss, NodeRefused } from '../errors.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
-import { NOBODY } from '../peers/places.ts'
+import { NOBODY } from '../peers/thread-ids.ts'
 import { RELEASE_9 } from '../peers/release.ts'
 import { MIN_STEP_MS } from './retire.ts'
 import { stopHookedActors } from '../supervision/close.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How long a thread has to agree to be the heir before the next one is asked as well. */
-const HEIR_TIMEOUT_MS = 500
+/** How long a thread has to agree to be the replacement before the next candidate is asked as well. */
+const REPLACEMENT_TIMEOUT_MS = 500
 /** How long the actors that cannot move go on after a leave has begun, so that other nodes stop sending to them. */
 const NOTICE_MS = 300
 
@@ -29,8 +31,8 @@ export interface Drained {
 }
 
 /**
- * Empties all threads of this node: this one, and the others as given. `until`: by the common clock; `last`: nothing
- * may begin here any more.
+ * Drains the current thread and `threads`, the other threads of this node. `until`: the deadline, by `platform.now()`.
+ * `last`: no actor may start on this node any more.
  */
 export async function drainNode(
   core: ClusterThread,
@@ -38,19 +40,19 @@ export async function drainNode(
   until: number,
   last = false,
 ): Promise<Drained> {
-  // one may have gone to a thread that was empty by then, or have begun another one there: so all are looked at again
+  // An actor may move to, or spawn on, a thread that was already drained, so repeat until a round finds nothing.
   for (let moved = 0, round = 1; ; round++) {
-    const others = threads.map(thread => core.calls.ask(thread, 'drain', [until, last])) as Promise<Emptied>[]
+    const others = threads.map(thread => core.calls.ask(thread, 'drain', [until, last])) as Promise<ThreadDrainResult>[]
     const all = await Promise.all([new Drain(core, until, last).run(), ...others])
     for (const [count] of all) moved += count
-    const over = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > until
-    if (over) return { moved, left: all.flatMap(([, left]) => left) }
+    const isDone = (round > 1 && !all.some(([, , busy]) => busy)) || core.platform.now() > until
+    if (isDone) return { moved, left: all.flatMap(([, left]) => left) }
   }
 }
 
 /**
- * Empties this node for good, ends what is left, and hands over to another one. `until`: when it goes without those who
- * have not answered.
+ * Drains this node for good, stops the remaining actors, and hands over to a replacement. After the deadline `until`,
+ * the node leaves without waiting for threads that have not answered.
  */
 export async function leaveNode(core: ClusterThread, threads: readonly number[], until: number): Promise<Drained> {
   const noticeEnd = core.platform.now() + NOTICE_MS
@@ -70,41 +72,41 @@ async function retire(
   const stepEnd = (): number => Math.max(until, platform.now() + MIN_STEP_MS)
   const emptied = threads.map(thread => calls.ask(thread, 'empty', [until, noticeEnd]))
   await Promise.all([retirements.empty(until, noticeEnd), ...emptied])
-  const heir = await before(core, stepEnd(), findHeir(core, [platform.thread, ...threads]))
-  if (heir === undefined || heir === NOBODY) return
+  const replacement = await withDeadline(core, stepEnd(), findReplacement(core, [platform.thread, ...threads]))
+  if (replacement === undefined || replacement === NOBODY) return
   const partedBy = stepEnd()
-  const others = threads.map(thread => calls.ask(thread, 'retire', [heir, partedBy]))
-  // The heir parts after all others, so it gets a step of its own.
-  await before(core, partedBy + MIN_STEP_MS, Promise.all([retirements.retire(heir, partedBy), ...others]))
+  const others = threads.map(thread => calls.ask(thread, 'retire', [replacement, partedBy]))
+  // The replacement disconnects after all other threads, so it gets an extra `MIN_STEP_MS`.
+  await withDeadline(core, partedBy + MIN_STEP_MS, Promise.all([retirements.retire(replacement, partedBy), ...others]))
 }
 
-/** The first thread of another node that agrees to stand in for those of this one; NOBODY if all refuse. */
-async function findHeir(core: ClusterThread, threads: readonly number[]): Promise<number> {
+/** Returns the first remote thread that agrees to replace the threads of this node; NOBODY if all refuse. */
+async function findReplacement(core: ClusterThread, threads: readonly number[]): Promise<number> {
   const { promise: found, resolve, reject } = Promise.withResolvers<number>()
   const attempts: Promise<void>[] = []
-  for (const candidate of candidatesForHeir(core)) {
+  for (const candidate of replacementCandidates(core)) {
     const attempt = core.calls.ask(candidate, 'standIn', [threadNumbers(threads)]).then(
       () => resolve(candidate),
       (error: unknown) => (isLoss(error) || error instanceof NodeRefused ? undefined : reject(error)),
     )
     attempts.push(attempt)
-    const heir = await before(core, core.platform.now() + HEIR_TIMEOUT_MS, Promise.race([found, attempt]))
-    if (heir !== undefined) return heir
+    const replacement = await withDeadline(core, core.platform.now() + REPLACEMENT_TIMEOUT_MS, Promise.race([found, attempt]))
+    if (replacement !== undefined) return replacement
   }
   return await Promise.race([found, Promise.all(attempts).then(() => NOBODY)])
 }
 
 /**
- * One thread of each node that is up, the best first. Messages for the actors that were spawned here go by way of the
- * heir from now on, so a host thread is better than a main thread, which a program may block.
+ * Lists one thread of each node that is up, the best first. The replacement will forward messages for the actors that
+ * were spawned here, so a host thread is better than a main thread, which the application may block.
  */
-function candidatesForHeir({ nodes, places, names, stalls }: ClusterThread): number[] {
+function replacementCandidates({ nodes, places, names, stalls }: ClusterThread): number[] {
   const threadOf = ({ id, release, threads }: NodeInfo): number =>
     places.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
   const rank = (thread: number): number => {
     const risk = stalls.isBlocked(thread) ? 4 : places.isMain(thread) ? 2 : 0
-    // The node that keeps the names has been there longest, and is the likeliest to stay.
-    return places.mainOf(thread) === names.keeper ? risk : risk + 1
+    // The node with the name registry is the oldest, and so the likeliest to stay.
+    return places.mainOf(thread) === names.registryThread ? risk : risk + 1
   }
   const up = nodes.others.filter(({ state }) => state === 'up')
   return up.map(threadOf).toSorted((a, b) => rank(a) - rank(b))

@@ -1,13 +1,15 @@
-// The table of all names. One main thread keeps it: that of the process, or in a cluster that of the oldest node whose
-// main thread is not blocked.
+// The table of all actor names. It lives on one main thread: that of the process, or in a cluster that of the oldest
+// node whose main thread is not blocked.
 //
-// Invariants: a name has one entry. A new registry starts empty, and says that a name is free only after every node has
-// reported its names. Where an entry may be out of date, the registry probes its actor: the thread that has the actor
-// claims the name again, and any thread that finds it ended releases the name.
+// Invariants:
+// - A name has one entry.
+// - A new registry starts empty, and reports a name as free only after every node has reported its names.
+// - If an entry may be stale, the registry probes its actor. The thread that hosts the actor claims the name again; a
+//   thread that finds the actor stopped releases the name.
 import type { Address } from '../actors/address.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { NameTaken, NodeRefused } from '../errors.ts'
-import { nameOf } from '../peers/places.ts'
+import { nameOf } from '../peers/thread-ids.ts'
 import { RELEASE_9 } from '../peers/release.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -19,7 +21,7 @@ interface Entry {
   readonly address: Address
   /** The main thread of the process that has the actor; 0 for this process. */
   readonly claimer: number
-  /** That process has not claimed the name itself, so the actor is being probed. */
+  /** Set if the claimer's process has not claimed the name itself, so the actor is being probed. */
   readonly isDoubtful?: true
 }
 
@@ -34,7 +36,7 @@ export class NameRegistry {
     this.#core = core
   }
 
-  /** Another node keeps the table from now on, or this one begins to. */
+  /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
   reset(isHere: boolean): void {
     const { nodes, places, peers } = this.#core
     this.#entries.clear()
@@ -43,12 +45,12 @@ export class NameRegistry {
     if (!isHere) return
     for (const { id, state } of nodes.all) {
       const thread = places.number(`${id}/0`)
-      // A node that is gone counts for as long as others may have actors from there.
-      if (peers.isOpen(thread) || (state !== 'joining' && !peers.hasLost(thread))) this.#unreported.add(thread)
+      // Also wait for a departed node while other nodes may still host actors from there.
+      if (peers.awaitsReplacement(thread) || (state !== 'joining' && !peers.hasLost(thread))) this.#unreported.add(thread)
     }
     this.#remindLater()
   }
-  /** A node may have missed that the table was elsewhere for a moment, or its main thread may have stalled. */
+  /** Keeps asking nodes to report their names. A node may have missed a brief move of the registry, or have stalled. */
   #remindLater(): void {
     const core = this.#core
     if (this.#unreported.size === 0 || core.closing) return
@@ -60,7 +62,7 @@ export class NameRegistry {
       this.#remindLater()
     })
   }
-  /** That process has claimed all its names. */
+  /** Records that the process of this main thread has claimed all its names. */
   reported(thread: number): void {
     this.#unreported.delete(thread)
   }
@@ -71,14 +73,17 @@ export class NameRegistry {
     if (entry === undefined) this.#checkComplete()
     return entry?.address
   }
-  /** `isNew`: the actor has not had the name before. Throws NameTaken, or NodeRefused while that is not known. */
+  /**
+   * Registers a name. `isNew`: the actor has not had it before. Throws NameTaken, or NodeRefused if that is still
+   * unknown.
+   */
   claim(name: string, address: Address, isNew: boolean, claimer: number): void {
     const key = keyOf(name, address)
     const entry = this.#entries.get(key)
     if (entry === undefined) {
       if (isNew) this.#checkComplete()
     } else if (!entry.address.equals(address)) {
-      // Whether the holder has ended with its node, or had moved on, is known when all have heard of the loss.
+      // The holder may have moved before its node went down. That is known once all nodes have acknowledged the loss.
       if (this.#isDown(entry.claimer, claimer))
         throw new NodeRefused(
           `the node of ${entry.address.id} is down, and not all other nodes know that yet; try again`,
@@ -87,7 +92,10 @@ export class NameRegistry {
     }
     this.#entries.set(key, { name, address, claimer })
   }
-  /** A node that claims under the name of an earlier one has replaced it, even if this thread has not heard so yet. */
+  /**
+   * True if the holder's node is down. A claim by another incarnation of that node implies this, even before the
+   * notice.
+   */
   #isDown(holder: number, claimer: number): boolean {
     const { nodes, places } = this.#core
     return nodes.isDown(holder) || (holder !== claimer && nameOf(places.node(holder)) === nameOf(places.node(claimer)))
@@ -96,7 +104,10 @@ export class NameRegistry {
     const key = keyOf(name, address)
     if (this.#entries.get(key)?.address.equals(address) === true) this.#entries.delete(key)
   }
-  /** The process `from` has given the actor to the process `to`. The actor may have moved on or ended since. */
+  /**
+   * Records that a named actor moved from the process `from` to `to`. Probes it, as it may have moved on or stopped
+   * since.
+   */
   passed(name: string, address: Address, from: number, to: number): void {
     const key = keyOf(name, address)
     const entry = this.#entries.get(key)
@@ -113,19 +124,22 @@ export class NameRegistry {
     )
   }
 
-  /** A thread of another node is gone. Frees the names of its process unless `hasHeir`, and probes their actors. */
-  claimerGone(thread: number, hasHeir: boolean): void {
+  /**
+   * Handles the loss of a remote thread: probes the named actors of its process, and frees the names unless
+   * `hasReplacement`.
+   */
+  claimerGone(thread: number, hasReplacement: boolean): void {
     this.#unreported.delete(thread)
     const probed: Entry[] = []
     for (const [key, entry] of this.#entries) {
       // An earlier probe may have been lost with that thread.
       if (entry.claimer === thread || entry.isDoubtful) probed.push(entry)
       if (entry.claimer !== thread) continue
-      if (hasHeir || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
+      if (hasReplacement || entry.isDoubtful) this.#entries.set(key, { ...entry, isDoubtful: true })
       else this.#entries.delete(key)
     }
     if (probed.length === 0) return
-    // The routes to the actors learn of the loss after the registry does.
+    // Defer the probes: the routes to the actors are notified of the loss after the registry.
     this.#core.later(0, () => {
       for (const { name, address } of probed) this.#core.calls.named(address, name)
     })

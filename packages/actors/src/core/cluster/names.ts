@@ -1,10 +1,11 @@
-// Actors by name, as each thread uses them. The main thread lists the names of its process, and claims them again
-// whenever the registry (name-registry.ts) changes its node. So host threads go by way of their main thread. While that
-// is stalled they call the registry themselves, and the main thread catches up later.
+// Claims, releases and looks up actor names on one thread. The main thread lists the names of its process, and claims
+// them again whenever the registry (name-registry.ts) moves. So host threads call through their main thread. While that
+// is stalled they call the registry directly, and the main thread catches up later.
 //
-// Invariants: a name belongs to one actor at a time, from before its start until it has stopped. Names of different
-// behaviors do not meet, so a lookup finds the protocol that it has asked for. If two actors come to have one name all
-// the same, the later claim loses it, and `nameLost` says so.
+// Invariants:
+// - A name belongs to one actor at a time, from before its start until it has stopped.
+// - Each behavior has its own namespace, so a lookup finds the protocol that it asked for.
+// - If two actors get the same name nonetheless, the later claim loses, and a `nameLost` event is emitted.
 import { nameKey } from '../behaviors/protocol.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
@@ -17,18 +18,18 @@ import { ThreadNumber } from '../values/local-numbers.ts'
 import { FIRST_FAR } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How much longer a host thread waits than its main thread, whose error says more. */
+/** How much longer a host thread waits than its main thread, whose timeout error is more precise. */
 const MAIN_THREAD_SLACK_MS = 500
 
 /** The name of an actor of this process. */
 interface LocalName {
   readonly name: string
   readonly address: Address
-  /** False while its first claim is under way. */
+  /** False while the first claim of the name is pending. */
   isGranted: boolean
   firstClaim?: Promise<void>
-  /** Set while its thread is lost: the thread that may revive it. */
-  heir?: number | undefined
+  /** Set while the actor's thread is lost: the replacement thread that may revive the actor. */
+  replacement?: number | undefined
 }
 
 export class Names {
@@ -37,14 +38,17 @@ export class Names {
   readonly #registry: NameRegistry
   /** The ids of this thread's actors whose first claim is under way. */
   readonly #claiming = new Set<string>()
-  /** On the main thread, by actor: two actors may have one name until the registry has decided. */
+  /**
+   * On the main thread: the names of this process, by actor id. Two actors may have one name until the registry
+   * decides.
+   */
   readonly #local = new Map<string, LocalName>()
-  /** On the main thread of a node: the granted ones by key, for lookups that need no registry. */
+  /** On the main thread of a node: the granted names by key, for lookups that need no registry. */
   readonly #localByKey = new Map<string, Address>()
-  /** By actor: hand-overs to other nodes that the registry has not confirmed yet. */
-  readonly #passing = new Map<string, Promise<unknown>>()
+  /** By actor id: transfers of a name to another node that the registry has not confirmed yet. */
+  readonly #transfers = new Map<string, Promise<unknown>>()
   /** On the main thread: the registry that all names are being reported to. */
-  #reporting: { readonly keeper: number } | undefined
+  #reporting: { readonly registryThread: number } | undefined
 
   constructor(core: ClusterThread) {
     this.#core = core
@@ -52,9 +56,9 @@ export class Names {
     this.#registry = new NameRegistry(core)
   }
 
-  /** The thread that this one asks for names. */
-  get keeper(): number {
-    return this.#isMain ? this.#client.keeper : 0
+  /** The thread to which this thread sends its name requests. */
+  get registryThread(): number {
+    return this.#isMain ? this.#client.registryThread : 0
   }
   get #isMain(): boolean {
     return this.#core.platform.thread === 0
@@ -77,7 +81,7 @@ export class Names {
     // The probe lists the name on the main thread, or releases it if the actor has stopped meanwhile.
     return this.#askMain(call, () => this.#client.call(call).then(() => calls.named(address, name)))
   }
-  /** In a cluster it takes a while until others find it free: resolves then. */
+  /** Releases a name. In a cluster, returns a promise that resolves when other nodes see the name as free. */
   release(name: string, address: Address): Promise<void> | undefined {
     const { calls, places, stalls } = this.#core
     this.#claiming.delete(address.id)
@@ -95,7 +99,7 @@ export class Names {
   confirm(name: string, address: Address): void {
     this.moved(name, address, this.#core.platform.thread)
   }
-  /** An actor has come from another node to this thread, or has gone from here to another node. */
+  /** Updates a name after its actor has moved from another node to this thread, or from here to another node. */
   moved(name: string, address: Address, to: number): void {
     const { calls, stalls, directory, routes } = this.#core
     if (to < FIRST_FAR) keepNameAtHub(this.#core, name, address)
@@ -103,7 +107,7 @@ export class Names {
     if (this.#isMain) return this.movedBy(name, address, to)
     const isHere = (): boolean => directory.at(routes.of(address)) !== undefined
     const direct = (): Promise<unknown> =>
-      to < FIRST_FAR ? this.#client.call(this.#claimCall(name, address, false, isHere)) : this.#pass(name, address, to)
+      to < FIRST_FAR ? this.#client.call(this.#claimCall(name, address, false, isHere)) : this.#transfer(name, address, to)
     stalls.unlessMainStalls(calls.ask(0, 'nameMoved', [name, refTo(address), to]), direct).catch(ignore)
   }
 
@@ -113,9 +117,9 @@ export class Names {
   }
   async findFor(key: string): Promise<Address | undefined> {
     const { places, over } = this.#core
-    // A process by itself knows that nobody has a name any more.
+    // A standalone process can still answer after closing: all names are free.
     if (over && places.self !== '') throw new SystemClosed('lookup: the system is closed')
-    // This works also while the registry cannot be reached.
+    // A local name resolves even while the registry is unreachable.
     const local = this.#localByKey.get(key)
     if (local !== undefined) return local
     const here = (): ActorRef | undefined => {
@@ -127,7 +131,10 @@ export class Names {
     return ((await (this.#isMain ? direct() : this.#askMain(call, direct))) as ActorRef | undefined)?.address
   }
 
-  /** A process by itself waits for its main thread, however long that computes. */
+  /**
+   * Sends a registry call through the main thread, or `direct` if that stalls. A standalone process waits without
+   * limit.
+   */
   #askMain(call: RegistryCall, direct: () => Promise<unknown>): Promise<unknown> {
     const { calls, places, limits, stalls } = this.#core
     if (stalls.isMainStalled) return direct()
@@ -142,23 +149,23 @@ export class Names {
     if (!isNew) return call
     return { ...call, label: `the claim of '${name}'`, undo: () => this.#core.calls.named(address, name) }
   }
-  /** Tells the registry which process has the actor, because that one may be lost before it has claimed the name. */
-  #pass(name: string, address: Address, to: number): Promise<unknown> {
+  /** Notifies the registry of the actor's new process, which may be lost before it has claimed the name itself. */
+  #transfer(name: string, address: Address, to: number): Promise<unknown> {
     const claimer = this.#core.places.mainOf(to)
     const passed = Promise.withResolvers<unknown>()
     // The actor may be back, and have left again, before the registry has answered.
-    const isWanted = (): boolean => this.#passing.get(address.id) === passed.promise
-    this.#passing.set(address.id, passed.promise)
+    const isWanted = (): boolean => this.#transfers.get(address.id) === passed.promise
+    this.#transfers.set(address.id, passed.promise)
     const args = [name, refTo(address), new ThreadNumber(claimer)]
     const here = (): void => this.#checkedRegistry.passed(name, address, 0, claimer)
     const call = this.#client.call({ operation: 'namePassed', args, here, isWanted })
-    passed.resolve(call.catch(ignore).then(() => isWanted() && this.#passing.delete(address.id)))
+    passed.resolve(call.catch(ignore).then(() => isWanted() && this.#transfers.delete(address.id)))
     return passed.promise
   }
 
   // ── on the main thread, for its process ───────────────────────────────────────────────────────────────────────
 
-  /** A host thread may ask twice: by way of its main thread, and as the registry once that is here. */
+  /** Claims a new name, once. A host thread may ask this thread twice: as its main thread, and as the registry. */
   async #claimNew(name: string, address: Address): Promise<void> {
     const known = this.#local.get(address.id)
     if (known !== undefined) return known.firstClaim
@@ -190,7 +197,7 @@ export class Names {
   }
   #releaseLocal(name: string, address: Address): Promise<void> | undefined {
     this.#forget(name, address)
-    this.#passing.delete(address.id)
+    this.#transfers.delete(address.id)
     if (this.#core.places.self === '') {
       this.#registry.release(name, address)
       return undefined
@@ -201,11 +208,11 @@ export class Names {
       .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
       .then(ignore, ignore)
   }
-  /** `moved`, for any thread of this process. */
+  /** Does the work of `moved` on the main thread, for any thread of this process. */
   movedBy(name: string, address: Address, to: number): void {
     this.#forget(name, address)
-    if (to >= FIRST_FAR) return void this.#pass(name, address, to)
-    this.#passing.delete(address.id)
+    if (to >= FIRST_FAR) return void this.#transfer(name, address, to)
+    this.#transfers.delete(address.id)
     const local: LocalName = { name, address, isGranted: true }
     this.#local.set(address.id, local)
     if (!this.#localByKey.has(keyOf(name, address))) this.#grant(local)
@@ -226,63 +233,63 @@ export class Names {
     }
   }
 
-  /** Another node, or this one again, keeps the registry from now on. */
-  keptBy(thread: number): void {
+  /** Handles the notice that the registry is now on `thread`, and reports all names of this process to it. */
+  registryMovedTo(thread: number): void {
     if (!this.#client.movedTo(thread) || !this.#isMain) return
     this.#registry.reset(thread === 0)
     void this.#reportAll(thread)
   }
-  /** The registry has not heard that this process has claimed all its names. */
+  /** Reports all names again, because the registry has not received this process's confirmation. */
   reportAgain(from: number): void {
-    if (this.#isMain && from === this.#client.keeper && this.#reporting === undefined) void this.#reportAll(from)
+    if (this.#isMain && from === this.#client.registryThread && this.#reporting === undefined) void this.#reportAll(from)
   }
-  async #reportAll(keeper: number): Promise<void> {
-    const reporting = (this.#reporting = { keeper })
+  async #reportAll(registryThread: number): Promise<void> {
+    const reporting = (this.#reporting = { registryThread })
     const isWanted = (): boolean => this.#reporting === reporting
     const claims = [...this.#local.values()].filter(({ isGranted }) => isGranted).map(local => this.#claimAgain(local))
     await Promise.all(claims)
-    // Neither process may have listed an actor that has just left.
-    await Promise.all(this.#passing.values())
+    // An actor that has just moved away may be listed by neither process, so wait for its transfer.
+    await Promise.all(this.#transfers.values())
     await this.#client.call({ operation: 'claimed', args: [], here: ignore, isWanted }).catch(ignore)
     if (isWanted()) this.#reporting = undefined
   }
 
   // ── calls from other threads: of this process, or to the registry ─────────────────────────────────────────────
 
-  /** `isNew`: the actor has not had the name before. */
+  /** Handles a claim from another thread. `isNew`: the actor has not had the name before. */
   claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
     if (from < FIRST_FAR) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
     this.#checkedRegistry.claim(name, address, isNew, this.#core.places.mainOf(from))
   }
-  /** A process has claimed all names that it had. */
+  /** Records that the process of `from` has claimed all its names. */
   claimedBy(from: number): void {
     this.#checkedRegistry.reported(from)
   }
   releaseBy(name: string, address: Address, from: number): Promise<void> | false | undefined {
     if (from < FIRST_FAR) return this.#releaseLocal(name, address)
     this.#registry.release(name, address)
-    return this.#isKeeper ? undefined : NOT_HERE
+    return this.#hostsRegistry ? undefined : NOT_HERE
   }
   passedBy(name: string, address: Address, from: number, to: number): false | undefined {
-    if (!this.#isKeeper) return NOT_HERE
+    if (!this.#hostsRegistry) return NOT_HERE
     this.#registry.passed(name, address, this.#core.places.mainOf(from), to)
     return undefined
   }
   async findBy(key: string, from: number): Promise<Address | undefined> {
     if (from < FIRST_FAR) return this.findFor(key)
     const registry = this.#checkedRegistry
-    // The caller would take SystemClosed for the end of its own system.
+    // Do not throw SystemClosed: the caller would conclude that its own system is closed.
     if (this.#core.over) throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
     return registry.find(key)
   }
 
-  get #isKeeper(): boolean {
-    const { keeper, isKnown } = this.#client
-    return this.#isMain && keeper === 0 && isKnown && this.#core.platform.isReplaced?.() !== true
+  get #hostsRegistry(): boolean {
+    const { registryThread, isKnown } = this.#client
+    return this.#isMain && registryThread === 0 && isKnown && this.#core.platform.isReplaced?.() !== true
   }
-  /** Throws NodeRefused unless this thread keeps the registry. */
+  /** The local registry. Throws NodeRefused unless this thread currently hosts the cluster's registry. */
   get #checkedRegistry(): NameRegistry {
-    if (this.#core.places.self === '' || this.#isKeeper) return this.#registry
+    if (this.#core.places.self === '' || this.#hostsRegistry) return this.#registry
     if (!this.#client.isKnown)
       throw new NodeRefused('it is not known yet which node keeps the names of the cluster; try again')
     throw new NodeRefused('another node has taken over the names of the cluster; try again')
@@ -290,34 +297,40 @@ export class Names {
 
   // ── threads that are lost ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** A lost thread has an heir, which may revive the actors that had a name there. Until then they keep it. */
-  inherited(thread: number, heir: number): void {
+  /** Records the replacement of a lost thread. Named actors keep their names until it has tried to revive them. */
+  onReplaced(thread: number, replacement: number): void {
     if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, true)
     for (const local of this.#local.values()) {
-      if (local.heir === thread || this.#core.routes.placeOf(local.address) === thread) local.heir = heir
+      if (local.replacement === thread || this.#core.routes.placeOf(local.address) === thread) local.replacement = replacement
     }
   }
-  /** An heir has revived what it can: `keys`. The others have ended, or had moved on. */
-  revived(heir: number, keys: readonly string[]): void {
-    if (heir >= FIRST_FAR) return
+  /**
+   * Handles the end of a revival. `keys`: the names of the revived actors. The others have stopped or moved, so probe
+   * them.
+   */
+  revived(replacement: number, keys: readonly string[]): void {
+    if (replacement >= FIRST_FAR) return
     const revived = new Set(keys)
     for (const local of [...this.#local.values()]) {
-      if (local.heir === undefined) void this.#releaseIfEnded(local)
-      if (local.heir !== heir) continue
-      local.heir = undefined
+      if (local.replacement === undefined) void this.#releaseIfEnded(local)
+      if (local.replacement !== replacement) continue
+      local.replacement = undefined
       if (!revived.has(keyOf(local.name, local.address))) this.#core.calls.named(local.address, local.name)
     }
   }
-  /** Frees the names of a thread that was lost, and has no heir. */
+  /** Frees the names of a lost thread that has no replacement. */
   lostThread(thread: number): void {
     if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, false)
     for (const local of [...this.#local.values()]) {
-      const { name, address, heir } = local
-      if (heir === thread || this.#core.routes.placeOf(address) === thread) void this.release(name, address)
-      else if (heir === undefined) void this.#releaseIfEnded(local)
+      const { name, address, replacement } = local
+      if (replacement === thread || this.#core.routes.placeOf(address) === thread) void this.release(name, address)
+      else if (replacement === undefined) void this.#releaseIfEnded(local)
     }
   }
-  /** Any actor may have moved to a lost thread unnoticed and stopped there, so that its release was lost, too. */
+  /**
+   * Releases a name if its actor has stopped. It may have moved to a lost thread unnoticed, and its release been lost
+   * there.
+   */
   async #releaseIfEnded({ name, address }: LocalName): Promise<void> {
     if (!this.#core.closing && (await this.#core.calls.hasEnded(address))) await this.release(name, address)
   }

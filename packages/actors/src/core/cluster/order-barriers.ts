@@ -11,11 +11,11 @@ import { FIRST_FAR } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How often a barrier is checked. It exists only while a main thread catches up. */
+/** How often a barrier is checked. Barriers exist only while a main thread catches up. */
 const CHECK_INTERVAL_MS = 1
 
 interface Barrier {
-  /** The flush that must be read first. */
+  /** The thread and ticket of the flush that must be read first. */
   readonly source: number
   readonly ticket: number
   readonly frames: Uint8Array[]
@@ -23,7 +23,9 @@ interface Barrier {
 
 export class OrderBarriers {
   readonly #core: ClusterThread
-  /** On a main thread, by sender; undefined while there is none, which is all that a frame has to check. */
+  /**
+   * On a main thread: the active barriers by sender. Undefined while there is none, so the check per frame is cheap.
+   */
   raised: Map<number, Barrier> | undefined = undefined
   /** On a main thread: by thread, the ticket of the last flush that has been read. */
   readonly #flushes = new Map<number, number>()
@@ -35,8 +37,9 @@ export class OrderBarriers {
   // ── on the old thread ─────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Calls `goOn` if `main` is stalled while its answer to a flush `isAwaited`. `targets`: where the actors have gone. A
-   * main thread that actors have left may pass messages on, which no barrier orders: the hub does not vouch for that one.
+   * Calls `goOn` if `main` stalls while its answer to a flush `isAwaited`. `targets`: the threads that the actors moved
+   * to. The hub does not vouch for a main thread that actors have left: it may forward messages, which no barrier
+   * orders.
    */
   excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
     const { calls, nodes, places, stalls } = this.#core
@@ -52,7 +55,7 @@ export class OrderBarriers {
   send(main: number, source: number, ticket: number): void {
     const { calls, outbound, peers } = this.#core
     if (peers.hasLost(main)) return
-    // If the actor moves on, its next thread has to wait behind this one.
+    // If the actor moves again, its next thread must wait for a flush from this thread.
     outbound.markAddressed(main)
     calls.sendInOrder(main, 'barrier', [new ThreadNumber(source), ticket])
   }
@@ -75,7 +78,7 @@ export class OrderBarriers {
   }
   #isPassed({ source, ticket }: Barrier): boolean {
     const { nodes, peers } = this.#core
-    // That a thread ends in order may be known before its last messages are read.
+    // A graceful end of a thread may be known before its last messages are read, so it does not count as a loss.
     const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
     return isLost || (this.#flushes.get(source) ?? 0) >= ticket
   }
@@ -83,7 +86,10 @@ export class OrderBarriers {
   holds(bytes: Uint8Array, start: number, length: number, from: number): boolean {
     return this.raised?.get(from)?.frames.push(new Uint8Array(bytes.subarray(start, start + length))) !== undefined
   }
-  /** Takes in what has been held. Also called before the sender counts as lost, which comes behind all its frames. */
+  /**
+   * Removes a sender's barrier and processes the held frames. Also called before the sender counts as lost, to keep
+   * order.
+   */
   lift(from: number): void {
     const barrier = this.raised?.get(from)
     if (barrier === undefined) return

@@ -1,20 +1,24 @@
-// Calls the name registry, wherever it is, and follows it when it changes its node.
+// Calls the name registry, wherever it is, and follows it when it moves to another node.
 //
-// Invariants: an answer counts only if its thread still keeps the registry when the answer arrives. A caller that waits
-// hears something within `askDeadline`. A call that only keeps the table right is repeated for as long as it is wanted.
+// Invariants:
+// - An answer counts only if its thread still hosts the registry when the answer arrives.
+// - A waiting caller gets a result or an error within `askDeadline`.
+// - A call that only keeps the table current is retried for as long as `isWanted` returns true.
 import { Expired, isLoss, NodeRefused } from '../errors.ts'
-import type { AtKeeper, ClusterThread } from './thread.ts'
+import type { RegistryOperation, ClusterThread } from './thread.ts'
 
-/** Between two attempts while it is not settled who keeps the registry. */
+/** The pause between two attempts while the location of the registry is unsettled. */
 const RETRY_DELAY_MS = 20
 
-/** The answer to a release or a hand-over from a node that does not keep the registry. An error would be a dead letter. */
+/**
+ * The reply to a release or transfer by a node that does not host the registry. An error would become a dead letter.
+ */
 export const NOT_HERE = false
 
 export interface RegistryCall {
-  readonly operation: AtKeeper
+  readonly operation: RegistryOperation
   readonly args: unknown[]
-  /** Runs instead of the call where this very thread keeps the registry. */
+  /** Runs instead of the remote call if the current thread hosts the registry. */
   here(): unknown
   /** No further attempt is made once this returns false. */
   isWanted?(): boolean
@@ -26,9 +30,9 @@ export interface RegistryCall {
 
 export class RegistryClient {
   readonly #core: ClusterThread
-  /** The thread that keeps the registry, as far as is known here. */
-  keeper = 0
-  /** Whether the hub has said who that is. */
+  /** The thread that hosts the registry, as far as this thread knows. */
+  registryThread = 0
+  /** True once the hub has reported which thread hosts the registry. */
   isKnown = false
   readonly #onChange = new Set<() => void>()
 
@@ -36,24 +40,24 @@ export class RegistryClient {
     this.#core = core
   }
 
-  /** Returns whether this is news. */
-  movedTo(keeper: number): boolean {
-    if (this.isKnown && keeper === this.keeper) return false
+  /** Records the registry's thread, and wakes pending calls. Returns false if that thread was already known. */
+  movedTo(registryThread: number): boolean {
+    if (this.isKnown && registryThread === this.registryThread) return false
     this.isKnown = true
-    this.keeper = keeper
+    this.registryThread = registryThread
     for (const wake of this.#onChange) wake()
     return true
   }
 
-  /** Resolves with undefined if the call is no longer wanted. */
+  /** Calls the registry, with retries. Resolves with undefined once `call.isWanted` returns false. */
   async call(call: RegistryCall): Promise<unknown> {
     const core = this.#core
     const until = call.label === undefined ? Infinity : core.platform.now() + core.limits.askDeadline
     while (call.isWanted?.() !== false) {
-      const { keeper } = this
+      const { registryThread } = this
       try {
-        const value = keeper === core.platform.thread ? call.here() : await this.#ask(keeper, call, until)
-        if (keeper !== this.keeper || value === MOVED) continue
+        const value = registryThread === core.platform.thread ? call.here() : await this.#ask(registryThread, call, until)
+        if (registryThread !== this.registryThread || value === MOVED) continue
         if (value !== NOT_HERE) return value
       } catch (error) {
         if (!(isLoss(error) || error instanceof NodeRefused) || core.platform.now() > until) throw error
@@ -75,7 +79,7 @@ export class RegistryClient {
     }
   }
 
-  /** Rejects with Expired after `ms`, because `thread` may be blocked. */
+  /** Waits for `answer`, but rejects with Expired after `ms`, because `thread` may be blocked. */
   async within<T>(
     answer: Promise<T>,
     call: Pick<RegistryCall, 'label' | 'undo'>,
@@ -85,7 +89,7 @@ export class RegistryClient {
     const { promise: timeout, reject } = Promise.withResolvers<never>()
     const cancel = this.#core.later(ms, () => {
       answer.then(() => call.undo?.()).catch(() => {})
-      const keeper = `${this.#core.places.words(thread)} keeps the names of the cluster`
+      const keeper = `${this.#core.places.describe(thread)} keeps the names of the cluster`
       const why = `has not answered within ${Math.round(ms)} ms; a handler may be blocking that thread`
       reject(new Expired(`${call.label}: ${keeper}, and ${why}`))
     })
@@ -97,5 +101,5 @@ export class RegistryClient {
   }
 }
 
-/** The registry has moved while a call waited, and may have come back since. */
+/** Signals that the registry moved while a call was pending. It may have moved back since. */
 const MOVED = Symbol('moved')

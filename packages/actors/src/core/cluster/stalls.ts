@@ -1,34 +1,39 @@
-// Lets a thread go on without a main thread that is blocked. README.md lists every wait that uses this.
+// Lets a thread proceed without a main thread that is blocked. README.md lists every wait that uses this.
 //
-// A program may block its main thread for ever, and nobody ends that thread. But its hub still runs, and knows from which
-// nodes the main thread has had actors. So a thread that gets no answer asks the hub to vouch for the main thread
-// (runtime/hub/stall-answers.ts).
+// An application may block its main thread for ever, and that thread is never terminated. But its hub still runs, and
+// knows from which nodes the main thread has had actors. So a thread that gets no answer asks the hub to vouch for the
+// main thread (runtime/hub/stall-answers.ts).
 //
-// Invariants: the main thread notifies its hub before it accepts an actor, so the hub never vouches for a thread that
-// may have one of those in question. `isBlocked` may be out of date, so it only ever decides whom to prefer.
+// Invariants:
+// - The main thread notifies its hub before it accepts an actor, so the hub never vouches for a thread that may host an
+//   affected actor.
+// - `isBlocked` may be stale, so it is used only to prefer one thread over another.
 import { RELEASE_9 } from '../peers/release.ts'
 import { FIRST_FAR } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** The first pause before the hub is asked, and the longest. The hub must see the thread stall between two questions. */
+/** The first delay before the hub is asked, and the longest. The hub must see the thread stall between two requests. */
 const FIRST_RETRY_MS = 200
 const MAX_RETRY_MS = 2_000
 const RETRY_GROWTH = 1.25
 
-/** What a hub is asked to confirm about its main thread, beside that it is stalled. */
+/** What a hub is asked to confirm about its main thread, in addition to the stall. */
 export interface VouchRequest {
-  /** The thread has never had an actor that came from one of these nodes, was spawned there, or has its parent there. Of its own node: also, no actor has ever left it. */
+  /**
+   * The thread has never had an actor that came from one of these nodes, was spawned there, or has its parent there. If
+   * its own node is listed, no actor has ever left the thread either.
+   */
   readonly nodes: readonly string[]
-  /** The hub also takes nothing from these nodes any more. */
+  /** If set, the hub must also have stopped accepting frames from these nodes. */
   readonly areGone?: boolean
 }
 
-/** Gets the threads of the hub's node. */
+/** Called when the hub has vouched, with the threads of the hub's node. */
 type OnVouched = (threads: readonly number[]) => void
 
 export class Stalls {
   readonly #core: ClusterThread
-  /** By ticket. */
+  /** The pending vouch requests, by ticket. */
   readonly #requests = new Map<number, { readonly thread: number; readonly onVouched: OnVouched }>()
   #lastTicket = 0
   /** On the main thread: the nodes that its hub has been notified of. */
@@ -40,13 +45,13 @@ export class Stalls {
     this.#core = core
   }
 
-  /** Whether it is the main thread of another node whose hub reports it as blocked. */
+  /** True if `thread` is the main thread of another node, and its hub reports it as blocked. */
   isBlocked(thread: number): boolean {
     const { nodes, places } = this.#core
     return places.isMain(thread) && nodes.infoOf(thread)?.computes === true
   }
 
-  /** This thread accepts, or gives away, an actor that has to do with these threads. */
+  /** On the main thread: notifies the hub that an actor related to the nodes of these threads arrives or leaves. */
   noteGuest(...threads: number[]): void {
     const { platform, places, calls } = this.#core
     if (platform.thread !== 0 || places.self === '') return
@@ -59,8 +64,8 @@ export class Stalls {
   }
 
   /**
-   * Asks the hub of `thread` to vouch for it, again and again while `isAwaited`. Does nothing unless `thread` is a main
-   * thread in a cluster. Returns a function that ends the asking.
+   * Repeatedly asks the hub of `thread` to vouch for it, while `isAwaited` returns true. Does nothing unless `thread`
+   * is a main thread in a cluster. Returns a function that cancels the request.
    */
   requestVouch(thread: number, request: VouchRequest, isAwaited: () => boolean, onVouched: OnVouched): () => void {
     const core = this.#core
@@ -87,7 +92,7 @@ export class Stalls {
     })
     return end
   }
-  /** The hub's answer, which comes in the name of the main thread. */
+  /** Handles the hub's answer to a vouch request. The answer has the main thread as its sender. */
   vouched(ticket: number, from: number, threads: readonly number[]): void {
     const request = this.#requests.get(ticket)
     if (request?.thread === from) request.onVouched(threads)

@@ -1,9 +1,9 @@
-// What nodes and names need of the thread that they are known on.
+// The part of a thread's core that the cluster code (nodes, names, leaving) depends on.
 //
-// Invariant: all of it belongs to one core; what other threads know of the same, they are told by calls.
+// Invariant: all this state belongs to one thread. Other threads learn of it only through calls.
 import type { Address } from '../actors/address.ts'
 import type { GroupThread } from '../groups/thread.ts'
-import type { Farewell } from './farewell.ts'
+import type { LastHandoff } from './last-handoff.ts'
 import type { Names } from './names.ts'
 import type { Nodes } from './nodes.ts'
 import type { Retirements } from './retire.ts'
@@ -22,31 +22,31 @@ export interface ClusterThread extends GroupThread {
   readonly inbound: GroupThread['inbound'] & {
     receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   }
-  /** By what they are about: what is to be done when the others have declared this node down. */
-  readonly farewells: Map<string, Farewell>
+  /** By topic: the tasks to run after the cluster has declared this node down. */
+  readonly farewells: Map<string, LastHandoff>
   leaving: boolean
   retired: boolean
-  /** A thread has ended. `reason`: why, where this thread knows; `inOrder`: it had given all away that it had. */
+  /** Handles the end of a thread. `reason`: the cause, if known. `inOrder`: it had moved all its actors away first. */
   lostThread(thread: number, reason?: unknown, inOrder?: boolean): void
-  /** Another thread stands in for a lost one, or NOBODY does. */
-  heir(lost: number, heir: number): void
+  /** Records the replacement of a lost thread; NOBODY if it has none. */
+  heir(lost: number, replacement: number): void
   readonly calls: GroupThread['calls'] & {
-    /** Whether an actor with a name lives; if not, others can have it. */
+    /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */
     named(address: Address, name: string): void
     hasEnded(address: Address): Promise<boolean>
-    ask(thread: number, operation: Question, args: unknown): Promise<unknown>
-    send(thread: number, operation: News, args: unknown): void
+    ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>
+    send(thread: number, operation: ClusterNotice, args: unknown): void
     sendInOrder(thread: number, operation: 'barrier', args: unknown): void
-    /** What the hub of this process needs to answer for a stalled main thread. */
+    /** Sends the local hub what it needs to answer for a stalled main thread. */
     tellHub(operation: 'claim' | 'hubNotice' | 'vouch', args: unknown): void
   }
 }
 
 /**
- * Of threads of this node that is to leave, and of others'; and of whoever keeps the names. core/thread/thread-calls.ts
- * has what they do.
+ * The calls with a reply that leaving and naming use. Their names are fixed by the wire; core/thread/thread-calls.ts
+ * has the handlers.
  */
-type Question = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | AtKeeper
-/** What a process asks of whoever keeps the names. */
-export type AtKeeper = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
-type News = 'release' | 'reportNames' | 'vouch' | 'sendBarrier' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'
+type ClusterRequest = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | RegistryOperation
+/** The calls that a process sends to the name registry. */
+export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
+type ClusterNotice = 'release' | 'reportNames' | 'vouch' | 'sendBarrier' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'

@@ -1,27 +1,28 @@
-// What a lost thread has left in its vault, read (checkpoint-record.ts says how it is written), and made into actors
-// again.
+// Reads the vault of a lost thread, and rebuilds its actors. checkpoint-record.ts describes the format.
 //
-// Invariants: of an actor that has come back while it was being forgotten, what has the higher epoch counts. It may
-// live elsewhere, with a higher one still: that is for the caller to find out. An actor that is made again is nowhere
-// yet: its timers are not set, nobody knows of it, and its turns are numbered as none before can have been.
+// Invariants:
+// - If an actor has two records, because it returned while the old one was being dropped, the higher epoch wins.
+// - The actor may be alive elsewhere with a still higher epoch. The caller must check that.
+// - A rebuilt actor is not registered yet, and its timers are not set. Its turn counter starts at a random value, so
+//   that its turns are not mistaken for earlier ones.
 import type { Address } from '../actors/address.ts'
-import { takeThings } from '../moving/restore.ts'
+import { restoreRuntimeState } from '../moving/restore.ts'
 import type { Source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
-import { type BirthMore, HEAD_BYTES, INIT, MORE, PINNED, type StateMore, UNPINNED } from './checkpoint-record.ts'
+import { type SpawnExtras, HEAD_BYTES, INIT, HAS_EXTRAS, PINNED, type StateExtras, UNPINNED } from './checkpoint-record.ts'
 import { FLAT } from '../frames/frame.ts'
 import type { VaultRecord } from '../platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { stateFrom } from '../behaviors/registry.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** What is left of one actor. */
+/** The vault records of one actor. */
 export class SavedActor {
   readonly #core: FailoverThread
   readonly #source: Source | Uint8Array
-  readonly #birth: Uint8Array
+  readonly #spawnRecord: Uint8Array
   readonly #initAt: number
-  /** What the actor was when this was written. */
+  /** The actor's protocol at the time the record was written. */
   readonly #protocol: Protocol
   readonly #state: Uint8Array | undefined
   readonly address: Address
@@ -33,10 +34,10 @@ export class SavedActor {
   constructor(core: FailoverThread, record: VaultRecord, source: Source | undefined, state: Uint8Array | undefined) {
     const { home, birth, serial, protocol, bytes } = record
     const [flags, epoch, , first] = headOf(bytes)
-    const more = (flags & MORE) === 0 ? undefined : this.#more(core, bytes, first)
-    const [parent, name, sealed] = more ?? []
+    const extras = (flags & HAS_EXTRAS) === 0 ? undefined : this.#decodeExtras(core, bytes, first)
+    const [parent, name, sealed] = extras ?? []
     this.#core = core
-    this.#birth = bytes
+    this.#spawnRecord = bytes
     this.#initAt = (flags & INIT) === 0 ? -1 : HEAD_BYTES + first
     this.#source = sealed ?? source!
     this.#state = state
@@ -47,32 +48,32 @@ export class SavedActor {
     this.name = name
     this.pinned = (flags & (PINNED | UNPINNED)) === 0 ? undefined : (flags & PINNED) !== 0
   }
-  #more(core: FailoverThread, bytes: Uint8Array, length: number): BirthMore {
-    return core.platform.codec.decode(bytes, HEAD_BYTES, HEAD_BYTES + length, core) as BirthMore
+  #decodeExtras(core: FailoverThread, bytes: Uint8Array, length: number): SpawnExtras {
+    return core.platform.codec.decode(bytes, HEAD_BYTES, HEAD_BYTES + length, core) as SpawnExtras
   }
 
-  /** Whether it has a checkpoint: else it begins with fresh state. */
+  /** True if the actor has a checkpoint. Otherwise it restarts with fresh state. */
   get hasState(): boolean {
     return this.#state !== undefined
   }
 
-  /** Makes the actor again. Rejects where its behavior cannot be loaded, or does not want the state. */
+  /** Rebuilds the actor. Rejects if its behavior cannot be loaded, or refuses the saved state. */
   async actor(): Promise<Cell> {
     const core = this.#core
     const { codec } = core.platform
     const source = this.#source
     const from = source instanceof Uint8Array ? codec.decode(source, 0, source.length, core) : source
     const loaded = await core.upgrades.load(from as Source, this.#protocol)
-    // which one counts may have changed meanwhile
+    // The canonical address object may have changed during the load.
     const address = core.routes.of(this.address)
     const cell = new Cell(core, address, 'arriving', undefined, this.parent)
     cell.loaded = loaded
     address.learn(loaded.protocol)
-    if (this.#initAt >= 0) cell.init = codec.decode(this.#birth, this.#initAt, this.#birth.length, cell)
+    if (this.#initAt >= 0) cell.init = codec.decode(this.#spawnRecord, this.#initAt, this.#spawnRecord.length, cell)
     cell.pinned = this.pinned
     cell.turns = (core.platform.random() * 2 ** 30) | 0 // not negative, or other nodes would refuse its move
-    cell.more.epoch = this.epoch
-    cell.more.name = this.name
+    cell.ensureExtra().epoch = this.epoch
+    cell.ensureExtra().name = this.name
     if (this.#state !== undefined) restore(cell, this.#state, this.#protocol)
     return cell
   }
@@ -84,12 +85,12 @@ function restore(cell: Cell, bytes: Uint8Array, protocol: Protocol): void {
   const end = HEAD_BYTES + length
   const plain = encoding === FLAT ? codec.readFlat(bytes, HEAD_BYTES) : codec.decode(bytes, HEAD_BYTES, end, cell)
   cell.state = stateFrom(cell.loaded!, protocol, plain)
-  cell.more.lives = lives
+  cell.ensureExtra().lives = lives
   if (end === bytes.length) return
-  const { timersMade, restarts, ...things } = codec.decode(bytes, end, bytes.length, cell) as StateMore
-  cell.more.timersMade = timersMade
-  cell.more.restarts = restarts
-  takeThings(cell, things, cell.loaded!.behavior.checkpoint !== 'turn')
+  const { timersMade, restarts, ...things } = codec.decode(bytes, end, bytes.length, cell) as StateExtras
+  cell.ensureExtra().timersMade = timersMade
+  cell.ensureExtra().restarts = restarts
+  restoreRuntimeState(cell, things, cell.loaded!.behavior.checkpoint !== 'turn')
 }
 
 function headOf(bytes: Uint8Array): [number, number, number, number] {
@@ -97,25 +98,27 @@ function headOf(bytes: Uint8Array): [number, number, number, number] {
   return [words[0]!, words[1]!, words[2]!, words[3]!]
 }
 
-/** All that a lost thread has left, each actor once. */
+/** Reads all actors from the vault of a lost thread, each actor once. */
 export function savedActors(core: FailoverThread, thread: number): SavedActor[] {
   const sources = new Map<number, Source>()
-  const births = new Map<string, VaultRecord>()
+  const spawnRecords = new Map<string, VaultRecord>()
   const states = new Map<string, VaultRecord>()
   for (const record of core.platform.vaultOf(thread)) {
     const { kind, handle, bytes } = record
     if (kind === 'source') sources.set(handle, core.platform.codec.decode(bytes, 0, bytes.length, core) as Source)
-    else keepNewer(kind === 'birth' ? births : states, record)
+    else keepNewer(kind === 'birth' ? spawnRecords : states, record)
   }
-  return [...births].map(([key, birth]) => {
+  return [...spawnRecords].map(([key, birth]) => {
     const state = states.get(key)
     const source = sources.get(headOf(birth.bytes)[2])
     return new SavedActor(core, birth, source, state && epochOf(state) === epochOf(birth) ? state.bytes : undefined)
   })
 }
 
-/** What a lost thread has left, as who and with which epoch: an actor may be there more than once. */
-export function* birthsOf(core: FailoverThread, thread: number): Iterable<{ address: Address; epoch: number }> {
+/**
+ * Lists the address and epoch of each spawn record in the vault of a lost thread. An actor may appear more than once.
+ */
+export function* spawnRecordsOf(core: FailoverThread, thread: number): Iterable<{ address: Address; epoch: number }> {
   for (const record of core.platform.vaultOf(thread)) {
     const { kind, home, birth, serial, protocol } = record
     if (kind !== 'birth') continue

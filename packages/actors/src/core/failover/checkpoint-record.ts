@@ -1,14 +1,15 @@
-// What stands in the records of a vault (core/platform.ts), written. checkpoint-reader.ts reads it.
+// Writes the records of a vault (core/platform.ts); checkpoint-reader.ts reads them. The header has four 32-bit words.
 //
 //   source  {url, name} of a behavior, as msgpack; written once for all its actors
-//   birth   words: flags, epoch, handle of the source, bytes of the first value; [parent, name, source] where there is any
-//           of them; the init. A wrapped behavior has its source here, sealed, as its options may be instances.
-//   state   words: epoch, lives, encoding of the state, its bytes; the state; its things (core/moving/snapshot.ts) where there are any
+//   birth   the spawn record. Header: flags, epoch, source handle, length of the extras. Then `SpawnExtras`; the init.
+//   state   Header: epoch, incarnations, encoding, length of the state. Then the state; `StateExtras`, if any.
 //
-// Invariants: a record refers to nothing in this thread's heap. One buffer is used for all of them; what is in it
-// stands until the next one is written. Channel ends in a record are not given away: nobody may ever read it.
+// Invariants:
+// - A record holds no reference into this thread's heap.
+// - All records share one buffer, whose content is valid until the next write.
+// - Writing a record does not transfer the channel ends in it, since the record may never be read.
 import { ActorRef } from '../actors/ref.ts'
-import { copied, packState, type Refuse, type Things, thingsOf } from '../moving/snapshot.ts'
+import { copyBytes, packState, type Refuse, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
@@ -17,77 +18,80 @@ import type { Packed } from '../platform.ts'
 import type { FailoverThread } from './thread.ts'
 
 export const HEAD_BYTES = 16
-/** Flags of a birth. */
-export const MORE = 1 // there is a first value
+/** The flags of a spawn record. */
+export const HAS_EXTRAS = 1 // the record has `SpawnExtras`
 export const PINNED = 2
 export const UNPINNED = 4
 export const INIT = 8
 
-/** The first value of a birth. */
-export type BirthMore = [parent: ActorRef | undefined, name: string | undefined, source: Uint8Array | undefined]
-/** What a state record has behind the state. */
-export type StateMore = Things & { timersMade: number; restarts: readonly number[] }
+/**
+ * The optional part of a spawn record. A wrapped behavior has its source here, serialized, as its options may be
+ * instances.
+ */
+export type SpawnExtras = [parent: ActorRef | undefined, name: string | undefined, source: Uint8Array | undefined]
+/** The runtime state (timers, watches, restarts) that follows the actor's state in a state record. */
+export type StateExtras = RuntimeStateWire & { timersMade: number; restarts: readonly number[] }
 
-/** Room for the longest flat record. */
-const SCRATCH = 64 * 1024
-/** A buffer that one large record made larger than this is not kept for the small ones. */
-const KEPT = 1024 * 1024
+/** The initial size of the buffer, enough for the longest flat record. */
+const INITIAL_BUFFER_BYTES = 64 * 1024
+/** A buffer that has grown beyond this size for one record is released afterwards. */
+const MAX_RETAINED_BYTES = 1024 * 1024
 const NOTHING = new Uint8Array(0)
 
 export class RecordWriter {
   readonly #core: FailoverThread
-  bytes = new Uint8Array(SCRATCH)
+  bytes = new Uint8Array(INITIAL_BUFFER_BYTES)
   #words = new Int32Array(this.bytes.buffer)
 
   constructor(core: FailoverThread) {
     this.#core = core
   }
 
-  /** Each of these gives where the record ends in `bytes`, that begins at 0. */
+  /** Writes a source record. Like the other writers, it starts at offset 0 of `bytes` and returns the end offset. */
   source(from: Source): number {
-    return this.#value(0, from)
+    return this.#writeValue(0, from)
   }
 
-  /** `sourceRecord`: 0 where the source is to be in it. */
+  /** Writes a spawn record. `sourceRecord`: the handle of the behavior's source record, or 0 to embed the source. */
   birth(cell: Cell, sourceRecord: number): number {
     const { entries } = this.#core.channels
     entries.begin()
     try {
-      return this.#birth(cell, sourceRecord)
+      return this.#writeSpawnRecord(cell, sourceRecord)
     } finally {
       if (entries.gave) entries.undo()
     }
   }
-  #birth(cell: Cell, sourceRecord: number): number {
+  #writeSpawnRecord(cell: Cell, sourceRecord: number): number {
     const { core, parent, extra, init, pinned, loaded } = cell
     let flags = pinned === undefined ? 0 : pinned ? PINNED : UNPINNED
     let at = HEAD_BYTES
     if (parent !== undefined || extra?.name !== undefined || sourceRecord === 0) {
-      flags |= MORE
-      const sealed = sourceRecord === 0 ? copied(core.platform.codec.pack(loaded!.behavior[source])) : undefined
-      const more: BirthMore = [parent && new ActorRef(parent, undefined), extra?.name, sealed]
-      at = this.#value(at, more)
+      flags |= HAS_EXTRAS
+      const sealed = sourceRecord === 0 ? copyBytes(core.platform.codec.pack(loaded!.behavior[source])) : undefined
+      const extras: SpawnExtras = [parent && new ActorRef(parent, undefined), extra?.name, sealed]
+      at = this.#writeValue(at, extras)
     }
     const first = at - HEAD_BYTES
     if (init !== undefined) {
       flags |= INIT
-      at = this.#value(at, init)
+      at = this.#writeValue(at, init)
     }
-    this.#head(flags, epochOf(cell), sourceRecord, first)
+    this.#writeHeader(flags, epochOf(cell), sourceRecord, first)
     return at
   }
 
-  /** Throws what `refuse` makes where the state cannot be packed. */
+  /** Writes a state record. Throws the error that `refuse` creates if the state cannot be serialized. */
   state(cell: Cell, packing: Checkpoint, refuse: Refuse): number {
     const { entries } = this.#core.channels
     entries.begin()
     try {
-      return this.#state(cell, packing, refuse)
+      return this.#writeState(cell, packing, refuse)
     } finally {
       if (entries.gave) entries.undo()
     }
   }
-  #state(cell: Cell, packing: Checkpoint, refuse: Refuse): number {
+  #writeState(cell: Cell, packing: Checkpoint, refuse: Refuse): number {
     const { extra, state, loaded, core } = cell
     const flat =
       typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined
@@ -95,14 +99,14 @@ export class RecordWriter {
         : -1
     const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse)) : flat
     this.#repack(cell, packing)
-    this.#head(epochOf(cell), extra!.lives, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
+    this.#writeHeader(epochOf(cell), extra!.lives, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
     const { things } = packing
     if (things.length === 0) return end
     this.#reserve(end + things.length)
     this.bytes.set(things, end)
     return end + things.length
   }
-  /** What may be called of the actor by itself, packed again only where it may have changed. */
+  /** Serializes the actor's runtime state (timers, watches, system calls), but only if it may have changed. */
   #repack(cell: Cell, packing: Checkpoint): void {
     const { core } = cell
     const extra = cell.extra!
@@ -114,29 +118,29 @@ export class RecordWriter {
     const follows = extra.feed !== undefined || extra.hears !== undefined
     const has = timersMade > 0 || restarts.length > 0 || origin !== undefined || follows
     const any = calls || has || (extra.watching?.size ?? 0) > 0
-    const more = (): StateMore => ({ ...thingsOf(cell), timersMade, restarts })
-    packing.things = any ? copied(core.platform.codec.pack(more())) : NOTHING
+    const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade, restarts })
+    packing.things = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
   }
 
-  /** The record is where it belongs: gives memory back, where it has taken much. */
+  /** Releases a buffer that has grown large. Call this after the record has been copied into the vault. */
   shrink(): void {
-    if (this.bytes.length > KEPT) this.#resize(SCRATCH)
+    if (this.bytes.length > MAX_RETAINED_BYTES) this.#resize(INITIAL_BUFFER_BYTES)
   }
 
-  #head(a: number, b: number, c: number, d: number): void {
+  #writeHeader(a: number, b: number, c: number, d: number): void {
     const words = this.#words
     words[0] = a
     words[1] = b
     words[2] = c
     words[3] = d
   }
-  #value(at: number, value: unknown): number {
+  #writeValue(at: number, value: unknown): number {
     return this.#copy(at, this.#core.platform.codec.pack(value))
   }
   #copy(at: number, { bytes, start, end }: Packed): number {
     const length = end - start
     this.#reserve(at + length)
-    // a short one is copied faster by hand
+    // A loop is faster than `set` for a few bytes.
     if (length < 64) for (let i = 0; i < length; i++) this.bytes[at + i] = bytes[start + i]!
     else this.bytes.set(bytes.subarray(start, end), at)
     return at + length
@@ -152,7 +156,7 @@ export class RecordWriter {
   }
 }
 
-/** How often it has moved. */
+/** The actor's epoch, which grows with each move. */
 function epochOf({ address, extra }: Cell): number {
   return address.route?.epoch ?? extra?.epoch ?? 0
 }

@@ -1,11 +1,13 @@
-// What this thread keeps in its vault, so that another one can revive its actors: births of those that can be (roots,
-// named ones, and those with checkpoints), and checkpoints.
+// Keeps spawn records and checkpoints in this thread's vault, so that a replacement thread can revive its actors.
 //
-// Invariants: a birth is there from the moment that its actor has its place here until it begins to stop, or is known
-// to live elsewhere. A checkpoint is there from the start of a life, or the actor's arrival, until that life ends. With
-// checkpoint 'turn' nobody hears of a turn before the state that it has left is in the vault: neither by its reply nor
-// by what it has sent (core/turns/outbox.ts). An actor that the vault has no room for loses both records, and an event
-// says so. Without a vault, on thread 0, nothing is kept; but what could not be kept elsewhere is refused there too.
+// Invariants:
+// - A revivable actor has a spawn record from its placement here until it starts to stop, or is known to live
+//   elsewhere.
+// - A checkpoint exists from the start of an incarnation, or the actor's arrival, until that incarnation ends.
+// - With checkpoint 'turn', a turn's reply and messages are held until its state is in the vault
+//   (core/turns/outbox.ts).
+// - If the vault is full, the actor loses both records, and a `vaultFull` event is emitted.
+// - Thread 0 has no vault and saves nothing, but it also refuses state that could not be saved on another thread.
 import type { Address } from '../actors/address.ts'
 import { plainState, type Refuse } from '../moving/snapshot.ts'
 import { body, source } from '../behaviors/definition.ts'
@@ -20,7 +22,7 @@ import { identify } from '../actors/keys.ts'
 export class Checkpoints {
   readonly #core: FailoverThread
   readonly #writer: RecordWriter
-  /** The records of sources; those of wrapped behaviors are in the births. */
+  /** The handle of each behavior's source record. Wrapped behaviors embed their source in the spawn record instead. */
   readonly #sources = new Map<Loaded, number>()
 
   constructor(core: FailoverThread) {
@@ -28,9 +30,9 @@ export class Checkpoints {
     this.#writer = new RecordWriter(core)
   }
 
-  // ── births ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── spawn records ─────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** An actor has its place on this thread. */
+  /** Writes the spawn record of an actor that has been placed on this thread, if the actor is revivable. */
   placed(cell: Cell): void {
     const { vault } = this.#core.platform
     if (vault === undefined || !canBeRevived(cell)) return
@@ -38,9 +40,9 @@ export class Checkpoints {
     const end = sourceRecord < 0 ? -1 : this.#writer.birth(cell, sourceRecord)
     cell.record = end < 0 ? 0 : vault.put(0, 'birth', cell.address, this.#writer.bytes, 0, end)
     this.#writer.shrink()
-    if (cell.record === 0) this.#full(cell)
+    if (cell.record === 0) this.#onVaultFull(cell)
   }
-  /** 0: it is to be in the birth; -1: there is no room for it. */
+  /** Returns the handle of the source record; 0 if the source must be embedded; -1 if the vault is full. */
   #sourceOf({ address, loaded }: Cell): number {
     const from = loaded!.behavior[source]
     if ('inner' in from) return 0
@@ -53,17 +55,19 @@ export class Checkpoints {
     return record
   }
 
-  /** An actor has come from another thread, with its state: only with its birth is it known to have come. */
+  /** Saves an actor that has moved here. The spawn record is written last, because it marks the arrival as complete. */
   arrived(cell: Cell): void {
     const { checkpoint } = cell.loaded!.behavior
     if (this.#core.platform.vault !== undefined && checkpoint !== undefined) {
-      const made = this.#begin(cell, checkpoint)
-      this.#save(made)
-      if (cell.extra!.checkpoint === undefined) return // there is no room
+      const created = this.#begin(cell, checkpoint)
+      this.#save(created)
+      if (cell.extra!.checkpoint === undefined) return // the vault is full
     }
     this.placed(cell)
   }
-  /** It has come back from a thread that was lost, as it was, but with a higher epoch: by that it is known. */
+  /**
+   * Rewrites the records of an actor whose move to a lost thread was rolled back, so that they carry its higher epoch.
+   */
   returned(cell: Cell): void {
     const { record, extra } = cell
     const checkpoint = extra?.checkpoint
@@ -72,25 +76,25 @@ export class Checkpoints {
     if (record !== 0) this.#core.platform.vault!.drop(record)
     if (checkpoint !== undefined) this.#end(checkpoint)
   }
-  /** It begins to stop, or lives elsewhere by now: it must not be revived without its state. */
+  /** Drops both records of an actor that is stopping or has moved, so that it is never revived without its state. */
   gone(cell: Cell): void {
     if (cell.record !== 0) this.#core.platform.vault!.drop(cell.record)
     cell.record = 0
     this.lifeEnded(cell)
   }
 
-  // ── lives ─────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── incarnations ──────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A life begins, with its state still to be made. */
+  /** Sets up checkpointing for a new incarnation, before its state is created. */
   begin(cell: Cell): void {
     const { checkpoint } = cell.loaded!.behavior
-    // without a record of its birth it would be of no use
+    // A checkpoint is useless without a spawn record.
     if (checkpoint !== undefined && cell.record !== 0) this.#begin(cell, checkpoint)
   }
   #begin(cell: Cell, when: 'turn' | number): Checkpoint {
-    return (cell.more.checkpoint = new Checkpoint(cell, when === 'turn' ? 0 : when))
+    return (cell.ensureExtra().checkpoint = new Checkpoint(cell, when === 'turn' ? 0 : when))
   }
-  /** It has started, or goes on here: gives why its checkpoint cannot be made, if so. */
+  /** Saves the first checkpoint after an actor has started or resumed here. Returns the error if that fails. */
   started(cell: Cell): TroupeError | undefined {
     const checkpoint = cell.extra?.checkpoint
     if (checkpoint !== undefined) return this.#finish(checkpoint)
@@ -102,7 +106,9 @@ export class Checkpoints {
       return error as TroupeError
     }
   }
-  /** A turn has ended well, or with a Refusal: gives why the checkpoint cannot be made, if so. */
+  /**
+   * Saves or schedules a checkpoint after a turn that succeeded or threw a Refusal. Returns the error if saving fails.
+   */
   ended(cell: Cell, readonly: boolean): TroupeError | undefined {
     const checkpoint = cell.extra!.checkpoint!
     const changed = !readonly || checkpoint.stale || isWriting(cell)
@@ -114,7 +120,10 @@ export class Checkpoints {
     if (!checkpoint.overdue && checkpoint.slot < 0) timers.set(checkpoint, platform.now() + checkpoint.within)
     return undefined
   }
-  /** It goes on after a fault. What it has sent goes out even where that cannot be saved: the fault has told why. */
+  /**
+   * Saves an actor that resumes after a fault. Its held messages are sent even if saving fails; a fault event reports
+   * that.
+   */
   resumed({ extra, core, address }: Cell, fault: unknown): void {
     const checkpoint = extra?.checkpoint
     if (checkpoint === undefined) return
@@ -122,14 +131,14 @@ export class Checkpoints {
     checkpoint.outbox?.release()
     if (error !== undefined) core.emit('fault', { ...identify(address), method: CHECKPOINT, error, decision: 'resume' })
   }
-  /** Its hook before a move has run. What cannot be kept cannot be moved either, which is found next. */
+  /** Saves an actor after its pre-move hook. Errors are ignored: the move is about to fail on the same state. */
   leaving({ extra }: Cell): void {
     const checkpoint = extra?.checkpoint
     if (checkpoint === undefined) return
     this.#save(checkpoint)
     checkpoint.outbox?.release()
   }
-  /** Its life ends: from now on it would begin with fresh state. */
+  /** Drops the checkpoint at the end of an incarnation. From now on, a revival would start with fresh state. */
   lifeEnded({ extra }: Cell): void {
     const checkpoint = extra?.checkpoint
     if (checkpoint === undefined) return
@@ -142,7 +151,7 @@ export class Checkpoints {
     checkpoint.outbox?.release()
   }
 
-  /** So many ms have passed since a change. */
+  /** Saves a checkpoint whose delay has elapsed, or marks it as overdue if the actor is busy. */
   dueNow(checkpoint: Checkpoint): void {
     const { cell } = checkpoint
     if (cell.status !== 'running' || cell.turn !== undefined) return void (checkpoint.overdue = true)
@@ -163,7 +172,7 @@ export class Checkpoints {
       const end = writer.state(cell, checkpoint, refuse)
       const vault = this.#core.platform.vault!
       const record = vault.put(checkpoint.record, 'state', cell.address, writer.bytes, 0, end)
-      if (record === 0) this.#full(cell)
+      if (record === 0) this.#onVaultFull(cell)
       else checkpoint.record = record
       return undefined
     } catch (error) {
@@ -173,8 +182,8 @@ export class Checkpoints {
     }
   }
 
-  /** There is no room for what is to be kept of it: it lives on, but will not be revived. */
-  #full(cell: Cell): void {
+  /** Handles a full vault: the actor keeps running, but will not be revived. */
+  #onVaultFull(cell: Cell): void {
     this.gone(cell)
     const { platform, limits } = this.#core
     this.#core.emit('vaultFull', { ...identify(cell.address), thread: platform.thread, bytes: limits.vault })
@@ -183,19 +192,22 @@ export class Checkpoints {
 
 const CHECKPOINT = '(checkpoint)'
 
-/** Others are made again by their parents. Goroutines are not. */
+/**
+ * True for root actors, named actors and actors with checkpoints. Parents respawn the others. Goroutines are never
+ * revived.
+ */
 function canBeRevived({ parent, extra, loaded }: Cell): boolean {
   const { behavior } = loaded!
   if (body in behavior || extra?.group !== undefined) return false
   return parent === undefined || extra?.name !== undefined || behavior.checkpoint !== undefined
 }
 
-/** Whether a turn is open that may change the state. */
+/** True if the actor has an unfinished turn that may change its state. */
 function isWriting({ turn, extra }: Cell): boolean {
   return turn !== undefined || (extra?.beside?.size ?? 0) > (extra?.readers ?? 0)
 }
 
 const refuse: Refuse = ({ id, core }: Address, _why, text, cause) => {
-  const own = cause === undefined ? undefined : core.failures.portable(cause)
-  return new CheckpointFailed(`${id}: its checkpoint cannot be made: ${text}`, { actor: id, ran: 'yes', cause: own })
+  const portableCause = cause === undefined ? undefined : core.failures.portable(cause)
+  return new CheckpointFailed(`${id}: its checkpoint cannot be made: ${text}`, { actor: id, ran: 'yes', cause: portableCause })
 }

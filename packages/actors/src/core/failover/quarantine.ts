@@ -1,22 +1,22 @@
-// Which actors have ended their threads so often that they are not revived any more. Pure: told the time.
+// Tracks actors that have crashed their threads so often that they are not revived. Pure: the caller passes the time.
 //
-// Invariant: one is quarantined for good with its OFFENCES-th offence within WITHIN ms; an offence is the loss of a
-// thread in the middle of one of its turns.
+// Invariant: an actor is quarantined for good when `MAX_CRASHES` threads are lost during its turns within
+// `CRASH_WINDOW_MS`.
 import type { ActorId } from '../errors.ts'
 
-export const OFFENCES = 3
-export const WITHIN = 60_000
+export const MAX_CRASHES = 3
+export const CRASH_WINDOW_MS = 60_000
 
 export class Quarantine {
-  readonly #offences = new Map<ActorId, number[]>()
+  readonly #crashes = new Map<ActorId, number[]>()
   readonly #all = new Set<ActorId>()
 
   /** A thread was lost in the middle of a turn of this actor. */
   note(actor: ActorId, now: number): void {
-    const recent = (this.#offences.get(actor) ?? []).filter(at => now - at < WITHIN)
+    const recent = (this.#crashes.get(actor) ?? []).filter(at => now - at < CRASH_WINDOW_MS)
     recent.push(now)
-    if (recent.length < OFFENCES) return void this.#offences.set(actor, recent)
-    this.#offences.delete(actor)
+    if (recent.length < MAX_CRASHES) return void this.#crashes.set(actor, recent)
+    this.#crashes.delete(actor)
     this.#all.add(actor)
   }
   get all(): ActorId[] {

@@ -1,23 +1,25 @@
-// A thread that stands in for lost ones makes their actors again: those of which enough was kept (checkpoints.ts).
+// Revives the actors of lost threads on their replacement, from the records in their vaults (checkpoints.ts).
 //
-// Invariants: what is made again has a higher epoch than before. With its checkpoint an actor goes on; without, it
-// begins anew, and its children end with its old life. One that is quarantined is not made again. Nothing is made again
-// that lives, or that another heir makes again. Whoever is told that all is done has been told before where those are
-// that live elsewhere.
+// Invariants:
+// - A revived actor has a higher epoch than before.
+// - An actor with a checkpoint resumes. One without restarts, and the children of its old incarnation stop.
+// - An actor is not revived if it is quarantined, is alive elsewhere, or is revived by another replacement.
+// - A thread receives the locations of the actors that live elsewhere before the notice that the revival is done.
 
-// Why that holds, whoever else is lost meanwhile:
-// - It begins when every survivor has noticed the loss, so that it has read all that the lost one had sent, and then
-//   spoken: of what it hosts, has given away and not heard of, or knows of where it has gone. A move raises the epoch,
-//   so who has spoken early of an actor that has gone on has spoken of it with too low an epoch, but it was then, and
-//   is therefore, alive. One that was lost before it could speak has left its vault instead.
-// - Of an actor that several lost threads have in their vaults, the one with the highest epoch makes its heir the one
-//   who revives it. So each heir looks at the others' vaults: as late as it can, but in any case before it speaks to
-//   such an heir, as that one waits for that, and empties them when it is done (`#look`). An heir that came when this
-//   one had begun is spoken to only when this one is done, as it does wait for it, and this one not for that. Any other
-//   is spoken to at once. So nobody waits in a circle.
-// - An heir that is lost before it is done leaves all of it to the next: what it has made again is in its own vault.
+// Why the invariants hold, even if more threads are lost meanwhile:
+// - A revival starts when every survivor has read all frames of the lost thread and sent its report: the actors it
+//   hosts, has handed off without confirmation, or knows the location of. A move raises the epoch. So an early report
+//   may have too low an epoch, but still proves that the actor is alive. For a survivor that is lost before it reports,
+//   its vault takes the place of the report.
+// - If several lost threads have an actor in their vaults, the replacement of the one with the highest epoch revives
+//   it. So each replacement reads the other vaults (`readOtherVaults`) as late as possible, but before it reports to
+//   another replacement, which waits for that report and empties its vaults when done.
+// - A replacement that started after this one gets its report only when this one is done; this one does not wait for
+//   it. Any other gets its report at once. So there is no circular wait.
+// - A replacement that is lost before it is done leaves everything to the next. The actors it revived are in its own
+//   vault.
 import type { Address } from '../actors/address.ts'
-import { interestedIn } from '../moving/arrivals.ts'
+import { threadsInterestedIn } from '../moving/arrivals.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ActorId } from '../errors.ts'
 import { MOVED, REVIVED } from '../frames/move-frame.ts'
@@ -25,12 +27,12 @@ import { type HeldFrame, wordsOf } from '../frames/frame.ts'
 import * as life from '../supervision/lifecycle.ts'
 import { nameKey } from '../behaviors/protocol.ts'
 import { FIRST_FAR } from '../platform.ts'
-import { birthsOf, type SavedActor, savedActors } from './checkpoint-reader.ts'
+import { spawnRecordsOf, type SavedActor, savedActors } from './checkpoint-reader.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** How long an heir waits for nodes that it did not know when it began. */
+/** How long a replacement waits for reports from nodes that it did not know when it started. */
 const OTHER_NODES_TIMEOUT_MS = 2_000
 const POLL_INTERVAL_MS = 5
 
@@ -41,73 +43,77 @@ interface Task {
 
 export class Revival {
   readonly #core: FailoverThread
-  /** What is to be done: the first is being done. */
+  /** The queue of revivals. The first is in progress. */
   readonly #tasks: Task[] = []
   /**
-   * Those that were there when the first task began; those of them that have not spoken yet, while it waits for that.
+   * The threads that existed when the current revival started; and, while it waits, those that have not reported yet.
    */
   #others: ReadonlySet<number> = new Set()
-  #silent: Set<number> | undefined = undefined
-  /** By lost thread: who has spoken, and had noticed that loss. */
+  #unreported: Set<number> | undefined = undefined
+  /** By lost thread: the threads that have sent a report after noticing that loss. */
   readonly #noticed = new Map<number, Set<number>>()
   /** Frames for actors that are not known here yet. */
   readonly #unknown = new Map<ActorId, HeldFrame[]>()
-  /** What is to be said to other heirs when this task is done. */
-  #later: (() => void)[] = []
-  /** Those that are known to have ended. */
+  /** Reports to other replacements that are deferred until the current revival is done. */
+  #deferredReports: (() => void)[] = []
+  /** The actors that are known to have stopped, and must not be revived. */
   readonly #ended = new Set<ActorId>()
-  /** By actor: with which epoch another lost thread had it. */
+  /** By actor id: the highest epoch found in the vault of another lost thread. */
   readonly #elsewhere = new Map<ActorId, number>()
 
   constructor(core: FailoverThread) {
     this.#core = core
   }
 
-  /** Whether it is still to be found out which of the actors that this thread answers for live. */
+  /** True while a revival is pending, so it is not known yet which actors of the replaced threads are alive. */
   get isOpen(): boolean {
     return this.#tasks.length > 0
   }
   begin(lost: readonly number[], quarantined: readonly string[]): void {
     this.#tasks.push({ lost, quarantined: new Set(quarantined as ActorId[]) })
-    if (this.#tasks.length === 1) this.#listen()
+    if (this.#tasks.length === 1) this.#awaitReports()
   }
   /**
-   * A thread has told of all that it knows. That counts if it has noticed the loss of all whom this one stands in for.
+   * Records that `from` has reported all actor locations that it knows. The report counts only once `from` has noticed
+   * the loss of every thread in the current revival.
    */
-  spoken(from: number, noticed: readonly number[]): void {
+  onReport(from: number, noticed: readonly number[]): void {
     for (const lost of noticed) {
       if (lost >= FIRST_FAR && this.#core.peers.isRevived(lost) && !this.#isDue(lost)) continue
       this.#noticed.set(lost, (this.#noticed.get(lost) ?? new Set<number>()).add(from))
     }
-    if (this.#silent !== undefined && this.#hasSpoken(from)) this.#hear(from)
+    if (this.#unreported !== undefined && this.#hasReported(from)) this.#markReported(from)
   }
-  /** A thread will not speak any more. */
+  /** Stops waiting for the report of a thread that is lost. */
   lost(thread: number): void {
-    this.#hear(thread)
+    this.#markReported(thread)
   }
-  #hear(from: number): void {
-    if (this.#silent?.delete(from)) this.#checkSilent()
+  #markReported(from: number): void {
+    if (this.#unreported?.delete(from)) this.#runIfAllReported()
   }
-  /** It speaks once for each loss: maybe before this one knows that it has something to do. */
-  #hasSpoken(thread: number): boolean {
+  /**
+   * True if `thread` has reported for all threads of the current revival. A report may arrive before the revival
+   * starts.
+   */
+  #hasReported(thread: number): boolean {
     return this.#tasks[0]!.lost.every(lost => this.#noticed.get(lost)?.has(thread) === true)
   }
   #isDue(thread: number): boolean {
     return this.#tasks.some(({ lost }) => lost.includes(thread))
   }
-  /** Speaks to another heir, now or when this one is done. */
-  speaksTo(heir: number, speak: () => void): void {
-    if (this.#tasks.length === 0) speak()
-    else if (this.#others.has(heir)) this.#lookAndSpeak(speak)
-    else this.#later.push(speak)
+  /** Sends this thread's report to another replacement, now or after the current revival. */
+  reportTo(replacement: number, sendReport: () => void): void {
+    if (this.#tasks.length === 0) sendReport()
+    else if (this.#others.has(replacement)) this.#readVaultsAndReport(sendReport)
+    else this.#deferredReports.push(sendReport)
   }
-  /** Keeps a frame for an actor that is not known here, while it may be revived. */
-  keepsUnknown(address: Address, own: () => HeldFrame): boolean {
+  /** Holds a frame for an unknown actor that may still be revived. Returns false if no revival is pending. */
+  keepsUnknown(address: Address, heldFrame: () => HeldFrame): boolean {
     if (this.#tasks.length === 0) return false
     const { id } = address
     const frames = this.#unknown.get(id)
-    if (frames === undefined) this.#unknown.set(id, [own()])
-    else frames.push(own())
+    if (frames === undefined) this.#unknown.set(id, [heldFrame()])
+    else frames.push(heldFrame())
     return true
   }
   ended(id: ActorId): void {
@@ -116,36 +122,36 @@ export class Revival {
   hasEnded(id: ActorId): boolean {
     return this.#ended.has(id)
   }
-  /** Something is known of an actor: what was kept for it goes its way. */
-  known(id: ActorId): void {
+  /** Dispatches the frames that were held for an actor, now that its location or its end is known. */
+  releaseFrames(id: ActorId): void {
     const frames = this.#unknown.get(id)
     if (frames === undefined) return
     this.#unknown.delete(id)
     const { routes, inbound } = this.#core
-    for (const own of frames) routes.dispatch(inbound.target(wordsOf(own), 0), own)
+    for (const heldFrame of frames) routes.dispatch(inbound.target(wordsOf(heldFrame), 0), heldFrame)
   }
 
-  #listen(): void {
+  #awaitReports(): void {
     const { lost } = this.#tasks[0]!
     const { nodes, places, retirements, stalls } = this.#core
-    const told = retirements.partedFrom(lost[0]!)
-    const others = nodes.everywhere.filter(thread => !lost.includes(thread) && told?.has(thread) !== false)
+    const threads = retirements.partedFrom(lost[0]!)
+    const others = nodes.everywhere.filter(thread => !lost.includes(thread) && threads?.has(thread) !== false)
     this.#others = new Set(others)
-    const silent = (this.#silent = new Set(others.filter(thread => !this.#hasSpoken(thread))))
+    const silent = (this.#unreported = new Set(others.filter(thread => !this.#hasReported(thread))))
     const request = { nodes: [places.node(lost[0]!)] }
     for (const thread of silent)
       stalls.requestVouch(
         thread,
         request,
         () => silent.has(thread),
-        () => this.#hear(thread),
+        () => this.#markReported(thread),
       )
-    this.#checkSilent()
+    this.#runIfAllReported()
   }
-  #checkSilent(): void {
-    if (this.#silent?.size !== 0) return
-    this.#silent = undefined
-    // not in the middle of a loss: all of it counts
+  #runIfAllReported(): void {
+    if (this.#unreported?.size !== 0) return
+    this.#unreported = undefined
+    // Defer the revival until the current loss has been processed completely.
     void Promise.resolve().then(() => this.#run())
   }
 
@@ -154,39 +160,39 @@ export class Revival {
     const { lost, quarantined } = this.#tasks[0]!
     this.readOtherVaults()
     const names = await this.#revive(lost, quarantined)
-    if (lost[0]! < FIRST_FAR && core.places.self !== '') await this.#hearOtherNodes()
+    if (lost[0]! < FIRST_FAR && core.places.self !== '') await this.#awaitOtherNodes()
     for (const thread of lost) {
       core.platform.emptyVault(thread)
-      if (thread >= FIRST_FAR) this.#noticed.delete(thread) // one of this process may be left to it again
+      if (thread >= FIRST_FAR) this.#noticed.delete(thread) // a local thread may be handed to this one again
     }
-    this.#tellOrigins()
-    const told = threadNumbers(lost)
-    for (const thread of core.nodes.everywhere) core.calls.send(thread, 'revived', [told, names])
+    this.#notifyOrigins()
+    const threads = threadNumbers(lost)
+    for (const thread of core.nodes.everywhere) core.calls.send(thread, 'revived', [threads, names])
     this.#tasks.shift()
     core.takeover.revived(lost)
     core.names.revived(core.platform.thread, names)
     if (this.#tasks.length === 0) this.#end()
-    const later = this.#later
-    this.#later = []
-    for (const speak of later) this.#lookAndSpeak(speak)
-    if (this.#tasks.length > 0) this.#listen()
+    const later = this.#deferredReports
+    this.#deferredReports = []
+    for (const sendReport of later) this.#readVaultsAndReport(sendReport)
+    if (this.#tasks.length > 0) this.#awaitReports()
   }
   /**
-   * A new thread begins before it is told of the other nodes. They may have actors that were spawned on the lost thread,
-   * and those must not count as ended. A thread that has itself begun after the loss never speaks, hence the timeout.
+   * Waits for the reports of other nodes, which a new thread does not know at first. They may host actors that were
+   * spawned on the lost thread. A thread that started after the loss never reports, hence the timeout.
    */
-  async #hearOtherNodes(): Promise<void> {
+  async #awaitOtherNodes(): Promise<void> {
     const { nodes, platform, stalls } = this.#core
     const until = platform.now() + OTHER_NODES_TIMEOUT_MS
-    const isHeard = (thread: number): boolean =>
-      this.#others.has(thread) || this.#hasSpoken(thread) || stalls.isBlocked(thread)
-    while (!(nodes.areKnown && nodes.hosts.every(isHeard)) && platform.now() < until && !this.#core.closing)
+    const hasReported = (thread: number): boolean =>
+      this.#others.has(thread) || this.#hasReported(thread) || stalls.isBlocked(thread)
+    while (!(nodes.areKnown && nodes.hosts.every(hasReported)) && platform.now() < until && !this.#core.closing)
       await this.#core.sleep(POLL_INTERVAL_MS)
   }
   #end(): void {
     this.#elsewhere.clear()
     this.#ended.clear()
-    for (const id of [...this.#unknown.keys()]) this.known(id)
+    for (const id of [...this.#unknown.keys()]) this.releaseFrames(id)
   }
 
   async #revive(lost: readonly number[], quarantined: ReadonlySet<ActorId>): Promise<string[]> {
@@ -199,9 +205,9 @@ export class Revival {
           this.#core.emit('quarantined', { actor: address.id })
           continue
         }
-        const cell = await made(this.#core, saved)
+        const cell = await rebuildActor(this.#core, saved)
         if (cell === undefined) continue
-        // there may have been news while its behavior was being loaded
+        // A report may have arrived while the behavior was loading.
         if (!this.#ended.has(address.id) && !this.#livesElsewhere(saved)) this.#place(cell, saved)
       }
       if (name !== undefined) names.push(nameKey(address.protocol.name, name))
@@ -213,7 +219,7 @@ export class Revival {
     const route = routeOf(known)
     if (known.cell !== undefined || (this.#elsewhere.get(address.id) ?? -1) > epoch) return true
     if (route === undefined || route.resident) return route !== undefined
-    // of what was on a lost thread, its vault tells
+    // If the route points to a lost thread, that thread's vault decides.
     return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.place)
   }
 
@@ -221,15 +227,15 @@ export class Revival {
     const core = this.#core
     const { address } = cell
     const { routes, platform, outbound, timers, peers } = core
-    const { more } = cell
-    // higher also than that of a move which it had committed, and which never came to be
+    const more = cell.ensureExtra()
+    // The epoch must also exceed that of a move which the lost thread committed but never completed.
     more.epoch = Math.max(epoch + 1, address.route?.epoch ?? 0) + 1
     more.reborn = !hasState
     core.directory.add(cell)
     routes.revived(cell)
-    this.known(address.id)
-    // the board knows who stands in for its origin, before this thread may have heard of it
-    for (const thread of interestedIn(cell).add(peers.standIn(address.home)).add(platform.current(address.home))) {
+    this.releaseFrames(address.id)
+    // The thread table may know the replacement of the actor's origin before this thread is notified.
+    for (const thread of threadsInterestedIn(cell).add(peers.lastReplacement(address.home)).add(platform.current(address.home))) {
       if (thread >= 0 && thread !== platform.thread)
         outbound.handoff(thread, address, MOVED, REVIVED, more.epoch, platform.thread)
     }
@@ -240,66 +246,68 @@ export class Revival {
     life.revive(cell, hasState)
   }
 
-  // ── other heirs ─────────────────────────────────────────────────────────────────────────────────────────────
+  // ── other replacements ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** Notes what the vaults of others have that were lost and are not revived yet. */
+  /** Records the actors and epochs in the vaults of other lost threads whose revival is not done yet. */
   readOtherVaults(): void {
     const { takeover, routes, peers } = this.#core
     for (const thread of peers.reviving) {
-      for (const { address, epoch } of birthsOf(this.#core, thread)) {
+      for (const { address, epoch } of spawnRecordsOf(this.#core, thread)) {
         const { id } = address
         this.#elsewhere.set(id, Math.max(epoch, this.#elsewhere.get(id) ?? 0))
         if (!address.local) continue
         const route = routes.routeTo(address)
-        route.heard(thread, epoch)
+        route.updateLocation(thread, epoch)
         takeover.check(route)
       }
     }
   }
-  #lookAndSpeak(speak: () => void): void {
+  #readVaultsAndReport(sendReport: () => void): void {
     if (this.#tasks.length > 0) this.readOtherVaults()
-    speak()
+    sendReport()
   }
-  /** To those who answer for an actor that lives: before they hear that all is done, and take it for lost. */
-  #tellOrigins(): void {
+  /** Reports live actors to their origin threads, which would otherwise treat them as lost when the revival ends. */
+  #notifyOrigins(): void {
     for (const route of this.#core.routes.all()) {
-      const { address, origin, self, epoch, place } = route
-      // nobody has inherited from an origin that was lost: it is less than 0
-      if (origin < 0 || origin === self || !hasGone(this.#core, route)) continue
-      this.#core.outbound.handoff(origin, address, MOVED, 0, epoch, place)
+      const { address, origin, self, epoch, place: threadId } = route
+      // `origin` is negative if the origin thread was lost and has no replacement.
+      if (origin < 0 || origin === self || !hasMovedAway(this.#core, route)) continue
+      this.#core.outbound.handoff(origin, address, MOVED, 0, epoch, threadId)
     }
   }
 }
 
 /**
- * Whether it is known where an actor has gone from its origin: else that, too, may be but where all is sent that nobody
- * knows of.
+ * True if the route knows that the actor has moved to a live thread. A route that points to the origin proves nothing,
+ * because that is the default for unknown actors.
  */
-function hasGone(core: FailoverThread, { phase, epoch, place, origin, self }: LiveRoute): boolean {
-  return phase === 'away' && epoch > 0 && place !== origin && place !== self && !core.peers.hasLost(place)
+function hasMovedAway(core: FailoverThread, { phase, epoch, place: threadId, origin, self }: LiveRoute): boolean {
+  return phase === 'away' && epoch > 0 && threadId !== origin && threadId !== self && !core.peers.hasLost(threadId)
 }
-/** Where actors that have moved are, with their epochs, as far as that is known here. */
-export function* whereabouts({ core }: FailoverThread): Iterable<[address: Address, epoch: number, place: number]> {
+/** Lists the location and epoch of every moved actor that this thread knows of. */
+export function* knownLocations({ core }: FailoverThread): Iterable<[address: Address, epoch: number, place: number]> {
   const { directory, routes, platform } = core
   for (const { address, extra } of directory) {
     const epoch = address.route?.epoch ?? extra?.epoch ?? 0
     if (epoch > 0) yield [address, epoch, platform.thread]
   }
   for (const route of routes.all()) {
-    const { address, epoch, place, phase, self } = route
-    // of a commit that may not arrive nobody is told; until it has it can still come back here
+    const { address, epoch, place: threadId, phase, self } = route
+    // Do not report the target of an unconfirmed move: the actor may still come back here.
     if (phase === 'given' && epoch > 1) yield [address, epoch - 1, self]
-    else if (hasGone(core, route)) yield [address, epoch, place]
+    else if (hasMovedAway(core, route)) yield [address, epoch, threadId]
   }
 }
-/** Tells an heir of all that lives here, or elsewhere as this thread knows, and that it might take for lost. */
-export function tellAll(core: FailoverThread, heir: number): void {
-  for (const [address, epoch, place] of whereabouts(core)) {
-    if (place !== heir) core.outbound.handoff(heir, address, MOVED, 0, epoch, place)
+/** Reports all known locations of moved actors to a replacement, which might otherwise treat them as lost. */
+export function reportLocations(core: FailoverThread, replacement: number): void {
+  for (const [address, epoch, threadId] of knownLocations(core)) {
+    if (threadId !== replacement) core.outbound.handoff(replacement, address, MOVED, 0, epoch, threadId)
   }
 }
 
-/** An actor may be in the vaults of several that were lost one after the other. */
+/**
+ * Returns the record with the highest epoch for each actor. Threads lost in succession may each have saved the actor.
+ */
 function newest(core: FailoverThread, lost: readonly number[]): Iterable<SavedActor> {
   const all = new Map<ActorId, SavedActor>()
   for (const thread of lost) {
@@ -311,7 +319,7 @@ function newest(core: FailoverThread, lost: readonly number[]): Iterable<SavedAc
   return all.values()
 }
 
-async function made(core: FailoverThread, saved: SavedActor): Promise<Cell | undefined> {
+async function rebuildActor(core: FailoverThread, saved: SavedActor): Promise<Cell | undefined> {
   try {
     return await saved.actor()
   } catch (error) {

@@ -12,7 +12,7 @@ export function bareObjectsIn(root: unknown): object[] {
     if (typeof value === 'object' && value !== null) seen.add(value)
   }
   visit(root)
-  // a set's iterator also gives what is added meanwhile
+  // A set's iterator also visits the values that are added during the loop.
   for (const value of seen) {
     const prototype: unknown = Object.getPrototypeOf(value)
     if (prototype === null) bare.push(value)

@@ -1,15 +1,15 @@
-// Groups of actors that hosts make (hosting/hosted.ts), as one thread knows them: a name, and the way from here.
+// One thread's view of the actor groups that hosts create (hosting/hosted.ts): each group's name and routes.
 //
-//   ref of a group ── its key's router, where this thread's gateway has named it ──▶ the actor of the key
-//                 └── else this thread's gateway, an actor ──▶ wherever the group has the key now
+//   ref of a group ── the key's router, if this thread's proxy has published it ──▶ the actor of the key
+//                 └── else this thread's proxy, an actor ──▶ wherever the group has the key now
 //
-// Invariants: what refs say of a group is its name and what its gateways are, so they outlast every thread and node
-// that the group has been on. A thread has at most one gateway of a group, made when it first sends there; it never
-// moves, and is not revived: another thread has its own. A router is used straight only when nothing waits at the
-// gateway any more that was sent before, so the order of a sender's messages stays.
+// Invariants:
+// - A ref holds only the group's name and the protocol of its proxies, so it outlives every thread and node.
+// - A thread has at most one proxy per group, spawned at the first send. A proxy never moves and is not revived.
+// - A router is used directly only when no earlier message waits at the proxy, so each sender's order is kept.
 import type { Address } from '../actors/address.ts'
 import { Cell } from '../turns/cell.ts'
-import { GRACE } from '../supervision/shutdown.ts'
+import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { type ActorId, SpawnFailed } from '../errors.ts'
 import { nearSource } from '../behaviors/by-name.ts'
 import { ASK, type HeldFrame, kindIn, routedCopy, TELL, wordsOf } from '../frames/frame.ts'
@@ -20,21 +20,21 @@ import type { LiveRoute } from '../moving/live-route.ts'
 import { beginStopping, requestStop } from '../supervision/lifecycle.ts'
 import type { GroupThread } from './thread.ts'
 
-/** ms between two looks at gateways that are to end. */
-const PAUSE = 1
+/** The pause between two checks on proxies that are to stop. */
+const POLL_INTERVAL_MS = 1
 
-/** Of a slot of keys: an actor, or another group, by whose gateways it goes on. */
+/** The target for one slot of keys: an actor, or another group that routes the message further. */
 export type Router = Address | Group
 
 export class Group implements KeyedGroup {
   readonly core: GroupThread
   readonly name: string
-  /** What its gateways are. */
+  /** The protocol of the group's proxies. */
   readonly protocol: Protocol
   readonly #mayBeKey: boolean
-  #gateway: Address | undefined = undefined
+  #proxy: Address | undefined = undefined
   #routers: readonly (Router | undefined)[] = []
-  /** The protocol that its refs had last, and the name of the behavior within the outermost layer of that. */
+  /** The protocol last seen on a ref of this group, and the name of the behavior inside its outermost wrapper. */
   #refs: Protocol | undefined = undefined
   #innerName: string | undefined = undefined
 
@@ -45,14 +45,14 @@ export class Group implements KeyedGroup {
     this.#mayBeKey = name.includes('/')
   }
 
-  /** Whom to send to what is for a key. */
+  /** Returns the actor to which messages for `key` are sent: its router if known, else the proxy. */
   way(key: string): Address {
     const { length } = this.#routers
     const router = length === 0 ? undefined : this.#routers[slotOf(key, length)]
-    if (router === undefined) return this.gateway
+    if (router === undefined) return this.proxy
     if (router instanceof Group) return router.way(key)
-    // one that is gone has a successor, which the gateway finds
-    if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.gateway
+    // If the router is gone, the proxy finds its successor.
+    if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.proxy
     return router
   }
   userKey(key: string): string | undefined {
@@ -69,31 +69,33 @@ export class Group implements KeyedGroup {
     this.core.groups.layered.add(this)
   }
   /**
-   * The host of the key `ann` in the group `accounts` is the group `accounts/ann`. Only while this thread has a gateway
-   * of `accounts` can a message be on its way there.
+   * Finds the group in which this group hosts one key: `accounts/ann` hosts the key `ann` of `accounts`. Only groups
+   * with a proxy on this thread count, since only then can an earlier message be in flight through them.
    */
   outer({ name: behavior }: Protocol): Group | undefined {
     const { name, core } = this
     if (!this.#mayBeKey) return undefined
     for (const group of core.groups.layered) {
       const isKey = group.#innerName === behavior && name[group.name.length] === '/' && name.startsWith(group.name)
-      if (isKey && group.#hasGateway) return group
+      if (isKey && group.#hasProxy) return group
     }
     return undefined
   }
-  get #hasGateway(): boolean {
-    const known = this.#gateway && this.core.directory.at(this.#gateway)
+  get #hasProxy(): boolean {
+    const known = this.#proxy && this.core.directory.at(this.#proxy)
     return known !== undefined && known.status !== 'stopping'
   }
-  /** This thread's, which is made now if there is none. */
-  get gateway(): Address {
-    if (this.#hasGateway) return this.#gateway!
+  /** The group's proxy on this thread. It is spawned on demand. */
+  get proxy(): Address {
+    if (this.#hasProxy) return this.#proxy!
     this.#routers = []
-    return (this.#gateway = spawnGateway(this))
+    return (this.#proxy = spawnProxy(this))
   }
-  /** By the gateway, whenever it likes: whether these are used from now on. */
+  /**
+   * Installs the routers that the proxy `by` publishes. Returns false if it is outdated, or still has messages queued.
+   */
   route(by: Cell, routers: readonly (Router | undefined)[]): boolean {
-    if (by.address !== this.#gateway || by.mailbox?.count || by.extra?.aside?.count) return false
+    if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.aside?.count) return false
     const before = this.#routers
     this.#routers = routers
     for (const [slot, router] of routers.entries()) {
@@ -104,20 +106,20 @@ export class Group implements KeyedGroup {
   }
 }
 
-/** The group of a ref: all of them are made here. */
+/** Narrows the group of a ref to `Group`, the only implementation of `KeyedGroup`. */
 export function groupOf(group: KeyedGroup): Group {
   return group as Group
 }
 
 export class Groups {
   readonly #core: GroupThread
-  /** By name; those of one name that are of different kinds are different groups. */
+  /** The groups by proxy protocol and name. Groups of one name with different protocols are distinct. */
   readonly #all = new Map<string, Group>()
-  /** Of those whose keys are the users'. */
+  /** The names of the groups whose keys are chosen by users. */
   readonly #keyedNames = new Set<string>()
-  /** By router, also of those that have ended. */
+  /** The group of each router, by actor id, including routers that have stopped. */
   readonly #routers = new Map<ActorId, Group>()
-  /** The groups whose behavior has a layer around it, which may be a host. */
+  /** The groups whose behavior has a wrapper, which may be a host. */
   readonly layered = new Set<Group>()
 
   constructor(core: GroupThread) {
@@ -138,78 +140,75 @@ export class Groups {
       if (this.#keyedNames.has(id.slice(0, at))) return id.slice(at + 1)
     return undefined
   }
-  /** That actor is, or was, a router of the group. */
+  /** Records that an actor is a router of the group. */
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
   }
-  /** Whether it is the actor of a key, or a router of some. */
+  /** True if the route leads to the actor of a key, or to a router. */
   isKeyed({ address, cell }: LiveRoute): boolean {
     return cell?.extra?.as !== undefined || this.#routers.has(address.id)
   }
   /**
-   * What is for a router that has ended, or is lost, goes to this thread's gateway, in the order in which it has come:
-   * false if it is none that is known here.
+   * Redirects a frame for a stopped or lost router to this thread's proxy, in arrival order. Returns false if the
+   * target is not a known router, or the frame is not a routed message.
    */
-  takeOver(to: Address, own: HeldFrame): boolean {
+  takeOver(to: Address, frame: HeldFrame): boolean {
     if (this.#routers.size === 0 || this.#core.closing) return false
     const group = this.#routers.get(to.id)
-    const [, head, , , method] = wordsOf(own)
+    const [, head, , , method] = wordsOf(frame)
     const kind = kindIn(head!)
     const name = kind === TELL || kind === ASK ? this.#core.platform.methods.text(method! & 0xffff) : ''
     if (group === undefined || ![ROUTE, ROUTE_ONCE, STOP_KEY].includes(name)) return false
-    this.#core.inbound.takeIn(own, group.gateway.cell!)
+    this.#core.inbound.takeIn(frame, group.proxy.cell!)
     return true
   }
-  /** The same for a frame that comes from another thread: its bytes are lent. */
+  /** Like `takeOver`, for a frame from another thread. The bytes are borrowed, so the frame is copied. */
   arrives(to: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     return (
       this.#routers.size > 0 && this.#routers.has(to.id) && this.takeOver(to, routedCopy(bytes, words, start, from))
     )
   }
-  /** Ends all gateways of this thread, as `endSettled` does; resolves when that is done. */
+  /** Stops all proxies of this thread, as `endSettled` does, and resolves when they have stopped. */
   async end(): Promise<void> {
     const { directory, platform } = this.#core
-    const patience = platform.now() + GRACE
-    while ([...directory].some(isGateway)) {
-      this.endSettled(platform.now() > patience)
-      await this.#core.sleep(PAUSE)
+    const graceEnd = platform.now() + CLOSE_GRACE_MS
+    while ([...directory].some(isGroupProxy)) {
+      this.endSettled(platform.now() > graceEnd)
+      await this.#core.sleep(POLL_INTERVAL_MS)
     }
   }
   /**
-   * Ends the gateways of this thread that have finished what they accepted: others count on it. `late`: also those that
-   * have not.
+   * Stops this thread's proxies that have finished forwarding, which senders rely on. `force`: also stops the busy
+   * ones.
    */
-  endSettled(late: boolean): void {
+  endSettled(force: boolean): void {
     for (const cell of [...this.#core.directory]) {
-      if (!isGateway(cell)) continue
-      if (late) beginStopping(cell, 'stopped', undefined)
+      if (!isGroupProxy(cell)) continue
+      if (force) beginStopping(cell, 'stopped', undefined)
       else if (isSettled(cell)) requestStop(cell, false)
     }
   }
 }
 
-export function isGateway({ extra }: Cell): boolean {
+export function isGroupProxy({ extra }: Cell): boolean {
   return extra?.group !== undefined
 }
 
-/**
- * Whether nothing waits for it, and it waits for nothing: a gateway that is not done has set a timer, or piped a
- * promise.
- */
+/** True if a proxy has no queued messages and no pending work. A busy proxy always has a timer or a piped promise. */
 function isSettled({ mailbox, extra }: Cell): boolean {
   return !mailbox?.count && extra!.empty && !extra!.timers?.size && !extra!.pipes?.size
 }
 
 /**
- * What is sent to it waits until its behavior is there: found by its name, as the group may have been made on another
+ * Spawns a group's proxy. Messages queue until its behavior is loaded, by name, since the group may come from another
  * node.
  */
-function spawnGateway(group: Group): Address {
+function spawnProxy(group: Group): Address {
   const { core, name, protocol } = group
   const address = core.directory.next(protocol, core.platform.thread)
   const cell = new Cell(core, address, 'expected', name, undefined)
   cell.pinned = true
-  cell.more.group = group
+  cell.ensureExtra().group = group
   cell.onStart = error => {
     if (error !== undefined) core.emit('spawnFailed', { behavior: protocol.name, error: core.failures.portable(error) })
   }
@@ -233,8 +232,7 @@ async function load(core: GroupThread, cell: Cell): Promise<void> {
 }
 
 /**
- * Which of so many slots a key has: FNV-1a of its UTF-16 units, with the bits mixed once more, as few slots use only
- * the low ones.
+ * Maps a key to one of `slots`: FNV-1a of its UTF-16 units, with a final mix, because few slots use only the low bits.
  */
 export function slotOf(key: string, slots: number): number {
   let hash = 0x811c9dc5

@@ -1,39 +1,39 @@
-// Actors that the rest of the cluster may begin anew elsewhere, once it has declared this node down: those of keys, and
-// their routers.
+// Pauses actors that the cluster may restart elsewhere after declaring this node down: keyed actors and their routers.
 //
-// Invariant: such an actor begins no turn while this node does not hold the leases of a majority; nobody else declares
-// a node down before these have run out. The clock is looked at before each of its turns, so a process that stood still
-// begins none, either. A turn that has begun goes on.
+// Invariants:
+// - Such an actor starts no turn unless this node holds leases from a majority. No node is declared down before those
+//   expire.
+// - The clock is checked before each turn, so this also holds after a pause of the process. A running turn continues.
 import type { Cell } from '../turns/cell.ts'
 import type { GroupThread } from './thread.ts'
 
-/** ms between two looks whether it counts again. */
-const LOOK = 10
+/** The pause between two checks whether this node holds its leases again. */
+const LEASE_POLL_MS = 10
 
 export class LeaseGate {
   readonly #core: GroupThread
-  /** What waits until then. */
+  /** The actors that are paused until this node holds its leases again. */
   readonly #held = new Set<Cell>()
 
   constructor(core: GroupThread) {
     this.#core = core
   }
 
-  /** From now on, and wherever it moves. */
+  /** Subjects an actor to the lease check from now on, also after it moves. */
   bind(cell: Cell): void {
     if (this.#core.platform.leased === undefined) return
-    cell.more.leased = cell.more.attention = true
+    cell.ensureExtra().leased = cell.ensureExtra().attention = true
   }
-  /** Whether it may begin a turn now; if not, it gets its time again when it may. */
+  /** True if the actor may start a turn now. Otherwise it is scheduled again when the leases are back. */
   allows(cell: Cell): boolean {
     if (this.#core.platform.leased!()) return true
-    if (this.#held.size === 0) this.#lookLater()
+    if (this.#held.size === 0) this.#pollLater()
     this.#held.add(cell)
     return false
   }
-  #lookLater(): void {
-    this.#core.later(LOOK, () => {
-      if (!this.#core.platform.leased!()) return this.#lookLater()
+  #pollLater(): void {
+    this.#core.later(LEASE_POLL_MS, () => {
+      if (!this.#core.platform.leased!()) return this.#pollLater()
       for (const cell of this.#held) if (cell.status === 'running') this.#core.scheduler.enqueue(cell)
       this.#held.clear()
     })

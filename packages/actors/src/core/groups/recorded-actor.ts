@@ -1,10 +1,11 @@
-// An actor whose turns its host runs one by one, and whose effects come back instead of being done: what replicated
-// behaviors are made of.
+// An actor whose host runs its turns one by one, and gets their effects back as data. Replicated behaviors build on it.
 //
-// Invariants: a turn knows its state, its arguments, and the time and chance that the host gives, and nothing else; so
-// the same turns in the same order make the same state and the same effects on every thread and node. What would wait,
-// or begin something of its own (asks, spawns, channels, promises), is refused. Timers and watches are part of the
-// state: the host says when they call. All that it holds can be kept as plain data.
+// Invariants:
+// - A turn sees only its state, its arguments, and the time and random seed from the host. So the same turns in the
+//   same order give the same state and effects on every thread and node.
+// - Operations that would wait or start other work (asks, spawns, channels, promises) are refused.
+// - Timers and watches are part of the state, and the host decides when they fire.
+// - The whole actor can be saved as plain data.
 import { type ActorId, type ErrorAbout, InvalidCall, Refusal, TroupeError, UnknownMethod } from '../errors.ts'
 import type { ActorRef } from '../actors/ref.ts'
 import { Address } from '../actors/address.ts'
@@ -20,10 +21,10 @@ import type { RoutedRef } from '../actors/keyed-ref.ts'
 import type { GroupThread } from './thread.ts'
 import { mix, ValueHasher } from './value-hash.ts'
 
-// ── turns that end at once ───────────────────────────────────────────────────────────────────────────────────
-// What turns need that must end at once: promises that are settled already, and the error for whatever would wait.
+// ── synchronous turns ────────────────────────────────────────────────────────────────────────────────────────
+// Synchronous turns need promises that are already settled, and an error for operations that would wait.
 //
-// Invariant: a Settled never calls back later than within `then`, so that who hands it on stays synchronous.
+// Invariant: a Settled runs its callbacks inside `then`, so a wrapper that returns it stays synchronous.
 /** Something that a replicated behavior cannot do, as each replica would do it for itself. */
 export class NotDeterministic extends TroupeError {
   constructor(message: string, about: ErrorAbout = {}) {
@@ -32,8 +33,8 @@ export class NotDeterministic extends TroupeError {
 }
 
 /**
- * What a wrapper's `next` gives where turns end at once: a promise that is settled, and calls back within `then`.
- * Handed on, it is the turn's answer; who awaits it has an asynchronous handler, which such turns refuse.
+ * An already settled thenable, which a wrapper's `next` returns in a synchronous turn. Returning it makes it the turn's
+ * answer. Awaiting it makes the handler asynchronous, which such turns refuse.
  */
 export class Settled {
   readonly #run: () => unknown
@@ -51,7 +52,7 @@ export class Settled {
       throw error
     }
   }
-  /** The value, or throws what it was rejected with. */
+  /** Returns the value, or throws the rejection reason. */
   get value(): unknown {
     return this.#run()
   }
@@ -79,26 +80,26 @@ export class Settled {
 
 // ── the actor ────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** What a turn may know of the world. */
+/** The time and random seed that the host gives to a turn. */
 export interface Moment {
-  /** ms since 1970 */
+  /** The time of the turn, in ms since 1970. */
   readonly time: number
-  /** `ctx.random()` follows from it. */
+  /** The seed of `ctx.random()`. */
   readonly seed: number
 }
 export interface RecordedCall extends Moment {
   readonly method: string
   readonly args: readonly unknown[]
   readonly sender?: ActorRef | undefined
-  /** Whether anybody waits for the reply. */
+  /** True if a caller waits for the reply. */
   readonly asked: boolean
 }
-/** In the order in which the turn wanted them. */
+/** An effect that a turn has requested. Effects are listed in the order of their requests. */
 export type RecordedEffect =
   | { readonly do: 'tell'; readonly to: ActorRef; readonly method: string; readonly args: readonly unknown[] }
-  /** To who waits since the turn whose outcome was `late`. */
+  /** A deferred reply of this actor. `late` is the number that the earlier turn returned as its answer. */
   | { readonly do: 'reply'; readonly late: number; readonly outcome: Answer }
-  /** The same to somebody else's asker. */
+  /** A deferred reply that another actor created. */
   | { readonly do: 'resolve'; readonly reply: LateReply; readonly outcome: Answer }
   | { readonly do: 'watch' | 'unwatch'; readonly ref: ActorRef }
   | { readonly do: 'log'; readonly level: string; readonly text: string; readonly data: unknown }
@@ -110,7 +111,7 @@ export interface RecordedOutcome {
   readonly effects: readonly RecordedEffect[]
   readonly failure: Failure | undefined
 }
-/** What a plain actor would report of a turn: what its handler threw, or that it has no such handler. */
+/** The failure that an ordinary actor would report for a turn: a thrown error, or an unknown handler. */
 export type Failure = { readonly kind: 'fault'; readonly error: unknown } | { readonly kind: 'unknown' }
 
 interface Timer {
@@ -124,14 +125,17 @@ interface Watch {
   readonly method: string
   readonly args: readonly unknown[]
 }
-/** Plain data. */
-interface Plain {
+/**
+ * The snapshot of a recorded actor. It is stored and sent, so its names are fixed. `made`: the last id of a timer or
+ * deferred reply. `origin`: the start time.
+ */
+interface RecordedSnapshotWire {
   readonly state: unknown
   readonly timers: readonly (readonly [number, Timer])[]
   readonly watches: readonly Watch[]
   readonly made: number
   readonly origin: number
-  /** What it has said, and who follows it; nothing where nobody ever has. */
+  /** The actor's emitted events and subscribers; absent if it never had a feed. */
   readonly feed?: unknown
   /** The objects of `state` that have no prototype, if there are any. */
   readonly bare?: readonly object[]
@@ -147,18 +151,18 @@ export class RecordedActor {
   readonly #behavior: BehaviorValue
   readonly timers = new Map<number, Timer>()
   readonly watches = new Map<ActorId, Watch>()
-  /** How many timers and late replies there have been. */
+  /** The number of timers and deferred replies created so far, which is the last id. */
   made = 0
-  /** What its turns see as `ctx.key`. The host says it, as all others that run the same turns must see the same. */
+  /** The value of `ctx.key`. The host sets it, because all replicas must see the same key. */
   key: string
-  /** When it began, by the time of turns. */
+  /** The actor's start, in the time that the host gives to turns. */
   origin = 0
-  /** When its group was last recovered from one disk, by the time of turns. */
+  /** When the actor's group was last recovered from one disk, in the time that the host gives to turns. */
   recoveredAt: number | undefined = undefined
   effects: RecordedEffect[] = []
   #context!: RecordingContext
 
-  /** `self`: the ref by which others know it. */
+  /** `self`: the ref through which other actors address this one. */
   constructor(core: GroupThread, behavior: BehaviorValue, self: RoutedRef) {
     this.core = core
     this.key = self.key
@@ -167,11 +171,11 @@ export class RecordedActor {
     const { thread } = core.platform
     this.cell = new Cell(core, new Address(loaded.protocol, thread, thread, 0), 'running', undefined, undefined)
     this.cell.loaded = loaded
-    this.cell.more.as = self
-    this.cell.more.recorded = this
+    this.cell.ensureExtra().as = self
+    this.cell.ensureExtra().recorded = this
   }
 
-  /** Makes its state. Whatever that throws is the outcome. */
+  /** Creates the state and runs `started`. A thrown error becomes the outcome. */
   begin(init: unknown, at: Moment): RecordedOutcome {
     const copy = <T>(value: T): T => this.core.copyFor(value, this.cell) as T
     this.origin = at.time
@@ -186,12 +190,12 @@ export class RecordedActor {
       const { handlers } = this.#behavior
       const name = handlerIn(method)
       if (Object.hasOwn(handlers, name)) return handlers[name]!(ctx, ...(hasCaller(method) ? args.slice(1) : args))
-      const builtIn = this.core.feeds.methods.find(one => one.name === method)
+      const builtIn = this.core.feeds.methods.find(candidate => candidate.name === method)
       if (builtIn === undefined) throw this.core.failures.unknownMethod(this.cell.address, name)
       return builtIn.handler(ctx, ...args)
     })
   }
-  /** The handlers that its timers and watches call, and that its behavior lacks. */
+  /** The handlers that the actor's timers and watches call, but that its behavior lacks. */
   get missingHandlers(): string[] {
     const called = [...this.timers.values(), ...this.watches.values()].map(({ method }) => method)
     return [...new Set(called)].filter(method => !this.#hasHandler(method))
@@ -202,19 +206,19 @@ export class RecordedActor {
   isReadonly(method: string): boolean {
     return this.#behavior.options?.[handlerIn(method)]?.readonly === true
   }
-  /** When the first timer is due, by the time of turns; Infinity without any. */
+  /** When the first timer is due, in the time that the host gives to turns; Infinity if there is none. */
   get due(): number {
     let due = Infinity
     for (const timer of this.timers.values()) due = Math.min(due, timer.due)
     return due
   }
-  /** Calls for all timers that are due, each in a turn of its own. */
+  /** Fires all due timers, each in its own turn. */
   *fire(at: Moment): Iterable<RecordedOutcome> {
     const due = [...this.timers]
       .filter(([, timer]) => timer.due <= at.time)
       .sort(([a, x], [b, y]) => x.due - y.due || a - b)
     for (const [number, timer] of due) {
-      if (!this.timers.has(number)) continue // another one has cancelled it
+      if (!this.timers.has(number)) continue // an earlier timer's turn has cancelled it
       const { method, args, period } = timer
       if (period === undefined) this.timers.delete(number)
       else
@@ -222,24 +226,27 @@ export class RecordedActor {
           ...timer,
           due: timer.due + period * Math.max(1, Math.ceil((at.time - timer.due) / period)),
         })
-      yield this.call({ ...at, seed: at.seed + number, method, args: this.#own(args), asked: false })
+      yield this.call({ ...at, seed: at.seed + number, method, args: this.#copyArgs(args), asked: false })
     }
   }
-  /** One that it watches has ended; nothing where it watches it no more. */
+  /** Runs the turn for the end of a watched actor. Returns undefined if that actor is no longer watched. */
   ended(id: ActorId, how: unknown, at: Moment): RecordedOutcome | undefined {
     const watch = this.watches.get(id)
     if (watch === undefined) return undefined
     this.watches.delete(id)
-    return this.call({ ...at, method: watch.method, args: [...this.#own(watch.args), how], asked: false })
+    return this.call({ ...at, method: watch.method, args: [...this.#copyArgs(watch.args), how], asked: false })
   }
 
-  /** All that it is; valid until its next turn. */
-  snapshot(): Plain {
+  /**
+   * Returns the whole actor as plain data. The result shares objects with the state, so it is valid until the next
+   * turn.
+   */
+  snapshot(): RecordedSnapshotWire {
     const plain = this.#plain()
     const bare = bareObjectsIn(plain.state)
     return bare.length === 0 ? plain : { ...plain, bare }
   }
-  #plain(): Plain {
+  #plain(): RecordedSnapshotWire {
     const { state } = this.cell
     const plain = this.#behavior.snapshot === undefined ? state : this.#behavior.snapshot(state)
     const { timers, watches, made, origin, recoveredAt } = this
@@ -258,10 +265,10 @@ export class RecordedActor {
     return this.#behavior.version
   }
   /**
-   * Takes over what a snapshot has become in other hands: its own copy. `version`: of the behavior that made the
-   * snapshot. Throws if that is newer than this one, and what `restore` or `upgrade` throws.
+   * Restores the actor from a snapshot, which it takes ownership of. `version`: the behavior version that made the
+   * snapshot. Throws if that is newer than the current one, or if the `restore` or `upgrade` hook throws.
    */
-  restore({ state, timers, watches, made, origin, feed, bare = [], recoveredAt }: Plain, version = this.version): void {
+  restore({ state, timers, watches, made, origin, feed, bare = [], recoveredAt }: RecordedSnapshotWire, version = this.version): void {
     for (const object of bare) Object.setPrototypeOf(object, null)
     this.cell.state = this.#stateFrom(state, version)
     this.timers.clear()
@@ -306,7 +313,7 @@ export class RecordedActor {
     const hash = hasher.hash([state, timers, watches, count, events.slice(-HASHED_EVENTS)])
     return { hash, size: hasher.size }
   }
-  /** Whether `upgrade` from that version would leave the present state as it is. Throws what the hooks throw. */
+  /** True if `upgrade` from that version would leave the current state unchanged. Throws what the hooks throw. */
   survivesUpgrade(from: number): boolean {
     const { state } = this.#plain()
     const upgraded = this.#stateFrom(this.core.copyFor(state, this.cell), from)
@@ -327,7 +334,7 @@ export class RecordedActor {
       let value = run(this.#context)
       if (value instanceof Settled) value = value.value
       if (typeof (value as PromiseLike<unknown> | undefined)?.then === 'function') {
-        Promise.resolve(value).catch(() => {}) // nobody waits for it
+        Promise.resolve(value).catch(() => {}) // avoid an unhandled rejection
         throw this.refused(`${method} returned a promise`, 'its handlers must be synchronous')
       }
       hasReturned = true
@@ -338,15 +345,15 @@ export class RecordedActor {
     } catch (error) {
       answer = { error: this.#failure(error, method) }
       if (error instanceof UnknownMethod && !this.#hasHandler(method)) failure = { kind: 'unknown' }
-      // a reply that cannot travel is the asker's error, and nothing at all for a tell
+      // A reply that cannot be serialized is not a fault: an ask gets the error, and a tell ignores it.
       else if (!hasReturned && !(error instanceof Refusal))
         failure = { kind: 'fault', error: this.core.failures.portable(error) }
     }
-    this.#tellFollowers(answer, this.isReadonly(method))
+    this.#notifySubscribers(answer, this.isReadonly(method))
     this.#context.end()
     return { handler: method, answer, effects: this.effects, failure }
   }
-  #tellFollowers(answer: RecordedOutcome['answer'], isReadonly: boolean): void {
+  #notifySubscribers(answer: RecordedOutcome['answer'], isReadonly: boolean): void {
     const { feed } = this.cell.extra!
     if (feed === undefined) return
     if ('error' in answer && !(answer.error instanceof Refusal)) return feed.forget()
@@ -362,29 +369,29 @@ export class RecordedActor {
       ? error
       : failures.fault(error, address, method)
   }
-  #own(args: readonly unknown[]): readonly unknown[] {
+  #copyArgs(args: readonly unknown[]): readonly unknown[] {
     return this.core.copyFor(args, this.cell) as unknown[]
   }
 
-  /** By a ref that it holds. */
+  /** Records a tell that the turn sends through a ref. */
   tell(to: ActorRef, method: string, args: readonly unknown[]): void {
-    const own = this.core.copyFor(args, undefined, `${to.id}.${method}: arguments`) as unknown[]
-    this.effects.push({ do: 'tell', to: to.bound(undefined, undefined), method, args: own })
+    const copiedArgs = this.core.copyFor(args, undefined, `${to.id}.${method}: arguments`) as unknown[]
+    this.effects.push({ do: 'tell', to: to.bound(undefined, undefined), method, args: copiedArgs })
   }
-  /** By a late reply that it holds: one of its own has no thread. */
+  /** Records the resolution of a deferred reply. `thread` is negative if this actor created the reply itself. */
   reply(thread: number, number: number, answer: Answer): void {
     const outcome = 'value' in answer ? { value: this.core.copyFor(answer.value, undefined, 'the late reply') } : answer
     if (thread < 0) this.effects.push({ do: 'reply', late: number, outcome })
     else this.effects.push({ do: 'resolve', reply: new LateReply(this.core, thread, number, undefined), outcome })
   }
   refused(what: string, why: string): NotDeterministic {
-    const { id } = this.cell.more.as!
+    const { id } = this.cell.ensureExtra().as!
     return new NotDeterministic(`${id}: ${what}: a replicated behavior runs on each replica, so ${why}`, { actor: id })
   }
-  /** A timer or watch calls one of these. */
+  /** Throws InvalidCall unless the behavior has the handler that a timer or watch is to call. */
   checkHandler(name: string): void {
     if (this.#hasHandler(name)) return
-    const { id } = this.cell.more.as!
+    const { id } = this.cell.ensureExtra().as!
     throw new InvalidCall(`${id} has no handler '${name}'`, { actor: id })
   }
 }

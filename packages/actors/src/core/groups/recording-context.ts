@@ -1,4 +1,4 @@
-// `ctx` in a turn that a host runs by itself (recorded-actor.ts): time and chance are given, and what is done is noted.
+// The `ctx` of a recorded actor (recorded-actor.ts). The host supplies time and randomness, and effects are recorded.
 //
 // Invariant: nothing here touches this thread's clock, randomness, actors or channels.
 import { ActorRef } from '../actors/ref.ts'
@@ -14,19 +14,19 @@ import type { Task } from '../context/task.ts'
 export class RecordingContext extends Context {
   readonly #recorded: RecordedActor
   readonly #call: RecordedCall
-  /** A wrapper's, or what is in it: its part of the state. */
+  /** In a wrapped behavior: the outer context, and the key of this layer's part of its state. */
   readonly #part: { readonly of: Context; readonly key: string } | undefined
-  #chance: number
+  #randomState: number
 
   constructor(recorded: RecordedActor, call: RecordedCall, part?: { readonly of: Context; readonly key: string }) {
     super(recorded.cell, undefined)
     this.#recorded = recorded
     this.#call = call
     this.#part = part
-    this.#chance = call.seed
+    this.#randomState = call.seed
   }
 
-  /** Turns end at once here: see Settled. */
+  /** Turns of a recorded actor are synchronous; see `Settled`. */
   override get synchronous(): boolean {
     return true
   }
@@ -59,13 +59,13 @@ export class RecordingContext extends Context {
   override now(): number {
     return this.#call.time
   }
-  /** Since its start: when it is first asked may not be the same on all. */
+  /** Counts from the actor's start, because the time of the first call may differ between replicas. */
   override elapsed(): number {
     return this.now() - this.#recorded.origin
   }
-  /** Mulberry32, by Tommy Ettinger; each layer begins anew. */
+  /** Mulberry32, by Tommy Ettinger. Each wrapper layer starts again from the turn's seed. */
   override random(): number {
-    let t = (this.#chance = (this.#chance + 0x6d2b79f5) | 0)
+    let t = (this.#randomState = (this.#randomState + 0x6d2b79f5) | 0)
     t = Math.imul(t ^ (t >>> 15), t | 1)
     t ^= t + Math.imul(t ^ (t >>> 7), t | 61)
     return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32
@@ -88,8 +88,8 @@ export class RecordingContext extends Context {
       throw new InvalidCall(`a timer cannot be set to ${inWords(ms)}; pass a number of ms, for every() above 0`)
     recorded.checkHandler(then)
     const timer = ++recorded.made
-    const own = recorded.core.copyFor(args, recorded.cell) as unknown[]
-    recorded.timers.set(timer, { method: then, args: own, due: this.now() + ms, period })
+    const copiedArgs = recorded.core.copyFor(args, recorded.cell) as unknown[]
+    recorded.timers.set(timer, { method: then, args: copiedArgs, due: this.now() + ms, period })
     return { timer }
   }
   override cancel(timer: { timer: number } | null | undefined): void {
@@ -99,10 +99,10 @@ export class RecordingContext extends Context {
     const recorded = this.#recorded
     if (!(ref instanceof ActorRef)) throw new InvalidCall('watch: the first argument must be a ref')
     recorded.checkHandler(then)
-    const own = recorded.core.copyFor(args, recorded.cell) as unknown[]
-    const { id } = ref.actor // throws for one that nobody can watch
+    const copiedArgs = recorded.core.copyFor(args, recorded.cell) as unknown[]
+    const { id } = ref.actor // throws for a ref that cannot be watched
     if (!recorded.watches.has(id)) recorded.effects.push({ do: 'watch', ref: ref.bound(undefined) })
-    recorded.watches.set(id, { ref, method: then, args: own })
+    recorded.watches.set(id, { ref, method: then, args: copiedArgs })
   }
   override unwatch(ref: ActorRef): void {
     if (this.#recorded.watches.delete(ref.id)) this.#recorded.effects.push({ do: 'unwatch', ref: ref.bound(undefined) })

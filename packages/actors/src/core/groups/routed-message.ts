@@ -1,14 +1,14 @@
-// What a message that a router or gateway could not take was meant for: a call of `route` says nothing to users.
+// Recovers the user's method and key from a message that a router or proxy could not accept, for error reports.
 //
-// Invariant: reading it never throws, whatever the arguments are.
+// Invariant: this never throws, whatever the arguments are.
 import type { Address } from '../actors/address.ts'
 import { ROUTE, ROUTE_ONCE, routedTo, STOP_KEY } from '../actors/keyed-ref.ts'
 import { keyOf } from '../actors/keys.ts'
 import { Parcel } from '../frames/frame.ts'
 import type { GroupThread } from './thread.ts'
 
-/** The method and key that users know a message by. `argument`: as a mailbox or a frame has it. */
-export function meantBy(
+/** Returns the method and key that the user sent a message to. `argument`: as a mailbox or a frame holds it. */
+export function userTargetOf(
   core: GroupThread,
   to: Address,
   method: string,

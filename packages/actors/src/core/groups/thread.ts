@@ -1,4 +1,4 @@
-// What groups of actors need of their thread.
+// The part of a thread's core that actor groups depend on.
 import type { Groups } from './groups.ts'
 import type { LeaseGate } from './lease-gate.ts'
 import type { FeedThread } from '../feeds/thread.ts'

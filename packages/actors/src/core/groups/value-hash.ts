@@ -13,7 +13,7 @@ import { kindOf } from '../values/sendable.ts'
 const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJECT, CYCLE, OPAQUE] = [
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12,
 ]
-/** So many characters or bytes take about as long to hash as one value. */
+/** Hashing this many characters or bytes takes about as long as hashing one value. */
 const UNITS_PER_VALUE = 16
 
 /** An object with fewer values is hashed again when it is shared: that costs less than remembering each one. */
@@ -28,11 +28,11 @@ export function mix(hash: number, word: number): number {
 }
 
 export class ValueHasher {
-  /** How many values it has visited: a measure of the work that does not depend on a clock. */
+  /** The number of values visited so far: a measure of work that does not depend on a clock. */
   size = 0
   /** The hashes of large objects, so that a shared one is hashed once. */
   #remembered: Map<object, number> | undefined = undefined
-  /** The objects around the one in hand, so that cycles end. */
+  /** The ancestors of the object being hashed, to detect cycles. */
   readonly #path: object[] = []
   readonly #core: unknown
 
@@ -89,7 +89,7 @@ export class ValueHasher {
     if (value instanceof Error) return OPAQUE
     const kind = kindOf(value)
     if (kind !== undefined) {
-      // Troupe's own kinds pack numbers that hold within one process only
+      // Troupe's own kinds pack numbers that are valid only within one process, so only their tag is hashed.
       const packed = kind.wire === undefined ? kind.pack(value, this.#core) : undefined
       return this.#items(OPAQUE, [kind.tag, packed])
     }

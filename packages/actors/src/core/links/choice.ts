@@ -1,29 +1,29 @@
-// Which of several connections between the same two nodes is used: when both dial at once, or one of them has noticed
-// the end of a connection first. The node with the lower id decides; the other follows its last GO.
+// Chooses one of several connections between two nodes, when both dial at once or one notices a disconnect first. The
+// node with the lower id decides; the other follows its latest GO message.
 //
 // Invariants:
-// - The decider has at most one current connection. It says GO on the next only when the one before is destroyed, and
-//   each GO has a higher generation: so the two never write to two connections at once.
-// - A node numbers what it says of its connections. So the decider can tell whether the peer began a connection before
-//   it had adopted the current one (a duplicate) or after (it has lost that one, and this takes its place).
-// - While a GO is not confirmed a further connection waits, as it may be either.
-import type { Standing } from './handshake-messages.ts'
+// - The decider has at most one current connection. It sends GO on the next only after destroying the previous one, and
+//   each GO has a higher generation. So the nodes never write to two connections at once.
+// - A node stamps its handshake messages with a counter. So the decider can tell whether the peer opened a connection
+//   before it adopted the current one (a duplicate) or after (a reconnect).
+// - While a GO is unconfirmed, a further connection waits, since it may be either.
+import type { LinkState } from './handshake-messages.ts'
 
 interface Candidate<C> {
   readonly connection: C
-  readonly standing: Standing
+  readonly standing: LinkState
 }
 
 export interface Verdicts<C> {
-  /** The one that was current is over: destroy it first, then say GO with this generation. */
-  go(connection: C, generation: number, before: C | undefined): void
+  /** Switches to `connection`. The callee must first destroy the previous one, then send GO with this generation. */
+  go(connection: C, generation: number, previous: C | undefined): void
   duplicate(connection: C): void
 }
 
 export class LinkChoice<C> {
   readonly #verdicts: Verdicts<C>
   #current: C | undefined
-  /** The peer's stamp when it confirmed; undefined: it has not. */
+  /** The peer's stamp when it confirmed the current connection; undefined until then. */
   #confirmed: number | undefined
   #waiting: Candidate<C> | undefined
   #generation = 0
@@ -32,8 +32,8 @@ export class LinkChoice<C> {
     this.#verdicts = verdicts
   }
 
-  /** A connection whose peer is known; `standing` is what that has said. */
-  offer(connection: C, standing: Standing): void {
+  /** Offers a connection whose peer is authenticated. `standing`: the link state that the peer reported on it. */
+  offer(connection: C, standing: LinkState): void {
     if (this.#current === undefined) return this.#go(connection)
     if (this.#confirmed === undefined) {
       const older = this.#waiting
@@ -65,9 +65,9 @@ export class LinkChoice<C> {
   }
 
   #go(connection: C): void {
-    const before = this.#current
+    const previous = this.#current
     this.#current = connection
     this.#confirmed = undefined
-    this.#verdicts.go(connection, ++this.#generation, before)
+    this.#verdicts.go(connection, ++this.#generation, previous)
   }
 }

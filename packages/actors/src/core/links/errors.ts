@@ -1,15 +1,15 @@
-// What can go wrong between two processes, in words: why a link's connection was ended, and why a handshake was
-// refused.
+// Node identities, and the reasons why a link's connection is closed or a handshake is refused.
 //
-// A refusal is told to both sides, so its reason has a number on the wire: the position in REFUSALS, which only grows.
-// A peer's mistake is always one of these and ends its connection; it is never an exception that reaches the process.
+// A refusal is sent to the peer as its index in REFUSALS, so that list is append-only. A peer's mistake always becomes
+// one of these errors and closes its connection. It never reaches the process as an exception.
 import { TroupeError } from '../errors.ts'
 
-/** `name~incarnation`, the incarnation in base 36: one life of one node. */
+/** Identifies one incarnation of a node: `name~incarnation`, with the incarnation in base 36. */
 export type NodeId = string & { readonly '~node': true }
 
 /**
- * Who a node says it is. `incarnation`: ms since 1970 when its system was made, so that a later life has a higher one.
+ * The identity that a node presents. `incarnation`: when its system was created, in ms since 1970, so a restart raises
+ * it.
  */
 export interface NodeIdentity {
   readonly cluster: string
@@ -25,20 +25,20 @@ export const REFUSALS = [
   'version', // another version of the protocol, or of the machine's byte order
   'cluster', // another cluster's name
   'secret', // no secret, where there should be one, or a wrong one
-  'other-node', // the dialer asked for somebody else
-  'self', // a node that has called itself
+  'other-node', // the dialer expected another node
+  'self', // a node has dialed itself
   'name-taken', // another living node has that name
   'declared-down', // that incarnation was declared down: it must come back as a new one
   'duplicate', // the two are connected already
-  'busy', // too many who have not said yet who they are
+  'busy', // too many unauthenticated connections
   'late', // the handshake took too long
-  'malformed', // not what the handshake has here
-  'not-admitted', // for another reason, that the message says
-  'found-down', // `declared-down`, said by the dialer; an earlier release takes it for malformed
+  'malformed', // an unexpected or invalid handshake message
+  'not-admitted', // another reason, given in the message
+  'found-down', // `declared-down`, sent by the dialer
 ] as const
 export type RefusalReason = (typeof REFUSALS)[number]
 
-/** Why a peer is not taken; `message` is for people, and goes to the other side too (192 bytes of it). */
+/** Why a peer is refused. `message` is for people; its first 192 bytes are sent to the peer. */
 export interface LinkRefusal {
   readonly reason: RefusalReason
   readonly message: string

@@ -1,45 +1,48 @@
-// The messages of a handshake: 256 bytes each, fields at fixed places, nothing of variable length, no msgpack.
-//     0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
-//     HELLO     16 incarnation (8) | 24 that of who is asked for (8) | 32 nonce (32) | 64 cluster (64) | 128 name (64) | 192 name asked for (64)
-//     PROOF     16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 release (8), of a dialer whose acceptor has said its own | 72 lineage (8), from release 9 on
-//     GO        16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
-//     REFUSE    16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
-// Words are in the machine's byte order: a peer of the other one reads another version. What is left is zero, and checked.
-// The first release says 0 for its release, ignores one in a HELLO, and refuses one in a PROOF. An acceptor asks for
-// nobody: at 24 its HELLO has its release.
+// Encodes the handshake messages: 256 bytes each, with fields at fixed offsets. Sizes are in parentheses.
+//     all      0 magic (8) | 8 version (4) | 12 type (1), flags (1), 0 (2)
+//     HELLO    16 incarnation (8) | 24 expected incarnation, or the acceptor's release (8) | 32 nonce (32)
+//              | 64 cluster (64) | 128 name (64) | 192 expected name (64)
+//     PROOF    16 stamp (8) | 24 generation (8) | 32 mac (32) | 64 dialer's release (8) | 72 lineage (8), from release 9
+//     GO       16 generation (8) | 24 received (8)            CONFIRM  16 stamp (8) | 24 received (8)
+//     REFUSE   16 reason (4) | 20 length of the text (4) | 32 mac (32) | 64 text (192)
+// Words are in the machine's byte order, so a peer with the other order reads another version. Unused bytes must be zero.
+// Release 1 sends 0 as its release and refuses one in a PROOF, so a dialer sends its own only if the acceptor has.
 import { LinkFailed, REFUSALS, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
 
-export const MESSAGE = 256
+export const MESSAGE_BYTES = 256
 const PROTOCOL_VERSION = 1
-export const NONCE = 32
+export const NONCE_BYTES = 32
 const MAGIC = [0x9e, 0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0x0a] // · t r o u p e ⏎
 const TYPES = ['hello', 'proof', 'go', 'confirm', 'refuse'] as const
-const SECRET = 1
-const TEXT = 192
-/** Where the proof stands, and its length: what it is taken over is all the rest. */
+const HAS_SECRET_FLAG = 1
+const MAX_TEXT_BYTES = 192
+/** The offset and length of the MAC in a message. The MAC covers all other bytes. */
 export const MAC = { at: 32, length: 32 } as const
 
 export interface Hello {
   readonly type: 'hello'
   readonly from: NodeIdentity
-  /** Who is asked for; an empty name: whoever is there; incarnation 0: whichever. */
+  /** The node that the dialer expects. An empty name accepts any node, and incarnation 0 any incarnation. */
   readonly expects: { readonly name: string; readonly incarnation: number }
   readonly nonce: Uint8Array
-  /** Whether a shared secret is to be proved. */
+  /** True if the sender has a shared secret, which both sides must then prove. */
   readonly secret: boolean
-  /** 0: it does not say. */
+  /** The sender's protocol release; 0 if the message does not state it. */
   readonly release: number
 }
-/** `stamp` counts what a node says about its connections; `generation`: of the one that it has to this peer, or 0. */
-export interface Standing {
+/**
+ * A node's link state. `stamp`: a counter of its handshake messages. `generation`: that of its connection to this peer,
+ * or 0.
+ */
+export interface LinkState {
   readonly stamp: number
   readonly generation: number
 }
-export interface Proof extends Standing {
+export interface Proof extends LinkState {
   readonly type: 'proof'
-  /** Left out where it is 0 (lineage.ts). */
+  /** The sender's lineage (lineage.ts). Omitted if it is 0. */
   readonly lineage?: number
-  /** 0: it does not say. */
+  /** The sender's protocol release; 0 if the message does not state it. */
   readonly release: number
 }
 export interface Go {
@@ -55,10 +58,10 @@ export interface Confirm {
 export interface Refuse extends LinkRefusal {
   readonly type: 'refuse'
 }
-export type Message = Hello | Proof | Go | Confirm | Refuse
+export type HandshakeMessage = Hello | Proof | Go | Confirm | Refuse
 
 const NAME = /^[A-Za-z0-9_.-]{1,64}$/
-/** What a node or a cluster can be called. */
+/** True if `name` is a valid name for a node or a cluster. */
 export function isNodeName(name: string): boolean {
   return NAME.test(name)
 }
@@ -66,18 +69,18 @@ export function isNodeName(name: string): boolean {
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-export function encodeMessage(message: Message): Uint8Array {
-  const bytes = new Uint8Array(MESSAGE)
+export function encodeMessage(message: HandshakeMessage): Uint8Array {
+  const bytes = new Uint8Array(MESSAGE_BYTES)
   const words = new Uint32Array(bytes.buffer)
   bytes.set(MAGIC)
   words[2] = PROTOCOL_VERSION
   bytes[12] = TYPES.indexOf(message.type) + 1
   switch (message.type) {
     case 'hello':
-      bytes[13] = message.secret ? SECRET : 0
+      bytes[13] = message.secret ? HAS_SECRET_FLAG : 0
       putNumber(words, 16, message.from.incarnation)
       putNumber(words, 24, message.expects.name === '' ? message.release : message.expects.incarnation)
-      bytes.set(message.nonce.subarray(0, NONCE), 32)
+      bytes.set(message.nonce.subarray(0, NONCE_BYTES), 32)
       encoder.encodeInto(message.from.cluster, bytes.subarray(64, 128))
       encoder.encodeInto(message.from.name, bytes.subarray(128, 192))
       encoder.encodeInto(message.expects.name, bytes.subarray(192, 256))
@@ -98,18 +101,19 @@ export function encodeMessage(message: Message): Uint8Array {
       return bytes
     case 'refuse':
       words[4] = REFUSALS.indexOf(message.reason)
-      words[5] = encoder.encodeInto(message.message, bytes.subarray(64, 64 + TEXT)).written
+      words[5] = encoder.encodeInto(message.message, bytes.subarray(64, 64 + MAX_TEXT_BYTES)).written
       return bytes
   }
 }
 
 /**
- * Reads a message, checked; `bytes` has 256. Throws a LinkFailed, or gives the refusal that another version calls for.
+ * Decodes and validates a 256-byte message. Throws LinkFailed if it is malformed; another protocol version yields a
+ * refusal.
  */
-export function decodeMessage(bytes: Uint8Array): Message {
-  const copy = bytes.slice(0, MESSAGE)
+export function decodeMessage(bytes: Uint8Array): HandshakeMessage {
+  const copy = bytes.slice(0, MESSAGE_BYTES)
   const words = new Uint32Array(copy.buffer)
-  if (copy.length !== MESSAGE || MAGIC.some((byte, i) => copy[i] !== byte)) {
+  if (copy.length !== MESSAGE_BYTES || MAGIC.some((byte, i) => copy[i] !== byte)) {
     throw malformed('it does not begin as the protocol of Troupe does: something else speaks there')
   }
   if (words[2] !== PROTOCOL_VERSION) {
@@ -117,13 +121,13 @@ export function decodeMessage(bytes: Uint8Array): Message {
     return { type: 'refuse', reason: 'version', message: `${message}: run nodes of one release` }
   }
   const type = TYPES[copy[12]! - 1]
-  if (type === undefined || copy[13]! > (type === 'hello' ? SECRET : 0) || copy[14] !== 0 || copy[15] !== 0) {
+  if (type === undefined || copy[13]! > (type === 'hello' ? HAS_SECRET_FLAG : 0) || copy[14] !== 0 || copy[15] !== 0) {
     throw malformed('it is a message of no known type')
   }
   const [first, second] = type === 'refuse' ? [0, 0] : [number(words, 16), number(words, 24)]
   switch (type) {
     case 'hello':
-      return hello(copy, first, second)
+      return decodeHello(copy, first, second)
     case 'proof': {
       assertZero(copy, 80)
       const lineage = number(words, 72)
@@ -140,14 +144,14 @@ export function decodeMessage(bytes: Uint8Array): Message {
   }
 }
 
-function hello(bytes: Uint8Array, incarnation: number, expected: number): Hello {
+function decodeHello(bytes: Uint8Array, incarnation: number, expected: number): Hello {
   const from = { cluster: name(bytes, 64), name: name(bytes, 128), incarnation }
   const asked = bytes[192] === 0 ? '' : name(bytes, 192)
   if (asked === '') assertZero(bytes, 192)
   if (incarnation === 0) throw malformed('a node without an incarnation')
   const [incarnationAsked, release] = asked === '' ? [0, expected] : [expected, 0]
   const expects = { name: asked, incarnation: incarnationAsked }
-  return { type: 'hello', from, expects, nonce: bytes.slice(32, 64), secret: bytes[13] === SECRET, release }
+  return { type: 'hello', from, expects, nonce: bytes.slice(32, 64), secret: bytes[13] === HAS_SECRET_FLAG, release }
 }
 
 function name(bytes: Uint8Array, at: number): string {
@@ -165,9 +169,9 @@ function reason(index: number): RefusalReason {
   return found
 }
 
-/** A peer's text, for people: it cannot write what a terminal would take for commands. */
+/** Decodes a peer's text for display. Control characters are replaced, so that a peer cannot send terminal commands. */
 function text(bytes: Uint8Array, length: number): string {
-  if (length > TEXT) throw malformed('its text is longer than the message')
+  if (length > MAX_TEXT_BYTES) throw malformed('its text is longer than the message')
   return decoder.decode(bytes.subarray(64, 64 + length)).replaceAll(/\p{C}/gu, '?')
 }
 

@@ -4,12 +4,12 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../testing/simulation/random.ts'
 import { REFUSALS } from './errors.ts'
-import { Handshake, type HandshakeParts, type HandshakeStep, type Seal } from './handshake.ts'
-import { decodeMessage, encodeMessage, isNodeName, MESSAGE, NONCE, type Message } from './handshake-messages.ts'
+import { Handshake, type HandshakeDeps, type HandshakeStep, type HandshakeCrypto } from './handshake.ts'
+import { decodeMessage, encodeMessage, isNodeName, MESSAGE_BYTES, NONCE_BYTES, type HandshakeMessage } from './handshake-messages.ts'
 
 const random = new Random(5)
-function seal(secret?: string): Seal {
-  const nonce = () => Uint8Array.from({ length: NONCE }, () => random.below(256))
+function seal(secret?: string): HandshakeCrypto {
+  const nonce = () => Uint8Array.from({ length: NONCE_BYTES }, () => random.below(256))
   const mac = (parts: readonly Uint8Array[]) => {
     const hash = createHmac('sha256', secret!)
     parts.forEach(part => hash.update(part))
@@ -23,7 +23,7 @@ class Side {
   readonly said: Uint8Array[] = []
   readonly handshake: Handshake
   step: HandshakeStep = { kind: 'waits' }
-  constructor(role: HandshakeParts['role'], name: string, parts: Partial<HandshakeParts> = {}) {
+  constructor(role: HandshakeDeps['role'], name: string, parts: Partial<HandshakeDeps> = {}) {
     this.handshake = new Handshake({
       role,
       self: { cluster: 'fleet', name, incarnation: name.charCodeAt(0) },
@@ -64,7 +64,7 @@ function talk(
     }
   }
 }
-function both(partsA: Partial<HandshakeParts> = {}, partsB: Partial<HandshakeParts> = {}): [Side, Side] {
+function both(partsA: Partial<HandshakeDeps> = {}, partsB: Partial<HandshakeDeps> = {}): [Side, Side] {
   const sides: [Side, Side] = [new Side('dialer', 'a', partsA), new Side('acceptor', 'b', partsB)]
   talk(...sides)
   return sides
@@ -177,7 +177,7 @@ describe('somebody who does not know the secret', () => {
   test('cannot change a bit of anything that is said', () => {
     for (let round = 0; round < 2000; round++) {
       const [a, b] = [new Side('dialer', 'a'), new Side('acceptor', 'b')]
-      const [at, bit, which] = [random.below(MESSAGE), 1 << random.below(8), random.below(4)]
+      const [at, bit, which] = [random.below(MESSAGE_BYTES), 1 << random.below(8), random.below(4)]
       talk(a, b, (bytes, _, count) => {
         if (count === which) bytes[at]! ^= bit
         return bytes
@@ -201,7 +201,7 @@ describe('somebody who does not know the secret', () => {
 })
 
 describe('messages', () => {
-  const samples: Message[] = [
+  const samples: HandshakeMessage[] = [
     {
       type: 'hello',
       from: { cluster: 'c'.repeat(64), name: 'N_.-9', incarnation: 2 ** 53 - 1 },
@@ -221,7 +221,7 @@ describe('messages', () => {
     { type: 'proof', stamp: 2 ** 40 + 1, generation: 5, release: 2 },
     { type: 'go', generation: 1, received: 2 ** 45 },
     { type: 'confirm', stamp: 3, received: 0 },
-    ...REFUSALS.map((reason): Message => ({ type: 'refuse', reason, message: `because of ${reason} – so` })),
+    ...REFUSALS.map((reason): HandshakeMessage => ({ type: 'refuse', reason, message: `because of ${reason} – so` })),
   ]
   test('come out as they went in', () => {
     for (const message of samples) expect(decodeMessage(encodeMessage(message))).toEqual(message)

@@ -1,82 +1,81 @@
-// Who is there, at the beginning of a connection: HELLO each way, then each proves that it knows the secret.
+// Authenticates both ends of a new connection: each side sends HELLO, then proves that it knows the secret.
 //     dialer    HELLO →            PROOF →
 //     acceptor         ← HELLO            ← PROOF
 // Invariants:
-// - A proof covers the role of who gives it and all that both have said so far, with a fresh nonce of each: it cannot be
-//   used in another connection, or sent back. Nobody proves anything to a node that says to be itself.
-// - Only messages of fixed size are read before the peer is known; each is expected, or the connection ends.
-// - Each hears the other's release: the acceptor's in its HELLO; the dialer's in its PROOF, if the acceptor reads it there.
-// - A refusal is told to the other side, proved over the two HELLOs. `trusted` says whether it is certain who refused:
-//   only then may it be acted upon.
+// - A proof covers its sender's role and the whole transcript, with a fresh nonce from each side, so it cannot be
+//   replayed or reflected. A node sends no proof to a peer that claims the node's own identity.
+// - Only fixed-size messages are read before the peer is authenticated. An unexpected message ends the connection.
+// - The acceptor states its release in its HELLO, and the dialer in its PROOF, if the acceptor can read it there.
+// - A refusal carries a MAC over both HELLOs. It may be acted upon only if it is `trusted`, that is, authenticated.
 import { LinkFailed, nodeId, type LinkRefusal, type NodeIdentity, type RefusalReason } from './errors.ts'
-import { decodeMessage, encodeMessage, MAC, MESSAGE } from './handshake-messages.ts'
-import type { Hello, Message, Proof, Standing } from './handshake-messages.ts'
+import { decodeMessage, encodeMessage, MAC, MESSAGE_BYTES } from './handshake-messages.ts'
+import type { Hello, HandshakeMessage, Proof, LinkState } from './handshake-messages.ts'
 import { FIRST_RELEASE, RELEASE, RELEASE_9, type Release } from '../peers/release.ts'
 
-/** The secret's cryptography, and chance. */
-export interface Seal {
+/** The cryptography that a handshake needs: nonces, the MAC and a safe comparison. */
+export interface HandshakeCrypto {
   nonce(): Uint8Array
-  /** A keyed hash of 32 bytes. Without a secret: undefined. */
+  /** Computes a 32-byte MAC with the shared secret. Undefined if there is no secret. */
   readonly mac: ((parts: readonly Uint8Array[]) => Uint8Array) | undefined
-  /** Compares in a time that does not tell where the two differ. */
+  /** Compares two MACs in constant time. */
   same(a: Uint8Array, b: Uint8Array): boolean
 }
 
-/** Who is at the other end, and how that is known. */
-export interface Peer extends NodeIdentity {
+/** The node at the other end of a link, and how it was authenticated. */
+export interface LinkPeer extends NodeIdentity {
   /**
-   * `user`: the operating system, or the server between the two, lets nobody else connect. `nobody`: only its own word
-   * (an insecure address, no secret).
+   * How the peer was authenticated. `user`: the operating system or the message server restricts who can connect.
+   * `nobody`: not at all (an insecure address, and no secret).
    */
   readonly by: 'secret' | 'certificate' | 'user' | 'nobody'
-  /** The names in its certificate; empty without one. */
+  /** The names in the peer's certificate; empty without a certificate. */
   readonly names: readonly string[]
-  /** The number of its release: what it can do. */
+  /** The peer's protocol release. */
   readonly release: number
-  /** The recovery that its data descends from (lineage.ts). Left out where there is none. */
+  /** The recovery that the peer's data descends from (lineage.ts). Omitted if there was none. */
   readonly lineage?: number
 }
-/** What a connection tells of the other end by itself. */
-export type Credentials = Pick<Peer, 'names'> & { readonly by: 'certificate' | 'user' | 'nobody' }
+/** What the transport itself proves about the other end. */
+export type Credentials = Pick<LinkPeer, 'names'> & { readonly by: 'certificate' | 'user' | 'nobody' }
 
-export interface HandshakeParts {
+export interface HandshakeDeps {
   readonly role: 'dialer' | 'acceptor'
   readonly self: NodeIdentity
-  /** What this node can do; by default what this release can. */
+  /** The protocol release to speak; by default the current one. */
   readonly release?: Release | undefined
-  /** This node's lineage at the moment. */
+  /** Returns this node's current lineage. */
   readonly lineage?: (() => number) | undefined
-  /** Whom a dialer asks for; by default whoever is there. */
+  /** The node that a dialer expects; by default any node. */
   readonly expects?: { readonly name: string; readonly incarnation?: number } | undefined
-  readonly seal: Seal
+  readonly seal: HandshakeCrypto
   readonly credentials: Credentials
-  /** Decides about a peer that has proved who it is. */
-  admit(peer: Peer): LinkRefusal | undefined
-  /** What this node says about its connections to a peer. */
-  standing(peer: NodeIdentity): Standing
+  /** Decides whether to accept an authenticated peer. Returns a refusal if not. */
+  admit(peer: LinkPeer): LinkRefusal | undefined
+  /** Returns the link state that this node reports to a peer. */
+  standing(peer: NodeIdentity): LinkState
   send(message: Uint8Array): void
 }
 
 export type HandshakeStep =
   | { readonly kind: 'waits' }
-  | { readonly kind: 'known'; readonly peer: Peer; readonly standing: Standing }
+  | { readonly kind: 'known'; readonly peer: LinkPeer; readonly standing: LinkState }
   | { readonly kind: 'refused'; readonly refusal: LinkRefusal; readonly trusted: boolean; readonly peer?: NodeIdentity }
 
 const WAITS: HandshakeStep = { kind: 'waits' }
 const label = (role: string) => Uint8Array.from(`troupe link ${role}:`, letter => letter.charCodeAt(0))
 
 export class Handshake {
-  readonly #parts: HandshakeParts
+  readonly #deps: HandshakeDeps
   readonly #release: Release
   readonly #hello: Hello
-  /** What was said, in order: the dialer's HELLO, the acceptor's, the dialer's PROOF. */
-  readonly #said: Uint8Array[] = []
+  /** The messages so far, in order: the dialer's HELLO, the acceptor's HELLO, the dialer's PROOF. */
+  readonly #transcript: Uint8Array[] = []
   #peer: Hello | undefined
-  #over = false
+  #isDone = false
 
-  constructor(parts: HandshakeParts) {
-    this.#parts = parts
-    const { role, self, seal, expects, release = RELEASE } = parts
+  constructor(deps: HandshakeDeps) {
+    this.#deps = deps
+    const { role, self, seal, expects, release = RELEASE } = deps
     this.#release = release
     const asked = role === 'dialer' ? expects : undefined
     this.#hello = {
@@ -87,17 +86,17 @@ export class Handshake {
       secret: seal.mac !== undefined,
       release: role === 'acceptor' ? release.number : 0,
     }
-    if (role === 'dialer') this.#say(encodeMessage(this.#hello))
+    if (role === 'dialer') this.#send(encodeMessage(this.#hello))
   }
 
-  /** Who the peer says it is, if it has. */
+  /** The identity that the peer claims, once its HELLO has arrived. It is not authenticated yet. */
   get claimed(): NodeIdentity | undefined {
     return this.#peer?.from
   }
 
-  /** Takes one message of 256 bytes. */
+  /** Processes one message of 256 bytes. */
   receive(bytes: Uint8Array): HandshakeStep {
-    if (this.#over) throw new Error('this handshake is over')
+    if (this.#isDone) throw new Error('this handshake is over')
     try {
       return this.#receive(decodeMessage(bytes), bytes)
     } catch (error) {
@@ -106,40 +105,40 @@ export class Handshake {
     }
   }
 
-  /** Ends it from here, and tells the other side why. */
+  /** Aborts the handshake, and sends the reason to the peer. */
   refuse(reason: RefusalReason, message: string): HandshakeStep {
     const bytes = encodeMessage({ type: 'refuse', reason, message })
-    if (this.#said.length >= 2) this.#seal(bytes, this.#said.slice(0, 2))
-    this.#parts.send(bytes)
+    if (this.#transcript.length >= 2) this.#sign(bytes, this.#transcript.slice(0, 2))
+    this.#deps.send(bytes)
     return this.#refused({ reason, message }, true)
   }
 
-  #receive(message: Message, bytes: Uint8Array): HandshakeStep {
-    if (message.type === 'refuse') return this.#told(message, bytes)
+  #receive(message: HandshakeMessage, bytes: Uint8Array): HandshakeStep {
+    if (message.type === 'refuse') return this.#onRefusal(message, bytes)
     const expected = this.#peer === undefined ? 'hello' : 'proof'
     if (message.type !== expected) throw new LinkFailed('malformed', `a ${message.type} where a ${expected} must be`)
-    return message.type === 'hello' ? this.#meet(message, bytes) : this.#judge(message, bytes)
+    return message.type === 'hello' ? this.#onHello(message, bytes) : this.#onProof(message, bytes)
   }
 
-  #meet(hello: Hello, bytes: Uint8Array): HandshakeStep {
+  #onHello(hello: Hello, bytes: Uint8Array): HandshakeStep {
     this.#peer = hello
-    this.#said.push(bytes.slice(0, MESSAGE))
-    const { role, standing } = this.#parts
-    if (role === 'acceptor') this.#say(encodeMessage(this.#hello))
-    const objection = this.#objection(hello)
+    this.#transcript.push(bytes.slice(0, MESSAGE_BYTES))
+    const { role, standing } = this.#deps
+    if (role === 'acceptor') this.#send(encodeMessage(this.#hello))
+    const objection = this.#checkHello(hello)
     if (objection !== undefined) return this.refuse(objection.reason, objection.message)
     if (role === 'acceptor') return WAITS
-    const tooOld = this.#outdated(hello.from, hello.release)
+    const tooOld = this.#checkRelease(hello.from, hello.release)
     if (tooOld !== undefined) return this.refuse(tooOld.reason, tooOld.message)
-    this.#prove(standing(hello.from), hello.release)
+    this.#sendProof(standing(hello.from), hello.release)
     return WAITS
   }
 
-  /** What is wrong with a peer before it has proved anything. */
-  #objection({ from, expects, secret }: Hello): LinkRefusal | undefined {
-    const { self, expects: asked } = this.#parts
-    const wanted = this.#parts.role === 'dialer' ? asked : expects
-    const found = this.#parts.role === 'dialer' ? from : self
+  /** Checks a peer's HELLO, before authentication. Returns a refusal if the peer is unacceptable. */
+  #checkHello({ from, expects, secret }: Hello): LinkRefusal | undefined {
+    const { self, expects: asked } = this.#deps
+    const wanted = this.#deps.role === 'dialer' ? asked : expects
+    const found = this.#deps.role === 'dialer' ? from : self
     if (from.cluster !== self.cluster) {
       return refusal(
         'cluster',
@@ -162,80 +161,80 @@ export class Handshake {
     return refusal('other-node', `node ${other} was asked for at this address, but here is ${nodeId(found)}`)
   }
 
-  /** Whether a peer's release is one that this one knows nothing in common with any more. */
-  #outdated({ name }: NodeIdentity, release: number): LinkRefusal | undefined {
+  /** Returns a refusal if the peer's release is older than the oldest supported one. */
+  #checkRelease({ name }: NodeIdentity, release: number): LinkRefusal | undefined {
     const { number, version } = this.#release.oldest
     if ((release || FIRST_RELEASE) >= number) return undefined
-    const { self } = this.#parts
+    const { self } = this.#deps
     return refusal(
       'version',
       `node ${name} has too old a Troupe for node ${self.name}: it needs version ${version} or newer`,
     )
   }
 
-  #judge(proof: Proof, bytes: Uint8Array): HandshakeStep {
-    const { role, credentials, admit, seal } = this.#parts
+  #onProof(proof: Proof, bytes: Uint8Array): HandshakeStep {
+    const { role, credentials, admit, seal } = this.#deps
     const from = this.#peer!.from
-    if (!this.#genuine(bytes, this.#said)) {
+    if (!this.#isAuthentic(bytes, this.#transcript)) {
       return this.refuse(
         'secret',
-        `nodes ${this.#parts.self.name} and ${from.name} have different secrets (createSystem: node.secret)`,
+        `nodes ${this.#deps.self.name} and ${from.name} have different secrets (createSystem: node.secret)`,
       )
     }
-    const said = role === 'dialer' ? this.#peer!.release : proof.release
+    const statedRelease = role === 'dialer' ? this.#peer!.release : proof.release
     const by = seal.mac === undefined ? credentials.by : 'secret'
     const { lineage } = proof
-    const release = said || FIRST_RELEASE
-    const peer: Peer = { ...from, by, names: credentials.names, release, ...(lineage !== undefined && { lineage }) }
-    const refused = this.#outdated(from, said) ?? admit(peer)
+    const release = statedRelease || FIRST_RELEASE
+    const peer: LinkPeer = { ...from, by, names: credentials.names, release, ...(lineage !== undefined && { lineage }) }
+    const refused = this.#checkRelease(from, statedRelease) ?? admit(peer)
     if (refused !== undefined) return this.refuse(refused.reason, refused.message)
     if (role === 'acceptor') {
-      this.#said.push(bytes.slice(0, MESSAGE))
-      this.#prove(this.#parts.standing(from), said)
+      this.#transcript.push(bytes.slice(0, MESSAGE_BYTES))
+      this.#sendProof(this.#deps.standing(from), statedRelease)
     }
-    this.#over = true
+    this.#isDone = true
     return { kind: 'known', peer, standing: { stamp: proof.stamp, generation: proof.generation } }
   }
 
-  #prove({ stamp, generation }: Standing, peerRelease: number): void {
-    const release = this.#parts.role === 'dialer' && this.#peer!.release > 0 ? this.#release.number : 0
-    const lineage = peerRelease >= RELEASE_9 ? (this.#parts.lineage?.() ?? 0) : 0
+  #sendProof({ stamp, generation }: LinkState, peerRelease: number): void {
+    const release = this.#deps.role === 'dialer' && this.#peer!.release > 0 ? this.#release.number : 0
+    const lineage = peerRelease >= RELEASE_9 ? (this.#deps.lineage?.() ?? 0) : 0
     const bytes = encodeMessage({ type: 'proof', stamp, generation, release, lineage })
-    this.#seal(bytes, this.#said)
-    this.#say(bytes)
+    this.#sign(bytes, this.#transcript)
+    this.#send(bytes)
   }
 
-  /** The other side refuses. */
-  #told({ reason, message }: LinkRefusal, bytes: Uint8Array): HandshakeStep {
-    const known = this.#parts.seal.mac !== undefined || this.#parts.credentials.by !== 'nobody'
+  /** Handles a refusal from the peer. */
+  #onRefusal({ reason, message }: LinkRefusal, bytes: Uint8Array): HandshakeStep {
+    const known = this.#deps.seal.mac !== undefined || this.#deps.credentials.by !== 'nobody'
     return this.#refused(
       { reason, message },
-      known && this.#peer !== undefined && this.#genuine(bytes, this.#said.slice(0, 2)),
+      known && this.#peer !== undefined && this.#isAuthentic(bytes, this.#transcript.slice(0, 2)),
     )
   }
   #refused(refusal: LinkRefusal, trusted: boolean): HandshakeStep {
-    this.#over = true
+    this.#isDone = true
     const peer = this.#peer?.from
     return { kind: 'refused', refusal, trusted, ...(peer === undefined ? {} : { peer }) }
   }
 
-  #say(bytes: Uint8Array): void {
-    this.#said.push(bytes)
-    this.#parts.send(bytes)
+  #send(bytes: Uint8Array): void {
+    this.#transcript.push(bytes)
+    this.#deps.send(bytes)
   }
-  #seal(bytes: Uint8Array, said: readonly Uint8Array[]): void {
-    const mac = this.#macOf(this.#parts.role, said, bytes)
+  #sign(bytes: Uint8Array, transcript: readonly Uint8Array[]): void {
+    const mac = this.#macOf(this.#deps.role, transcript, bytes)
     if (mac !== undefined) bytes.set(mac, MAC.at)
   }
-  /** Whether the peer's message carries the proof that it should; without a secret, none. */
-  #genuine(bytes: Uint8Array, said: readonly Uint8Array[]): boolean {
-    const other = this.#parts.role === 'dialer' ? 'acceptor' : 'dialer'
-    const mac = this.#macOf(other, said, bytes) ?? new Uint8Array(MAC.length)
-    return this.#parts.seal.same(mac, bytes.subarray(MAC.at, MAC.at + MAC.length))
+  /** True if the peer's message has the correct MAC. Without a secret, the MAC must be all zeros. */
+  #isAuthentic(bytes: Uint8Array, transcript: readonly Uint8Array[]): boolean {
+    const other = this.#deps.role === 'dialer' ? 'acceptor' : 'dialer'
+    const mac = this.#macOf(other, transcript, bytes) ?? new Uint8Array(MAC.length)
+    return this.#deps.seal.same(mac, bytes.subarray(MAC.at, MAC.at + MAC.length))
   }
-  #macOf(role: string, said: readonly Uint8Array[], bytes: Uint8Array): Uint8Array | undefined {
-    const [before, after] = [bytes.subarray(0, MAC.at), bytes.subarray(MAC.at + MAC.length, MESSAGE)]
-    return this.#parts.seal.mac?.([label(role), ...said, before, after])
+  #macOf(role: string, transcript: readonly Uint8Array[], bytes: Uint8Array): Uint8Array | undefined {
+    const [before, after] = [bytes.subarray(0, MAC.at), bytes.subarray(MAC.at + MAC.length, MESSAGE_BYTES)]
+    return this.#deps.seal.mac?.([label(role), ...transcript, before, after])
   }
 }
 

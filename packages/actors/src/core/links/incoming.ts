@@ -1,39 +1,39 @@
-// What one side of a link receives: bytes, cut anywhere, made into records again.
+// The receiving side of a link: reassembles records from a byte stream that may be split anywhere.
 //
 // Invariants:
-// - Bytes are copied once, behind each other, into one buffer that begins with a segment: so every payload that is
-//   handed out starts 8-aligned in a buffer whose own offset is 0, and is valid during the call only.
-// - A segment counts as received (`received`) from the moment before it is handed out; each is handed out once, in
-//   order, and any other number is the peer's fault.
-// - Memory follows what has come, not what a header promises: a record of many segments grows as they arrive.
+// - Bytes are copied once, into a buffer that starts at a segment. So each delivered payload is 8-aligned in a buffer
+//   with offset 0. It is valid only during the callback.
+// - A segment counts as `received` just before it is delivered. Each is delivered once and in order; any other sequence
+//   number is a protocol error.
+// - Memory grows with the bytes that have arrived, not with the length that a header announces.
 import { LinkFailed } from './errors.ts'
 import type { TakeRecord } from './outgoing.ts'
-import { ACK, BEAT, BLOCK, HEADER, LAST, MORE, MOST_PAYLOAD, segmentSize } from './segment.ts'
+import { ACK, BEAT, BLOCK_BYTES, HEADER_BYTES, LAST, MORE, MAX_PAYLOAD_BYTES, segmentSize } from './segment.ts'
 
-/** Room for a segment of which a part is here, and for as much as a socket gives at once. */
-const MOST_BUFFER = 2 * BLOCK
-const SMALLEST_BUFFER = 4 * 1024
-/** A buffer for records of several segments that is larger is not kept. */
-const MOST_ASSEMBLY = 4 * BLOCK
+/** Room for one partial segment, plus the largest chunk that a socket delivers. */
+const MAX_BUFFER_BYTES = 2 * BLOCK_BYTES
+const MIN_BUFFER_BYTES = 4 * 1024
+/** A reassembly buffer larger than this is released after use. */
+const MAX_RETAINED_ASSEMBLY_BYTES = 4 * BLOCK_BYTES
 
 export interface IncomingEvents {
   record: TakeRecord
-  /** A datagram of the peer; valid during the call only. */
+  /** Receives a heartbeat datagram from the peer. The bytes are valid only during the call. */
   beat(bytes: Uint8Array, start: number, end: number): void
   acknowledged(number: number): void
 }
 
 export class LinkIncoming {
-  /** Number of the last segment that was received. */
+  /** The sequence number of the last segment received. */
   received = 0
   readonly #events: IncomingEvents
   readonly #maxRecord: number
   #bytes = new Uint8Array(0)
   #words = new Int32Array(0)
   #filled = 0
-  /** Counts resets, so that a handler that ends the connection ends the loop around it. */
+  /** Counts resets, so that the parse loop stops if a callback closes the connection. */
   #resets = 0
-  /** A record of which the first segments are here, and of which kind it is; -1: none. */
+  /** The partly received record: its buffer, its length so far, and its kind (-1 if there is none). */
   #assembly = new Uint8Array(0)
   #assembled = 0
   #kind = -1
@@ -43,12 +43,12 @@ export class LinkIncoming {
     this.#maxRecord = maxRecord
   }
 
-  /** Takes bytes of the present connection. Throws a LinkFailed when they make no sense. */
+  /** Processes bytes from the current connection. Throws LinkFailed if they are malformed. */
   take(chunk: Uint8Array): void {
     const resets = this.#resets
     let from = 0
     while (from < chunk.length) {
-      const count = Math.min(chunk.length - from, MOST_BUFFER - this.#filled)
+      const count = Math.min(chunk.length - from, MAX_BUFFER_BYTES - this.#filled)
       this.#reserve(this.#filled + count)
       this.#bytes.set(count === chunk.length ? chunk : chunk.subarray(from, from + count), this.#filled)
       this.#filled += count
@@ -58,13 +58,13 @@ export class LinkIncoming {
     }
   }
 
-  /** The connection has ended: the peer will send anew what was not received whole. */
+  /** Discards a partial segment after the connection has closed. The peer will resend it. */
   reset(): void {
     this.#resets++
     this.#filled = 0
   }
 
-  /** Gives memory back, if nothing is here in part. */
+  /** Releases the buffers that hold no partial data. */
   shrink(): void {
     if (this.#filled === 0) this.#resize(0)
     if (this.#kind < 0) this.#assembly = new Uint8Array(0)
@@ -73,15 +73,15 @@ export class LinkIncoming {
   #parse(): void {
     const resets = this.#resets
     let at = 0
-    while (this.#filled - at >= HEADER) {
+    while (this.#filled - at >= HEADER_BYTES) {
       const length = this.#words[at >> 2]!
       const head = this.#words[(at >> 2) + 1]!
-      if (length < 0 || length > MOST_PAYLOAD) {
-        throw malformed(`a segment of ${length >>> 0} bytes; the longest has ${MOST_PAYLOAD}`)
+      if (length < 0 || length > MAX_PAYLOAD_BYTES) {
+        throw malformed(`a segment of ${length >>> 0} bytes; the longest has ${MAX_PAYLOAD_BYTES}`)
       }
       const size = segmentSize(length)
       if (this.#filled - at < size) break
-      this.#segment(head, at + HEADER, length)
+      this.#onSegment(head, at + HEADER_BYTES, length)
       if (resets !== this.#resets) return
       at += size
     }
@@ -90,7 +90,7 @@ export class LinkIncoming {
     this.#filled -= at
   }
 
-  #segment(head: number, start: number, length: number): void {
+  #onSegment(head: number, start: number, length: number): void {
     const class_ = head & 255
     const kind = (head >>> 8) & 255
     if (class_ === LAST || class_ === MORE) {
@@ -99,8 +99,8 @@ export class LinkIncoming {
         throw malformed(`segment ${head >>> 16} (modulo 65536), and not ${number & 0xffff}`)
       }
       this.received = number
-      if (class_ === LAST && this.#kind < 0) return this.#whole(kind, this.#bytes, start, start + length)
-      return this.#part(class_, kind, start, length)
+      if (class_ === LAST && this.#kind < 0) return this.#deliver(kind, this.#bytes, start, start + length)
+      return this.#appendPart(class_, kind, start, length)
     }
     if (class_ === ACK && length === 8) {
       const high = this.#words[(start >> 2) + 1]! >>> 0
@@ -110,10 +110,10 @@ export class LinkIncoming {
     throw malformed(`a segment of class ${class_} with ${length} bytes`)
   }
 
-  #part(class_: number, kind: number, start: number, length: number): void {
+  #appendPart(class_: number, kind: number, start: number, length: number): void {
     if (this.#kind >= 0 && kind !== this.#kind) throw malformed(`a record of kind ${this.#kind} goes on as ${kind}`)
     const total = this.#assembled + length
-    this.#limit(total)
+    this.#checkSize(total)
     if (length === 0 && class_ === MORE) throw malformed('an empty segment that is not the last of its record')
     if (total > this.#assembly.length) {
       const larger = new Uint8Array(Math.min(this.#maxRecord, Math.max(total, 2 * this.#assembly.length)))
@@ -124,28 +124,28 @@ export class LinkIncoming {
     this.#assembled = total
     this.#kind = kind
     if (class_ === MORE) return
-    const whole = this.#assembly
+    const record = this.#assembly
     this.#kind = -1
     this.#assembled = 0
-    // what handles the record may make more arrive before it is done with it
+    // The record's handler may cause more data to arrive before it returns, so detach the buffer.
     this.#assembly = new Uint8Array(0)
-    this.#whole(kind, whole, 0, total)
-    if (whole.length <= MOST_ASSEMBLY && this.#assembly.length === 0) this.#assembly = whole
+    this.#deliver(kind, record, 0, total)
+    if (record.length <= MAX_RETAINED_ASSEMBLY_BYTES && this.#assembly.length === 0) this.#assembly = record
   }
 
-  #whole(kind: number, bytes: Uint8Array, start: number, end: number): void {
-    this.#limit(end - start)
+  #deliver(kind: number, bytes: Uint8Array, start: number, end: number): void {
+    this.#checkSize(end - start)
     this.#events.record(kind, bytes, start, end)
   }
 
-  #limit(length: number): void {
+  #checkSize(length: number): void {
     if (length <= this.#maxRecord) return
     throw new LinkFailed('too-large', `the peer sends a record of more than ${this.#maxRecord} bytes`)
   }
 
   #reserve(size: number): void {
     if (size <= this.#bytes.length) return
-    let capacity = Math.max(SMALLEST_BUFFER, this.#bytes.length)
+    let capacity = Math.max(MIN_BUFFER_BYTES, this.#bytes.length)
     while (capacity < size) capacity *= 2
     this.#resize(capacity)
   }

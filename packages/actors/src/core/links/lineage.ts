@@ -1,26 +1,28 @@
-// Keeps the nodes of a cluster that was recovered from one disk apart from those whose data is older than the recovery.
-// Old nodes could be a majority of the old replicas, and would answer with another state.
+// Separates the nodes of a cluster that was recovered from one disk from nodes whose data predates the recovery. Old
+// nodes could form a majority of the old replicas, and would answer from another state.
 //
 //   BLANK ─ meets a recovered node ─▶ its lineage        BLANK ─ becomes a member first ─▶ NEVER_RECOVERED
 //
-// Invariants: two nodes link only if they have one lineage, or one of them is blank. The node with the later lineage
-// refuses, so the rule also holds against release 8, which knows nothing of it. A lineage is on disk before it is used.
+// Invariants:
+// - Two nodes link only if they have the same lineage, or one of them is blank.
+// - The node with the later lineage refuses, so the rule also holds against release 8, which has no lineages.
+// - A lineage is on disk before it is used.
 import type { LinkRefusal } from './errors.ts'
 
-/** Release 8 has this lineage, too. */
+/** The lineage of a cluster that was never recovered, and of all nodes of release 8. */
 export const NEVER_RECOVERED = 0
 /** The node has no data yet, and takes the lineage of the cluster that it joins. */
 export const BLANK = 1
 
 const REFUSAL = 'the cluster was recovered from one disk'
 
-/** Whether a node was expelled for its lineage. It would be again, however often it came back. */
+/** True if `why` says that a node was expelled for its lineage. Rejoining would fail in the same way. */
 export const isOutdated = (why: string): boolean => why.startsWith(REFUSAL)
 
 export interface LineageHost {
-  /** Stores the lineage, and that this node is not alone in it. */
+  /** Stores the lineage on disk, with the fact that this node is no longer the only one that has it. */
   store(lineage: number): void
-  /** Ends all connections, so that their handshakes are repeated. */
+  /** Closes all connections, so that their handshakes are repeated. */
   reconnect(): void
 }
 
@@ -37,11 +39,11 @@ export class Lineage {
   get value(): number {
     return this.#value
   }
-  /** This node has become a member. */
+  /** Fixes the lineage when this node becomes a member. */
   settle(): void {
     if (this.#value === BLANK) this.#value = NEVER_RECOVERED
   }
-  /** Judges a peer that has proved who it is. */
+  /** Checks the lineage of an authenticated peer. Returns a refusal if its data is outdated. */
   admit({ name, lineage = NEVER_RECOVERED }: { name: string; lineage?: number }): LinkRefusal | undefined {
     if (this.#value === BLANK) return lineage > BLANK ? this.#adopt(lineage) : undefined
     if (lineage !== BLANK && lineage < this.#value) {

@@ -1,27 +1,27 @@
-// What one side of a link has to send: records gathered in blocks, written from there, and kept there until the peer
-// has acknowledged them, so that they can be written again over another connection.
+// The sending side of a link. Records are collected in blocks, and stay there until the peer acknowledges them, so that
+// they can be resent over another connection.
 //
 // Invariants:
-// - Three marks follow each other through the chain of blocks: kept ≤ acknowledged ≤ written. All that is behind `kept`
-//   is whole records, so what is lost with a peer can be told as records, even one that it had in part.
-// - A block is written to only behind `written`, or when all in it has been acknowledged. So a connection may hold on
-//   to the bytes that it was given until they are acknowledged, or until it is destroyed.
-// - More than `window` bytes are never on their way, but for the rest of one block.
+// - Three cursors move through the chain of blocks: retained ≤ acknowledged ≤ written. The retained cursor is always at
+//   a record boundary, so undelivered data can be returned as whole records.
+// - A block is changed only after the write cursor, or once it is fully acknowledged. So a connection may keep the
+//   bytes that it was given until they are acknowledged, or until it is destroyed.
+// - At most `window` bytes are in flight, plus the rest of one block.
 import { LinkFailed } from './errors.ts'
-import { BLOCK, copyBytes, headWord, HEADER, LAST, MORE, MOST_PAYLOAD, segmentSize } from './segment.ts'
+import { BLOCK_BYTES, copyBytes, headWord, HEADER_BYTES, LAST, MORE, MAX_PAYLOAD_BYTES, segmentSize } from './segment.ts'
 
-/** Where a link's bytes go. `write` is false when no more should come until there is room again. */
+/** The destination of a link's bytes. `write` returns false when the caller should wait for a drain. */
 export interface Sink {
   write(bytes: Uint8Array): boolean
-  /** What is written between the two goes out together. */
+  /** Writes between `cork` and `uncork` are sent together. */
   cork(): void
   uncork(): void
 }
 
-/** Takes a record: `bytes` from `start` to `end`. Valid during the call only. */
+/** Receives a record: `bytes` from `start` to `end`. The bytes are valid only during the call. */
 export type TakeRecord = (kind: number, bytes: Uint8Array, start: number, end: number) => void
 /**
- * The same for one that was never acknowledged. `written`: all of it has been given to some connection, and so may have
+ * Receives a record that was never acknowledged. `written`: all of it was written to a connection, so it may have
  * arrived.
  */
 export type TakeBack = (kind: number, bytes: Uint8Array, start: number, end: number, written: boolean) => void
@@ -30,36 +30,38 @@ interface Block {
   readonly bytes: Uint8Array
   readonly words: Int32Array
   filled: number
-  /** Number of the last segment in it. */
+  /** The sequence number of the last segment in the block. */
   last: number
   next: Block | undefined
 }
 
-interface Mark {
+interface Cursor {
   block: Block
   at: number
 }
 
-/** Parts are joined to records of at most so many bytes. */
-const MOST_JOINED = 32 * 1024
+/** The maximum size of a record that is built by `join`. */
+const MAX_JOINED_BYTES = 32 * 1024
 
 export class LinkOutgoing {
-  /** Numbers of the last segments appended, written, acknowledged. */
+  /** The sequence numbers of the last segments that were appended, written and acknowledged. */
   #appended = 0
   #written = 0
   #acknowledged = 0
-  /** Of the last one that any connection was given; of the last one before `kept`. */
-  #reached = 0
-  #before = 0
-  /** Bytes that are not acknowledged, of these written. */
+  /**
+   * The sequence numbers of the last segment written to any connection, and of the last one before the retained cursor.
+   */
+  #highestWritten = 0
+  #beforeRetained = 0
+  /** The number of unacknowledged bytes, and how many of them have been written. */
   #pending = 0
-  #onTheWay = 0
-  /** Undefined: an empty one, made when it is needed. */
+  #inFlight = 0
+  /** The last block of the chain; undefined until one is needed. */
   #last: Block | undefined
-  #kept: Mark | undefined
-  #ack: Mark | undefined
-  #write: Mark | undefined
-  /** Where the header of the last record is, while parts may join it. */
+  #retained: Cursor | undefined
+  #ack: Cursor | undefined
+  #write: Cursor | undefined
+  /** The offset of the last record's header while more parts may be joined to it; otherwise -1. */
   #open = -1
   #openKind = 0
 
@@ -67,30 +69,33 @@ export class LinkOutgoing {
   get pending(): number {
     return this.#pending
   }
-  /** Whether anything has not been written yet. */
+  /** True if some bytes have not been written yet. */
   get waits(): boolean {
-    return this.#pending > this.#onTheWay
+    return this.#pending > this.#inFlight
   }
   /** Bytes written and not acknowledged. */
-  get onTheWay(): number {
-    return this.#onTheWay
+  get inFlight(): number {
+    return this.#inFlight
   }
 
   append(kind: number, bytes: Uint8Array, start: number, end: number): void {
-    while (end - start > MOST_PAYLOAD) {
-      this.#segment(MORE, kind, bytes, start, start + MOST_PAYLOAD)
-      start += MOST_PAYLOAD
+    while (end - start > MAX_PAYLOAD_BYTES) {
+      this.#segment(MORE, kind, bytes, start, start + MAX_PAYLOAD_BYTES)
+      start += MAX_PAYLOAD_BYTES
     }
     this.#segment(LAST, kind, bytes, start, end)
   }
 
-  /** Appends to the last record if it is of that kind, has room and has not been written; 8-aligned in it, too. */
+  /**
+   * Appends a part, 8-aligned, to the last record if that is of this kind, has room and is unwritten. Else starts a
+   * record.
+   */
   join(kind: number, bytes: Uint8Array, start: number, end: number): void {
     const block = this.#last
     const size = (end - start + 7) & ~7
-    if (block !== undefined && this.#open >= 0 && this.#openKind === kind && block.filled + size <= BLOCK) {
-      const length = block.filled - this.#open - HEADER + end - start
-      if (length <= MOST_JOINED) {
+    if (block !== undefined && this.#open >= 0 && this.#openKind === kind && block.filled + size <= BLOCK_BYTES) {
+      const length = block.filled - this.#open - HEADER_BYTES + end - start
+      if (length <= MAX_JOINED_BYTES) {
         copyBytes(bytes, start, end, block.bytes, block.filled)
         block.words[this.#open >> 2] = length
         block.filled += size
@@ -101,95 +106,95 @@ export class LinkOutgoing {
     this.append(kind, bytes, start, end)
     this.#open = this.#last!.filled - segmentSize(end - start)
     this.#openKind = kind
-    if (end - start > MOST_JOINED) this.#open = -1
+    if (end - start > MAX_JOINED_BYTES) this.#open = -1
   }
 
-  /** Writes as much as the window and the sink take; false when the sink is full. */
+  /** Writes as much as the window and the sink allow. Returns false if the sink is full. */
   writeTo(sink: Sink, window: number): boolean {
-    const mark = this.#write
-    if (mark === undefined) return true
-    while (this.#onTheWay < window) {
-      const { block } = mark
-      if (mark.at === block.filled) {
+    const cursor = this.#write
+    if (cursor === undefined) return true
+    while (this.#inFlight < window) {
+      const { block } = cursor
+      if (cursor.at === block.filled) {
         if (block.next === undefined) break
-        mark.block = block.next
-        mark.at = 0
+        cursor.block = block.next
+        cursor.at = 0
         continue
       }
-      const bytes = block.bytes.subarray(mark.at, block.filled)
-      mark.at = block.filled
+      const bytes = block.bytes.subarray(cursor.at, block.filled)
+      cursor.at = block.filled
       this.#written = block.last
-      this.#reached = Math.max(this.#reached, block.last)
-      this.#onTheWay += bytes.length
+      this.#highestWritten = Math.max(this.#highestWritten, block.last)
+      this.#inFlight += bytes.length
       this.#open = -1
       if (!sink.write(bytes)) return false
     }
     return true
   }
 
-  /** The peer has all up to `number`. */
+  /** Handles the peer's acknowledgement of all segments up to `number`. */
   acknowledge(number: number): void {
     if (!(number >= this.#acknowledged && number <= this.#written)) {
       const range = `${this.#acknowledged} to ${this.#written}`
       throw new LinkFailed('malformed', `the peer acknowledges segment ${number}; possible are ${range}`)
     }
-    const mark = this.#ack
-    if (mark === undefined || number === this.#acknowledged) return
-    const kept = this.#kept!
+    const cursor = this.#ack
+    if (cursor === undefined || number === this.#acknowledged) return
+    const retained = this.#retained!
     for (; this.#acknowledged < number; this.#acknowledged++) {
-      while (mark.at === mark.block.filled) {
-        mark.block = mark.block.next!
-        mark.at = 0
+      while (cursor.at === cursor.block.filled) {
+        cursor.block = cursor.block.next!
+        cursor.at = 0
       }
-      const word = mark.at >> 2
-      const size = segmentSize(mark.block.words[word]!)
-      mark.at += size
+      const word = cursor.at >> 2
+      const size = segmentSize(cursor.block.words[word]!)
+      cursor.at += size
       this.#pending -= size
-      this.#onTheWay -= size
-      if ((mark.block.words[word + 1]! & 255) === LAST) {
-        kept.block = mark.block
-        kept.at = mark.at
-        this.#before = this.#acknowledged + 1
+      this.#inFlight -= size
+      if ((cursor.block.words[word + 1]! & 255) === LAST) {
+        retained.block = cursor.block
+        retained.at = cursor.at
+        this.#beforeRetained = this.#acknowledged + 1
       }
     }
     if (this.#pending === 0) this.#rewind()
   }
 
-  /** From here on another connection: what is not acknowledged is written again. */
+  /** Prepares for a new connection, on which all unacknowledged segments are written again. */
   restart(): void {
-    this.#onTheWay = 0
+    this.#inFlight = 0
     this.#written = this.#acknowledged
     this.#open = -1
     if (this.#ack !== undefined) this.#write = { ...this.#ack }
   }
 
-  /** Gives memory back, if nothing waits. */
+  /** Releases the blocks if everything has been acknowledged. */
   shrink(): void {
-    if (this.#pending === 0) this.#last = this.#kept = this.#ack = this.#write = undefined
+    if (this.#pending === 0) this.#last = this.#retained = this.#ack = this.#write = undefined
   }
-  /** Gives up what is not acknowledged. */
+  /** Discards all unacknowledged data. */
   forget(): void {
-    this.#pending = this.#onTheWay = 0
+    this.#pending = this.#inFlight = 0
     this.shrink()
   }
 
-  /** Hands out, in order, every record that the peer has not acknowledged to its end. */
+  /** Passes to `take`, in order, every record that the peer has not fully acknowledged. */
   unacknowledged(take: TakeBack): void {
-    let number = this.#before
-    let block = this.#kept?.block
-    let at = this.#kept?.at ?? 0
+    let number = this.#beforeRetained
+    let block = this.#retained?.block
+    let at = this.#retained?.at ?? 0
     let parts: Uint8Array[] = []
     for (; block !== undefined; block = block.next, at = 0) {
       while (at < block.filled) {
         const length = block.words[at >> 2]!
         const head = block.words[(at >> 2) + 1]!
-        parts.push(block.bytes.subarray(at + HEADER, at + HEADER + length))
+        parts.push(block.bytes.subarray(at + HEADER_BYTES, at + HEADER_BYTES + length))
         at += segmentSize(length)
         number++
         if ((head & 255) !== LAST) continue
-        const whole = parts.length === 1 ? parts[0]! : joined(parts)
+        const record = parts.length === 1 ? parts[0]! : concat(parts)
         parts = []
-        take((head >>> 8) & 255, whole, 0, whole.length, number <= this.#reached)
+        take((head >>> 8) & 255, record, 0, record.length, number <= this.#highestWritten)
       }
     }
   }
@@ -197,11 +202,11 @@ export class LinkOutgoing {
   #segment(class_: number, kind: number, bytes: Uint8Array, start: number, end: number): void {
     const size = segmentSize(end - start)
     let block = this.#last
-    if (block === undefined || block.filled + size > BLOCK) block = this.#grow()
+    if (block === undefined || block.filled + size > BLOCK_BYTES) block = this.#grow()
     const at = block.filled
     block.words[at >> 2] = end - start
     block.words[(at >> 2) + 1] = headWord(class_, kind, ++this.#appended)
-    copyBytes(bytes, start, end, block.bytes, at + HEADER)
+    copyBytes(bytes, start, end, block.bytes, at + HEADER_BYTES)
     block.filled = at + size
     block.last = this.#appended
     this.#pending += size
@@ -209,7 +214,7 @@ export class LinkOutgoing {
   }
 
   #grow(): Block {
-    const bytes = new Uint8Array(BLOCK)
+    const bytes = new Uint8Array(BLOCK_BYTES)
     const block: Block = {
       bytes,
       words: new Int32Array(bytes.buffer),
@@ -218,32 +223,32 @@ export class LinkOutgoing {
       next: undefined,
     }
     if (this.#last === undefined) {
-      this.#before = this.#acknowledged
-      this.#kept = { block, at: 0 }
+      this.#beforeRetained = this.#acknowledged
+      this.#retained = { block, at: 0 }
       this.#ack = { block, at: 0 }
       this.#write = { block, at: 0 }
     } else this.#last.next = block
     return (this.#last = block)
   }
 
-  /** All is acknowledged: the last block is filled again from its start. */
+  /** Reuses the last block from its start, once everything has been acknowledged. */
   #rewind(): void {
     const block = this.#last!
     block.filled = 0
     this.#open = -1
-    for (const mark of [this.#kept!, this.#ack!, this.#write!]) {
-      mark.block = block
-      mark.at = 0
+    for (const cursor of [this.#retained!, this.#ack!, this.#write!]) {
+      cursor.block = block
+      cursor.at = 0
     }
   }
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
+function concat(parts: readonly Uint8Array[]): Uint8Array {
+  const record = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0))
   let at = 0
   for (const part of parts) {
-    whole.set(part, at)
+    record.set(part, at)
     at += part.length
   }
-  return whole
+  return record
 }

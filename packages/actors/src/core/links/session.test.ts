@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { Random } from '../../testing/simulation/random.ts'
 import { LinkFailed } from './errors.ts'
 import type { Sink } from './outgoing.ts'
-import { HEADER, headWord, LAST, MORE, MOST_PAYLOAD } from './segment.ts'
+import { HEADER_BYTES, headWord, LAST, MORE, MAX_PAYLOAD_BYTES } from './segment.ts'
 import { LinkSession, SESSION_LIMITS } from './session.ts'
 
 setFlagsFromString('--expose-gc')
@@ -152,7 +152,7 @@ describe('sending', () => {
   test('what is too large is the caller’s mistake', () => {
     const [a] = pair()
     expect(() => a.session.send(1, filled(LIMITS.record + 1, 0))).toThrow('a record of 1048577 bytes; at most 1048576')
-    expect(() => a.session.beat(filled(MOST_PAYLOAD + 1, 0))).toThrow('a beat of 65529 bytes; at most 65528')
+    expect(() => a.session.beat(filled(MAX_PAYLOAD_BYTES + 1, 0))).toThrow('a beat of 65529 bytes; at most 65528')
   })
 
   test('two sides that have nothing to say are silent', () => {
@@ -160,27 +160,27 @@ describe('sending', () => {
     a.session.send(1, filled(20, 0))
     a.session.flush()
     b.session.receive(a.out.take(Infinity))
-    expect(b.session.owes).toBe(true)
+    expect(b.session.owesAck).toBe(true)
     b.session.flush()
     expect(b.out.size).toBe(0)
     b.session.acknowledge()
     expect(b.out.size).toBe(16)
     a.session.receive(b.out.take(Infinity))
     a.session.acknowledge()
-    expect([a.out.size, a.session.owes, a.session.pending]).toEqual([0, false, 0])
+    expect([a.out.size, a.session.owesAck, a.session.pending]).toEqual([0, false, 0])
   })
 })
 
 describe('beats', () => {
   test('the newest goes out ahead of records that wait, with what was received', () => {
     const [a, b] = pair(1000)
-    for (let i = 0; i < 10; i++) a.session.send(1, filled(MOST_PAYLOAD, i))
+    for (let i = 0; i < 10; i++) a.session.send(1, filled(MAX_PAYLOAD_BYTES, i))
     a.session.flush()
     for (let i = 1; i <= 5; i++) a.session.beat(Uint8Array.of(i))
     expect(a.out.writes).toBe(1)
     b.session.receive(a.out.take(Infinity))
     a.session.drained()
-    b.session.receive(a.out.take(HEADER + 8))
+    b.session.receive(a.out.take(HEADER_BYTES + 8))
     expect(b.beats).toEqual([5])
     expect(b.got).toHaveLength(1)
   })
@@ -260,7 +260,7 @@ describe('a wrong peer', () => {
     'skips a number': [words(0, head(LAST, 2)), 'malformed', 'segment 2 (modulo 65536), and not 1'],
     'repeats a number': [words(0, head(LAST, 1), 0, head(LAST, 1)), 'malformed', 'segment 1'],
     'names an unknown class': [words(0, head(9, 0)), 'malformed', 'class 9'],
-    'says too long a segment': [words(MOST_PAYLOAD + 1, head(LAST, 1)), 'malformed', 'a segment of 65529 bytes'],
+    'says too long a segment': [words(MAX_PAYLOAD_BYTES + 1, head(LAST, 1)), 'malformed', 'a segment of 65529 bytes'],
     'says a negative length': [words(-8, head(LAST, 1)), 'malformed', 'a segment of 4294967288 bytes'],
     'acknowledges what was not sent': [words(8, head(2, 0), 1, 0), 'malformed', 'acknowledges segment 1'],
     'acknowledges beyond all numbers': [
@@ -452,7 +452,7 @@ function parts({ bytes }: { bytes: Uint8Array }): number[] {
   const numbers: number[] = []
   for (let at = 0; at < bytes.length; at = (at + view.getUint32(at, true) + 7) & ~7) {
     const [length, number] = [view.getUint32(at, true), view.getUint32(at + 4, true)]
-    if (bytes.subarray(at + HEADER, at + length).some(byte => byte !== (number & 255)))
+    if (bytes.subarray(at + HEADER_BYTES, at + length).some(byte => byte !== (number & 255)))
       throw new Error(`part ${number} is torn`)
     numbers.push(number)
   }

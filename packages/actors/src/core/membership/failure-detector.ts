@@ -1,25 +1,27 @@
-// Whether one peer is heard: silence is judged by how regularly it was heard before, within bounds, so that it is
-// noticed in a stated time whatever was observed. Pure, with the time given.
+// An adaptive failure detector for one peer. Its timeout follows the observed heartbeat intervals, within fixed bounds,
+// so a failure is detected within a known time. Pure: the caller passes the time.
 //
-// Invariants: time in which this process itself did not run is no silence (`excuse`). A peer that was suspected must be
-// heard without a gap before it is trusted again, twice as long after each relapse, so that a connection that comes and
-// goes ends as one steady suspicion and not as many alarms. A minute without one pays off all.
+// Invariants:
+// - Time in which this process was paused does not count as silence (`excuse`).
+// - A suspected peer is trusted again only after a probation without gaps, which doubles with each relapse. So a
+//   flapping connection causes one steady suspicion instead of many alarms.
+// - A minute without suspicion resets the probation.
 
 export interface DetectorLimits {
-  /** What the peer is expected to keep, ms between two signs of life. */
+  /** The expected interval between two heartbeats, in ms. */
   readonly every: number
-  /** Silence that is suspicious: never less than the first, nor more than the second, ms. */
+  /** The lower and upper bound of the silence after which a peer is suspected, in ms. */
   readonly silence: readonly [number, number]
-  /** For how long a suspected one must be heard, ms: after the first time, and at most. */
+  /** The first and the longest probation of a suspected peer, in ms. */
   readonly steady: readonly [number, number]
 }
 
-/** Shares of a new interval in the running mean and deviation. */
+/** The weight of a new interval in the moving mean and deviation. */
 const WEIGHT = 1 / 8
-/** Deviations, and missed beats, beyond the mean that are still nothing. */
+/** The timeout is the mean interval, plus this many deviations, plus `TOLERATED_MISSES` heartbeat intervals. */
 const DEVIATIONS = 6
-const MISSED = 3
-const FORGIVEN_AFTER = 60_000
+const TOLERATED_MISSES = 3
+const PROBATION_RESET_MS = 60_000
 
 export class FailureDetector {
   readonly #limits: DetectorLimits
@@ -27,9 +29,9 @@ export class FailureDetector {
   #mean: number
   #deviation = 0
   suspected = false
-  /** How often it was suspected lately. */
+  /** How often the peer was suspected recently. */
   lapses = 0
-  /** Heard without a gap since then; undefined in a gap. */
+  /** Since when heartbeats have arrived without a gap; undefined during a gap. */
   #steadySince: number | undefined
   #trustedSince: number
 
@@ -48,12 +50,12 @@ export class FailureDetector {
     this.last = Math.max(this.last, now)
     this.#steadySince ??= now
   }
-  /** This process did not run for so long: whoever was silent meanwhile may have spoken. */
+  /** Discounts `ms` in which this process was paused, and could not receive heartbeats. */
   excuse(ms: number): void {
     this.last += ms
     if (this.#steadySince !== undefined) this.#steadySince += ms
   }
-  /** Its connection has closed: suspicious at once. */
+  /** Suspects the peer at once, because its connection has closed. */
   cut(): void {
     this.#lapse()
   }
@@ -61,21 +63,21 @@ export class FailureDetector {
   silence(now: number): number {
     return Math.max(0, now - this.last)
   }
-  /** The silence that is suspicious, by what was observed, ms. */
+  /** The current timeout: the silence after which the peer is suspected, in ms. */
   get limit(): number {
-    const [least, most] = this.#limits.silence
-    const usual = this.#mean + DEVIATIONS * this.#deviation + MISSED * this.#limits.every
-    return Math.min(most, Math.max(least, usual))
+    const [min, max] = this.#limits.silence
+    const usual = this.#mean + DEVIATIONS * this.#deviation + TOLERATED_MISSES * this.#limits.every
+    return Math.min(max, Math.max(min, usual))
   }
-  /** How long it must be heard until it is trusted again, ms. */
+  /** How long heartbeats must arrive without a gap before the peer is trusted again, in ms. */
   get probation(): number {
-    const [first, most] = this.#limits.steady
-    return Math.min(most, first * 2 ** (this.lapses - 1))
+    const [first, max] = this.#limits.steady
+    return Math.min(max, first * 2 ** (this.lapses - 1))
   }
 
   /**
-   * What has changed by now, if anything has. `silence`: what is to be judged, where that is not the time since it was
-   * heard.
+   * Updates the verdict, and returns it if it has changed. `silence`: in ms, by default the time since the last
+   * heartbeat.
    */
   judge(now: number, silence = this.silence(now)): 'suspected' | 'trusted' | undefined {
     const before = this.suspected
@@ -84,12 +86,12 @@ export class FailureDetector {
       this.suspected = false
       this.#trustedSince = now
     }
-    if (!this.suspected && now - this.#trustedSince >= FORGIVEN_AFTER) this.lapses = 0
+    if (!this.suspected && now - this.#trustedSince >= PROBATION_RESET_MS) this.lapses = 0
     if (this.suspected === before) return undefined
     return before ? 'trusted' : 'suspected'
   }
   #lapse(): void {
-    // one gap is one lapse, however often it is looked at
+    // Count each gap once, however often it is checked.
     if (this.#steadySince !== undefined) this.lapses = Math.min(16, this.lapses + 1)
     this.#steadySince = undefined
     this.suspected = true

@@ -1,10 +1,10 @@
 // The table of members merges to the same in any order.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Fact, type FactState, Members } from './members.ts'
+import { type MemberRecordWire, type RecordedState, Members } from './members.ts'
 
-const STATES: FactState[] = ['joining', 'up', 'leaving', 'down', 'left']
-const fact = (id: string, state: FactState, version = 1): Fact => {
+const STATES: RecordedState[] = ['joining', 'up', 'leaving', 'down', 'left']
+const fact = (id: string, state: RecordedState, version = 1): MemberRecordWire => {
   return { id, state, why: state, addresses: [`at-${version}`], about: new Uint8Array([version]), version }
 }
 const facts = fc.array(
@@ -76,7 +76,7 @@ test('a newcomer hears of all in messages that are not too long, and of the ende
     expect(version).toBeGreaterThan(seen)
     seen = version
   }
-  const sorted = (all: Fact[]): Fact[] => all.toSorted((a, b) => (a.id < b.id ? -1 : 1))
+  const sorted = (all: MemberRecordWire[]): MemberRecordWire[] => all.toSorted((a, b) => (a.id < b.id ? -1 : 1))
   expect(sorted(heard.all())).toEqual(sorted(members.all()))
   expect(members.get('gone7~1')).toMatchObject({ addresses: [], about: new Uint8Array() })
 })

@@ -1,169 +1,173 @@
-// What a node knows of all members: a table of facts that merges, in any order and however often, to the same.
+// A node's table of member records. Merging is commutative and idempotent, so all tables converge.
 //
-// Invariants: the state of an incarnation only rises: joining < up < leaving < down < left. (`left` is above `down`: it
-// is the node's own word, and corrects who took its silence for an end.) What a node tells of itself has versions, of
-// which the newest counts. Each change has a number of this table's, so that a peer is told only what has changed since
-// it last said what it had seen; news of what a node tells of itself is told by that node alone, as everybody is linked
-// with it. Of those that have ended nothing is kept but that, as a newcomer is told of them all.
-import { compareIds, nameOf, type NodeId } from './roster.ts'
+// Invariants:
+// - An incarnation's state only rises: joining < up < leaving < down < left. `left` wins over `down` because the node
+//   itself reports it, which corrects a wrong verdict on its silence.
+// - A node's metadata is versioned, and the newest version wins. Only the node itself, or a voter, spreads it.
+// - Each change gets a local sequence number, so a peer is sent only the changes that it has not acknowledged.
+// - An ended member keeps no addresses or metadata, because every newcomer receives all these records.
+import { compareIds, nameOf, type NodeId } from './membership-view.ts'
 
-export type FactState = 'joining' | 'up' | 'leaving' | 'down' | 'left'
+export type RecordedState = 'joining' | 'up' | 'leaving' | 'down' | 'left'
 
-/** What travels of a member. */
-export interface Fact {
+/** The record of one member that nodes exchange. Its field names are fixed by the wire. */
+export interface MemberRecordWire {
   readonly id: NodeId
-  readonly state: FactState
-  /** Why it is in that state, for people. */
+  readonly state: RecordedState
+  /** A human-readable reason for the state. */
   readonly why: string
   readonly addresses: readonly string[]
-  /** What the node tells of itself: membership only carries it. */
+  /** The metadata that the node publishes about itself. Membership only carries it. */
   readonly about: Uint8Array
   readonly version: number
 }
 
-const RANK: Record<FactState, number> = { joining: 0, up: 1, leaving: 2, down: 3, left: 4 }
+const RANK: Record<RecordedState, number> = { joining: 0, up: 1, leaving: 2, down: 3, left: 4 }
 /**
- * Of those that have ended so many are remembered, or as many as have lived at one time: these may all end before a
- * roster leaves them out. An older one that turns up is known by the roster that it lacks.
+ * The minimum number of ended members that are remembered. It grows to the peak cluster size, since all members may end
+ * before a view removes them. A forgotten member that returns is recognized by its outdated view.
  */
-export const REMEMBERED = 256
+export const MIN_REMEMBERED_MEMBERS = 256
 /**
- * Bytes of facts in one message: a beat of up to 64 KiB goes ahead of all else, and rosters and votes need room, too.
- * The longest fact takes less.
+ * The budget for member records in one heartbeat. Only heartbeats of up to 64 KiB overtake other traffic, and views and
+ * votes need room too. Any single record fits.
  */
-const MOST_NEWS = 40_000
-const FACT_BYTES = 70
+const MAX_RECORDS_BYTES = 40_000
+const RECORD_OVERHEAD_BYTES = 70
 
-export const hasEnded = (state: FactState): boolean => state === 'down' || state === 'left'
+export const hasEnded = (state: RecordedState): boolean => state === 'down' || state === 'left'
 
-/** At most: a character takes up to three bytes. */
-function bytesOf({ id, why, addresses, about }: Fact): number {
-  return FACT_BYTES + id.length + about.length + 3 * (why.length + addresses.join('').length)
+/** An upper bound on a record's encoded size. A character takes up to three bytes. */
+function bytesOf({ id, why, addresses, about }: MemberRecordWire): number {
+  return RECORD_OVERHEAD_BYTES + id.length + about.length + 3 * (why.length + addresses.join('').length)
 }
-/** What is of use once a member has ended. */
-function lasting(fact: Fact): Fact {
-  return hasEnded(fact.state) ? { ...fact, addresses: [], about: NOTHING } : fact
+/** Strips the addresses and metadata from the record of a member that has ended. */
+function compact(record: MemberRecordWire): MemberRecordWire {
+  return hasEnded(record.state) ? { ...record, addresses: [], about: NOTHING } : record
 }
 const NOTHING = new Uint8Array()
 
 interface Entry {
-  fact: Fact
-  /** The number of its last change, and of its first. */
+  record: MemberRecordWire
+  /** The sequence numbers of the entry's last change, and of its first. */
   changed: number
   readonly added: number
 }
 
-export interface FactChange {
-  readonly fact: Fact
-  readonly from: FactState | undefined
+export interface MemberChange {
+  readonly record: MemberRecordWire
+  readonly from: RecordedState | undefined
 }
 
 export class Members {
   readonly #entries = new Map<NodeId, Entry>()
   readonly #byName = new Map<string, Set<NodeId>>()
-  /** Whose ends this node has seen by itself. */
+  /** The members whose end this node has observed itself. */
   readonly #witnessed = new Set<NodeId>()
-  /** Who has ended, by their last changes. */
+  /** The members that have ended, in the order of their last change. */
   readonly #ended = new Set<NodeId>()
-  /** The changes in their order, so that the news is found without a look at all. Some are out of date. */
+  /** The changes in order, so that `since` need not scan the table. Some are superseded by later ones. */
   #log: { readonly entry: Entry; readonly changed: number }[] = []
-  #remembered = REMEMBERED
-  /** Who has changed or was dropped, and whom the table's owner has added: these are to be looked at. */
+  #remembered = MIN_REMEMBERED_MEMBERS
+  /** The members to check in the next step: those that changed or were dropped, and those that the caller has added. */
   readonly touched = new Set<NodeId>()
-  /** Counts the changes. */
+  /** The sequence number of the latest change. */
   changes = 0
 
-  /** How many have not ended. */
+  /** The number of members that have not ended. */
   get living(): number {
     return this.#entries.size - this.#ended.size
   }
-  get(id: NodeId): Fact | undefined {
-    return this.#entries.get(id)?.fact
+  get(id: NodeId): MemberRecordWire | undefined {
+    return this.#entries.get(id)?.record
   }
-  all(): Fact[] {
-    return [...this.#entries.values()].map(({ fact }) => fact)
+  all(): MemberRecordWire[] {
+    return [...this.#entries.values()].map(({ record }) => record)
   }
   ended(id: NodeId): boolean {
     return this.#ended.has(id)
   }
-  /** The living member of that name, the earlier one where two try to join. */
-  named(name: string): Fact | undefined {
-    let first: Fact | undefined
+  /** Returns the living member with that name; the older one if two are trying to join. */
+  named(name: string): MemberRecordWire | undefined {
+    let first: MemberRecordWire | undefined
     for (const id of this.#byName.get(name) ?? []) {
-      const fact = this.get(id)!
-      if (hasEnded(fact.state)) continue
-      if (first === undefined || (RANK[first.state] - RANK[fact.state] || compareIds(id, first.id)) < 0) first = fact
+      const record = this.get(id)!
+      if (hasEnded(record.state)) continue
+      if (first === undefined || (RANK[first.state] - RANK[record.state] || compareIds(id, first.id)) < 0) first = record
     }
     return first
   }
-  /** The changes behind that number, as many as fit into a message, and up to which number these are all. */
-  since(seen: number): { facts: Fact[]; version: number } {
-    const facts: Fact[] = []
-    let room = MOST_NEWS
+  /**
+   * Returns as many changes after sequence number `seen` as fit into a message, and the number up to which they are
+   * complete.
+   */
+  since(seen: number): { facts: MemberRecordWire[]; version: number } {
+    const records: MemberRecordWire[] = []
+    let room = MAX_RECORDS_BYTES
     const first = this.#log.findLastIndex(({ changed }) => changed <= seen) + 1
     for (const { entry, changed } of this.#log.slice(first)) {
       if (entry.changed !== changed) continue
-      if ((room -= bytesOf(entry.fact)) < 0) return { facts, version: changed - 1 }
-      facts.push(entry.fact)
+      if ((room -= bytesOf(entry.record)) < 0) return { facts: records, version: changed - 1 }
+      records.push(entry.record)
     }
-    return { facts, version: this.changes }
+    return { facts: records, version: this.changes }
   }
-  /** Those who are `touched`, in the order of `all`. They are not any more. */
+  /** Returns the `touched` members in the order of `all`, and clears that set. */
   takeTouched(): NodeId[] {
-    const placeOf = (id: NodeId): number => this.#entries.get(id)?.added ?? 0
-    const ids = [...this.touched].toSorted((a, b) => placeOf(a) - placeOf(b))
+    const positionOf = (id: NodeId): number => this.#entries.get(id)?.added ?? 0
+    const ids = [...this.touched].toSorted((a, b) => positionOf(a) - positionOf(b))
     if (ids.length > 0) this.touched.clear()
     return ids
   }
 
   /**
-   * The changes behind that number that this node itself knows best: of itself, and of those whose ends it has seen. They
-   * count as all that there are where `isAll`.
+   * Returns the first-hand changes after `seen`: this node's own record and, if `isAll`, the ends that it has observed.
+   * With `isAll`, the result also advances the peer's version as if these were all changes.
    */
-  own(self: NodeId, seen: number, isAll: boolean): { facts: Fact[]; version: number } {
+  firstHandSince(self: NodeId, seen: number, isAll: boolean): { facts: MemberRecordWire[]; version: number } {
     const version = isAll ? this.changes : seen
     if (seen === this.changes) return { facts: [], version }
     const entries = [self, ...(isAll ? this.#witnessed : [])].map(id => this.#entries.get(id)!)
-    return { facts: entries.filter(({ changed }) => changed > seen).map(({ fact }) => fact), version }
+    return { facts: entries.filter(({ changed }) => changed > seen).map(({ record }) => record), version }
   }
-  /** All of it is news again, for everybody. */
+  /** Marks every record as changed, so that all peers receive the whole table again. */
   renew(): void {
-    for (const entry of this.#entries.values()) this.#note(entry)
+    for (const entry of this.#entries.values()) this.#logChange(entry)
   }
 
-  /** Takes in a fact; what its state was before, where that has changed. `told`: the node itself says so. */
-  merge(theirs: Fact, told: boolean): FactChange | undefined {
-    const entry = this.#entries.get(theirs.id)
+  /** Merges a record, and returns the state change, if any. `isFirstHand`: new metadata alone need not be passed on. */
+  merge(incoming: MemberRecordWire, isFirstHand: boolean): MemberChange | undefined {
+    const entry = this.#entries.get(incoming.id)
     if (entry === undefined) {
-      this.#add(lasting(theirs))
-      return { fact: theirs, from: undefined }
+      this.#add(compact(incoming))
+      return { record: incoming, from: undefined }
     }
-    const ours = entry.fact
-    const rises = RANK[theirs.state] > RANK[ours.state]
-    const newer = theirs.version > ours.version ? theirs : ours
+    const ours = entry.record
+    const rises = RANK[incoming.state] > RANK[ours.state]
+    const newer = incoming.version > ours.version ? incoming : ours
     if (!rises && newer === ours) return undefined
-    const { state, why } = rises ? theirs : ours
+    const { state, why } = rises ? incoming : ours
     const { addresses, about, version } = newer
-    entry.fact = lasting({ id: ours.id, state, why, addresses, about, version })
-    if (rises || !told) this.#note(entry)
-    return rises ? { fact: entry.fact, from: ours.state } : undefined
+    entry.record = compact({ id: ours.id, state, why, addresses, about, version })
+    if (rises || !isFirstHand) this.#logChange(entry)
+    return rises ? { record: entry.record, from: ours.state } : undefined
   }
-  /** Raises a member's state; `isWitnessed`: by what this node alone may know. */
-  raise(id: NodeId, state: FactState, why: string, isWitnessed = false): FactChange | undefined {
+  /** Raises a member's state. `isWitnessed`: this node has observed the change, and may be the only one that knows. */
+  raise(id: NodeId, state: RecordedState, why: string, isWitnessed = false): MemberChange | undefined {
     if (isWitnessed) this.#witnessed.add(id)
     const known = this.get(id)
     if (known !== undefined && RANK[known.state] >= RANK[state]) return undefined
     const { addresses = [], about = NOTHING, version = 0 } = known ?? {}
     return this.merge({ id, state, why, addresses, about, version }, false)
   }
-  /** What this node tells of itself, anew: everybody is to hear it. */
-  tell(id: NodeId, about: Uint8Array): void {
+  /** Publishes a new version of this node's metadata. */
+  publish(id: NodeId, about: Uint8Array): void {
     const entry = this.#entries.get(id)!
-    entry.fact = { ...entry.fact, about, version: entry.fact.version + 1 }
-    this.#note(entry)
+    entry.record = { ...entry.record, about, version: entry.record.version + 1 }
+    this.#logChange(entry)
   }
 
-  /** A joiner that is not heard of any more: it has not ended, as far as anybody knows. */
+  /** Forgets a member without declaring it ended, such as a joiner that has gone silent. */
   drop(id: NodeId): void {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
@@ -176,23 +180,23 @@ export class Members {
     same.delete(id)
     if (same.size === 0) this.#byName.delete(nameOf(id))
   }
-  #add(fact: Fact): void {
-    const { id } = fact
-    const entry = { fact, changed: 0, added: this.changes + 1 }
+  #add(record: MemberRecordWire): void {
+    const { id } = record
+    const entry = { record, changed: 0, added: this.changes + 1 }
     this.#entries.set(id, entry)
     const same = this.#byName.get(nameOf(id)) ?? new Set()
     this.#byName.set(nameOf(id), same.add(id))
-    this.#note(entry)
+    this.#logChange(entry)
     this.#remembered = Math.max(this.#remembered, this.living)
   }
-  /** It has changed. */
-  #note(entry: Entry): void {
-    const { id, state } = entry.fact
+  /** Logs a change of an entry, and forgets the oldest ended member if there are too many. */
+  #logChange(entry: Entry): void {
+    const { id, state } = entry.record
     entry.changed = ++this.changes
     this.touched.add(id)
     this.#log.push({ entry, changed: entry.changed })
     if (this.#log.length > 2 * this.#entries.size)
-      this.#log = this.#log.filter(one => one.changed === one.entry.changed)
+      this.#log = this.#log.filter(change => change.changed === change.entry.changed)
     if (!hasEnded(state)) return
     this.#ended.delete(id)
     this.#ended.add(id)

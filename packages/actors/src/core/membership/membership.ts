@@ -1,40 +1,42 @@
-// Who is in the cluster, as one node sees it: a pure protocol, (state, event, time) → effects, driven by whoever owns
-// the links.
+// Cluster membership on one node, as a pure protocol: (state, event, time) → effects. The hub drives it.
 //
-// Everybody is linked with everybody. Heartbeats carry news of members, leases, and votes. Voters beat to each other; a
-// member that does not vote asks two of them (sponsors.ts). A member is down on evidence (it was connected, and its
-// address refuses), which any node may see; or because the voters decided on a roster without it (council.ts), which
-// takes a quorum, and its leases to run out. A connection that closed, or is silent, is this node's own suspicion.
+// All nodes are linked. Heartbeats carry member records, leases and votes. Voters send heartbeats to each other; a
+// non-voter polls two of them (sponsors.ts). A member is down on evidence (it was connected, and its address now
+// refuses), or by a view that the voters decide (consensus.ts). A closed or silent link only causes suspicion.
 //
-// Invariants: effects come in the order in which they are to be carried out; each change is said once. After `expelled`
-// this node does nothing more. No clock but the one it is given: a step that comes late excuses all silence until then.
-import { Council } from './council.ts'
+// Invariants:
+// - Effects are returned in the order in which they must be executed, and each change is reported once.
+// - After `expelled`, this node does nothing more.
+// - Time comes only from the caller. A late step counts as a pause of this process, and excuses the peers' silence.
+import { MembershipConsensus } from './consensus.ts'
 import type { Member, MembershipEffect, MembershipEvent, MembershipSettings } from './events.ts'
-import { type Fact, hasEnded, Members } from './members.ts'
-import type { Beat, MembershipMessage } from './messages.ts'
-import { type Objection, objectionTo, strangeIn } from './objections.ts'
-import { Peer } from './peer.ts'
-import { nameOf, type NodeId, nodeIdOf, type Roster } from './roster.ts'
+import { type MemberRecordWire, hasEnded, Members } from './members.ts'
+import type { HeartbeatWire, MembershipMessage } from './messages.ts'
+import { type Objection, objectionTo, objectionToHeartbeat } from './objections.ts'
+import { MemberPeer } from './peer.ts'
+import { nameOf, type NodeId, nodeIdOf, type MembershipView } from './membership-view.ts'
 import { Seeds } from './seeds.ts'
-import { hearSilences, packSilences } from './silences.ts'
+import { applySilences, packSilences } from './silences.ts'
 import { Sponsors } from './sponsors.ts'
 import { Stranding } from './stranding.ts'
 import { MEMBERSHIP_TIMES, type MembershipTimes } from './times.ts'
-import { View } from './view.ts'
+import { MemberReporter } from './member-reporter.ts'
 import type { VoteRecord } from './vote-records.ts'
 import { assertNever } from '../platform.ts'
 
-const MOST_MEMBERS = 1_024
-/** A joiner that has been silent for so long is forgotten, ms. */
-const GIVEN_UP = 10_000
-/** A voter that leaves waits so long at most for another one to take its vote, ms. */
-const HAND_OVER = 2_000
-/** What two heartbeats are apart at least, ms. */
-const TICK = 1 / 1_024
-/** So many peers are told each piece of news at once. More of them have it with their next answers, or a roster. */
-const CROWD = 32
+const MAX_MEMBERS = 1_024
+/** A joiner that has been silent for this long is forgotten. */
+const JOINER_TIMEOUT_MS = 10_000
+/** The longest time that a leaving voter waits for another member to take over its vote. */
+const VOTE_HANDOVER_TIMEOUT_MS = 2_000
+/** The minimum difference between the timestamps of two heartbeats. */
+const MIN_TIMESTAMP_STEP_MS = 1 / 1_024
+/**
+ * With more peers than this, changes are not pushed at once. Peers get them with their next reply, or the next view.
+ */
+const MAX_PUSH_PEERS = 32
 
-/** What all heartbeats of one moment say about their sender. */
+/** The sender's status, which is the same in all heartbeats of one step. */
 interface Status {
   readonly quorum: number
   readonly isStalled: boolean
@@ -45,85 +47,88 @@ export class Membership {
   readonly id: NodeId
   readonly #times: MembershipTimes
   readonly #members = new Members()
-  readonly #peers = new Map<NodeId, Peer>()
-  readonly #council: Council
+  readonly #peers = new Map<NodeId, MemberPeer>()
+  readonly #consensus: MembershipConsensus
   readonly #seeds: Seeds
-  readonly #view: View
+  readonly #reporter: MemberReporter
   readonly #stranding: Stranding
   /** The votes of this node's earlier incarnations. */
   readonly #records: readonly VoteRecord[]
   readonly #refusals = new Set<string>()
   #effects: MembershipEffect[] = []
-  /** Who is to hear from this node at once. */
+  /** The peers that get a heartbeat at the end of this step. */
   readonly #urgent = new Set<NodeId>()
-  /** Who has asked this node. */
+  /** The peers whose heartbeats have asked for a reply. */
   readonly #answers = new Set<NodeId>()
   readonly #sponsors: Sponsors
   #now: number
   #beatAt: number
-  /** Of the last heartbeats: each has a later time. */
+  /** The timestamp of the last heartbeats. It increases strictly. */
   #at = 0
   #leavesSince = Infinity
   #left = false
-  #over = false
+  #isExpelled = false
 
   constructor(settings: MembershipSettings, now: number) {
     const { name, incarnation, addresses, about, records = [] } = settings
     this.id = nodeIdOf(name, incarnation)
     this.#times = { ...MEMBERSHIP_TIMES, ...settings.times }
-    this.#council = new Council(this.id, this.#members, this.#peers, this.#times, settings)
+    this.#consensus = new MembershipConsensus(this.id, this.#members, this.#peers, this.#times, settings)
     this.#sponsors = new Sponsors(this.id, 3 * this.#times.every)
-    this.#view = new View(this.#members, this.#peers, this.#council, this.#times)
+    this.#reporter = new MemberReporter(this.#members, this.#peers, this.#consensus, this.#times)
     this.#seeds = new Seeds(this.id, settings, this.#times, now)
-    this.#stranding = new Stranding(this.#council, this.#members, this.#peers, this.#times, settings.expect)
+    this.#stranding = new Stranding(this.#consensus, this.#members, this.#peers, this.#times, settings.expect)
     this.#records = records
     this.#members.merge({ id: this.id, state: 'joining', why: 'it starts', addresses, about, version: 1 }, true)
     this.#now = now
     this.#beatAt = now
   }
 
-  // ── what others can see ─────────────────────────────────────────────────────────────────────────────────────
+  // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
   members(): Member[] {
-    return this.#view.members()
+    return this.#reporter.members()
   }
-  /** Until when that node decides nothing without this one. */
+  /** When this node's lease from node `id` expires. Until then, that node decides nothing without this one. */
   leaseUntil(id: NodeId): number {
     return this.#peers.get(id)?.lease ?? 0
   }
-  /** Until when this node has a quorum, if it hears nothing more; 0: it has none. */
+  /** When this node's quorum expires unless leases are renewed; 0 if it has none. */
   quorumUntil(now: number): number {
-    const ready = !this.#over && !this.#left && this.#council.isMember(this.id)
-    return ready ? this.#council.quorum.until(this.#council.rosters, now) : 0
+    const ready = !this.#isExpelled && !this.#left && this.#consensus.isMember(this.id)
+    return ready ? this.#consensus.quorum.until(this.#consensus.views, now) : 0
   }
-  /** Whose leases it holds, where these are a quorum by themselves. */
+  /** The voters whose leases this node holds, if they form a quorum. */
   side(now: number): NodeId[] | undefined {
-    if (this.#over || this.#left || !this.#council.isVoter(this.id)) return undefined
-    return this.#council.quorum.side(this.#council.rosters, now)
-  }
-  /** Whether one that has said that it leaves may say that it has left: it takes no vote with it that could stay. */
-  mayGo(now: number): boolean {
-    return now >= this.#leavesSince + HAND_OVER || this.quorumUntil(now) <= now || !this.#council.canHandOver
-  }
-  get roster(): Roster | undefined {
-    return this.#council.roster
+    if (this.#isExpelled || this.#left || !this.#consensus.isVoter(this.id)) return undefined
+    return this.#consensus.quorum.side(this.#consensus.views, now)
   }
   /**
-   * Why a node must not be talked with, for people on both sides of a handshake; undefined: it may. A member stays
-   * connected to a node whose name is taken: that node may prove that the name's holder has ended, or belong to a second
-   * cluster, and it must not found one. A node of an earlier release (`isEarlier`) would take that for an admission.
+   * True if this leaving node may announce that it has left: its vote is handed over, cannot be, or the wait has timed
+   * out.
    */
-  objection(id: NodeId, isEarlier = false): Objection | undefined {
-    if (this.#over) return { kind: 'refused', why: `node ${this.id} was expelled, and is about to end` }
+  mayGo(now: number): boolean {
+    return now >= this.#leavesSince + VOTE_HANDOVER_TIMEOUT_MS || this.quorumUntil(now) <= now || !this.#consensus.canHandOverVote
+  }
+  get roster(): MembershipView | undefined {
+    return this.#consensus.view
+  }
+  /**
+   * Returns why a handshake with a node must be refused, if it must. A member stays connected to a node whose name is
+   * taken: that node may prove that the name's holder has ended, or belong to a second cluster, and it must not found
+   * one. A node of release 8 (`isRelease8`) would mistake that for an admission.
+   */
+  objection(id: NodeId, isRelease8 = false): Objection | undefined {
+    if (this.#isExpelled) return { kind: 'refused', why: `node ${this.id} was expelled, and is about to end` }
     const objection = objectionTo(id, this.id, this.#members)
-    const mayWait = objection?.isNameTaken && this.#council.isMember(this.id) && (!isEarlier || this.#isStalled)
+    const mayWait = objection?.isNameTaken && this.#consensus.isMember(this.id) && (!isRelease8 || this.#isStalled)
     return mayWait ? undefined : objection
   }
-  /** Whether this node knows a roster, and has no quorum. */
+  /** True if this node has a view, but no quorum. */
   get #isStalled(): boolean {
-    return this.#council.roster !== undefined && !this.#left && this.quorumUntil(this.#now) <= this.#now
+    return this.#consensus.view !== undefined && !this.#left && this.quorumUntil(this.#now) <= this.#now
   }
 
-  /** Why this node is no member yet, for people; undefined where it is, or has been. */
+  /** A human-readable reason why this node is still joining; undefined once it has been admitted. */
   obstacles(): string | undefined {
     const waits = this.#members.get(this.id)!.state === 'joining'
     return waits ? this.#seeds.obstacles(this.#peers) : undefined
@@ -131,21 +136,21 @@ export class Membership {
 
   // ── events ──────────────────────────────────────────────────────────────────────────────────────────────────
   step(event: MembershipEvent, now: number): MembershipEffect[] {
-    if (this.#over) return []
-    this.#pass(now)
-    const { number } = this.#council
-    this.#take(event)
-    if (!this.#over) this.#settle(number === this.#council.number ? subjectOf(event) : undefined)
+    if (this.#isExpelled) return []
+    this.#advanceClock(now)
+    const { number } = this.#consensus
+    this.#handle(event)
+    if (!this.#isExpelled) this.#settle(number === this.#consensus.number ? subjectOf(event) : undefined)
     const effects = this.#effects
     this.#effects = []
     return effects
   }
-  #pass(now: number): void {
+  #advanceClock(now: number): void {
     const pause = now - this.#now - this.#times.tick
     if (pause > 2 * this.#times.tick) for (const peer of this.#peers.values()) peer.excuse(pause)
     this.#now = Math.max(this.#now, now)
   }
-  #take(event: MembershipEvent): void {
+  #handle(event: MembershipEvent): void {
     switch (event.kind) {
       case 'tick':
         return this.#checkStranded()
@@ -169,9 +174,9 @@ export class Membership {
       case 'seeds':
         return this.#seeds.update(event.join, this.#now)
       case 'stored':
-        return this.#council.stored(event.record, this.#now) ? this.#spreadVote() : undefined
+        return this.#consensus.stored(event.record, this.#now) ? this.#spreadVote() : undefined
       case 'about':
-        return this.#members.tell(this.id, event.about)
+        return this.#members.publish(this.id, event.about)
       case 'leave':
         this.#leavesSince = Math.min(this.#leavesSince, this.#now)
         return this.#announce('leaving', 'it leaves')
@@ -194,39 +199,39 @@ export class Membership {
     this.#members.raise(this.id, state, why)
     for (const id of this.#peers.keys()) this.#urgent.add(id)
   }
-  /** Everybody is to hear the news at once: of members that do not vote, from voters. */
-  #spread(toAll = this.#peers.size <= CROWD): void {
-    for (const id of this.#council.roster?.voters ?? []) this.#urgent.add(id)
-    if (toAll) for (const { id, lists } of this.#peers.values()) if (this.#isVocal || lists) this.#urgent.add(id)
+  /** Sends the latest changes at once to the voters and, if `toAll`, to all peers that rely on this node for them. */
+  #spread(toAll = this.#peers.size <= MAX_PUSH_PEERS): void {
+    for (const id of this.#consensus.view?.voters ?? []) this.#urgent.add(id)
+    if (toAll) for (const { id, lists } of this.#peers.values()) if (this.#isRelay || lists) this.#urgent.add(id)
   }
-  /** Whether it passes on to all what it hears: members that vote do. */
-  get #isVocal(): boolean {
-    return this.#council.isVoter(this.id)
+  /** True if this node relays the member records of others to all peers, as voters do. */
+  get #isRelay(): boolean {
+    return this.#consensus.isVoter(this.id)
   }
-  /** Who votes is to hear of a vote at once. */
+  /** Sends the current state of the vote to all voters at once. */
   #spreadVote(): void {
-    const { isLed, roster } = this.#council
-    for (const id of isLed ? roster!.voters : this.#peers.keys()) this.#urgent.add(id)
+    const { isLed, view } = this.#consensus
+    for (const id of isLed ? view!.voters : this.#peers.keys()) this.#urgent.add(id)
   }
 
   #connected(id: NodeId): void {
     const objection = this.objection(id)
     if (objection !== undefined) return this.#turnAway(id, objection)
     this.#peerOf(id).connect(this.#now)
-    // whoever comes speaks first, and is answered by what it says
-    if (this.#isVocal || !this.#council.isMember(this.id) || this.#council.isMember(id)) this.#urgent.add(id)
+    // A newcomer sends the first heartbeat, and the reply depends on its content.
+    if (this.#isRelay || !this.#consensus.isMember(this.id) || this.#consensus.isMember(id)) this.#urgent.add(id)
   }
   #turnAway(id: NodeId, { kind, why }: Objection): void {
     const mayReturn = kind === 'refused'
     this.#effects.push({ kind: 'send', to: id, message: { kind, by: this.id, why } })
     this.#effects.push({ kind: 'disconnect', id, why, mayReturn })
-    if (mayReturn) this.#peers.get(id)?.close(this.#now) // else its silence would be taken for its end
+    if (mayReturn) this.#peers.get(id)?.close(this.#now) // otherwise its silence would be mistaken for its end
   }
-  #peerOf(id: NodeId): Peer {
+  #peerOf(id: NodeId): MemberPeer {
     let peer = this.#peers.get(id)
     if (peer !== undefined) return peer
-    this.#peers.set(id, (peer = new Peer(id, this.id, this.#times, this.#now)))
-    peer.keep(this.#isDistant(id), this.#now)
+    this.#peers.set(id, (peer = new MemberPeer(id, this.id, this.#times, this.#now)))
+    peer.setDistant(this.#isDistant(id), this.#now)
     return peer
   }
   #failed({ id, address, why, reason }: Extract<MembershipEvent, { kind: 'failed' }>): void {
@@ -236,9 +241,9 @@ export class Membership {
     const peer = id === undefined ? undefined : this.#peers.get(id)
     if (peer === undefined) return
     peer.failed(this.#now)
-    const gone = why === 'replaced' || (why === 'refused' && peer.met)
-    const said = `its connection closed, and ${why === 'refused' ? 'nobody' : 'another'} answers there`
-    if (gone && !peer.connected && this.#members.raise(peer.id, 'down', said, true)) this.#spread()
+    const gone = why === 'replaced' || (why === 'refused' && peer.wasConnected)
+    const cause = `its connection closed, and ${why === 'refused' ? 'nobody' : 'another'} answers there`
+    if (gone && !peer.connected && this.#members.raise(peer.id, 'down', cause, true)) this.#spread()
   }
   #refused(by: NodeId | undefined, why: string): void {
     if (this.#members.get(this.id)!.state !== 'joining' || this.#refusals.has(why)) return
@@ -251,50 +256,53 @@ export class Membership {
     const { kind } = message
     if (kind === 'expelled') return this.#expel(message.by, message.why)
     if (kind === 'refused') {
-      if (message.isFinal && this.#waitsInVain(from)) return this.#expel(from, message.why)
+      if (message.isFinal && this.#cannotBeAdmitted(from)) return this.#expel(from, message.why)
       return this.#refused(message.by, message.why)
     }
-    const isForeign = message.cluster !== '' && message.cluster !== this.#council.roster?.cluster
+    const isForeign = message.cluster !== '' && message.cluster !== this.#consensus.view?.cluster
     const objection =
       this.objection(from) ??
-      strangeIn(from, message, this.#council.roster, this.#members, isForeign && this.#isStalled)
+      objectionToHeartbeat(from, message, this.#consensus.view, this.#members, isForeign && this.#isStalled)
     if (objection !== undefined) {
       if (objection.kind === 'expelled') this.#members.raise(from, 'down', objection.why)
       return this.#turnAway(from, objection)
     }
     const peer = this.#peers.get(from)
-    if (peer === undefined || !peer.connected || !peer.hear(message, this.#now)) return
+    if (peer === undefined || !peer.connected || !peer.onHeartbeat(message, this.#now)) return
     if (message.lists) this.#seeds.listedBy(from)
-    // this one is to give way: it will be told so, and learns nothing that would make it larger
-    if (this.#council.roster !== undefined && isForeign) return
+    // The peer's cluster must yield. Take nothing from its heartbeats, and do not add to its cluster.
+    if (this.#consensus.view !== undefined && isForeign) return
     if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
-    for (const record of message.records ?? []) this.#inherit(record, from)
-    if (this.#over || message.isNameTaken || this.#refusesName(peer)) return
+    for (const record of message.records ?? []) this.#takeOverVote(record, from)
+    if (this.#isExpelled || message.isNameTaken || this.#refusesName(peer)) return
     peer.trust(message, this.#now)
-    this.#council.quorum.heard(peer, this.#now)
-    // an earlier release passes on a roster as if all voted: which is so where it is a member itself
+    this.#consensus.quorum.heard(peer, this.#now)
+    // A sender without `canBeLed` relays a view as if all members voted, which is correct only if it is a member
+    // itself.
     const isWhole = message.canBeLed || message.roster?.members.includes(from) === true
-    // nodes that wait to join would hand each other the roster of a cluster that has ended, for ever
+    // Ignore views between non-members: joiners could keep the view of a dead cluster alive for ever.
     const isHearsay =
-      !this.#council.isMember(this.id) && !message.roster?.members.some(id => id === from || id === this.id)
+      !this.#consensus.isMember(this.id) && !message.roster?.members.some(id => id === from || id === this.id)
     if (message.roster !== null && isWhole && !isHearsay) this.#adopt(message.roster)
-    if (this.#council.isLed && this.#council.isVoter(from)) this.#hearVoter(message, peer)
-    for (const fact of message.facts) this.#learn(fact, from)
-    if (this.#over) return
-    if (message.since <= peer.seen) peer.seen = message.version
-    if (message.motion !== null && this.#council.hear(message.motion, this.#now)) {
+    if (this.#consensus.isLed && this.#consensus.isVoter(from)) this.#applyVoterReport(message, peer)
+    for (const member of message.facts) this.#mergeRecord(member, from)
+    if (this.#isExpelled) return
+    if (message.since <= peer.mergedVersion) peer.mergedVersion = message.version
+    if (message.motion !== null && this.#consensus.mergeRound(message.motion, this.#now)) {
       const { by } = message.motion.ballot
       this.#urgent.add(this.#peers.get(by)?.connected === true ? by : from)
     }
   }
-  /** Whether this node waits to join, and no cluster with a quorum can admit it, now that `ended` has given up. */
-  #waitsInVain(ended: NodeId): boolean {
-    const mayAdmit = (peer: Peer): boolean =>
+  /** True if this node is waiting to join, and no cluster with a quorum can admit it now that `ended` has given up. */
+  #cannotBeAdmitted(ended: NodeId): boolean {
+    const mayAdmit = (peer: MemberPeer): boolean =>
       peer.id !== ended && peer.connected && peer.cluster !== '' && !peer.isStalled
-    return !this.#council.isMember(this.id) && ![...this.#peers.values()].some(mayAdmit)
+    return !this.#consensus.isMember(this.id) && ![...this.#peers.values()].some(mayAdmit)
   }
-  /** Whether a living node has that peer's name. Then this node learns nothing from the peer, and tells it why once. */
-  #refusesName(peer: Peer): boolean {
+  /**
+   * True if a living node has the peer's name. This node then ignores the peer's data, and sends it the reason once.
+   */
+  #refusesName(peer: MemberPeer): boolean {
     const objection = objectionTo(peer.id, this.id, this.#members)
     if (objection === undefined) return false
     if (peer.wasRefused || this.#isStalled) return true
@@ -302,110 +310,110 @@ export class Membership {
     this.#effects.push({ kind: 'send', to: peer.id, message: { kind: 'refused', by: this.id, why: objection.why } })
     return true
   }
-  /** `successor` has the folder of an incarnation that has ended, with this record of its last vote. */
-  #inherit(record: VoteRecord, successor: NodeId): void {
-    const { id, roster } = record
-    if (this.#over || !this.#council.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor)) return
-    if (roster !== null && roster.cluster !== this.#council.roster!.cluster) return
-    // a node that still answers has not ended: the folder is a clone of its disk
+  /** Takes over the last vote of an incarnation that has ended. `successor` has found this record in its folder. */
+  #takeOverVote(record: VoteRecord, successor: NodeId): void {
+    const { id, roster: view } = record
+    if (this.#isExpelled || !this.#consensus.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor)) return
+    if (view !== null && view.cluster !== this.#consensus.view!.cluster) return
+    // A node that still answers has not ended, so the folder must be a clone of its disk.
     const peer = this.#peers.get(id)
     if (peer !== undefined && peer.connected && !peer.detector.suspected) return
-    if (roster !== null) this.#adopt(roster)
-    if (this.#over || !this.#council.isMember(id)) return
-    this.#council.inherit(record, this.#now)
+    if (view !== null) this.#adopt(view)
+    if (this.#isExpelled || !this.#consensus.isMember(id)) return
+    this.#consensus.takeOverVote(record, this.#now)
     if (this.#members.raise(id, 'down', `${successor} has started with its dataDir`, true)) this.#spread()
   }
-  /** What it knows of members that this node does not hear itself. */
-  #hearVoter({ number, silences, ages, quorum }: Beat, voter: Peer): void {
-    const { roster } = this.#council
-    if (this.#council.isVoter(this.id)) {
-      if (number === roster!.number) hearSilences(silences, roster!.members, this.#peers, this.#now)
+  /** Applies a voter's report on the members with which this node exchanges no heartbeats. */
+  #applyVoterReport({ number, silences, ages, quorum }: HeartbeatWire, voter: MemberPeer): void {
+    const { view } = this.#consensus
+    if (this.#consensus.isVoter(this.id)) {
+      if (number === view!.number) applySilences(silences, view!.members, this.#peers, this.#now)
       return
     }
     this.#sponsors.answered(voter.id, quorum > 0, this.#now)
     if (quorum === 0) return
     const silent = new Map(ages)
     for (const peer of this.#peers.values())
-      if (peer !== voter && this.#council.isMember(peer.id)) peer.correct(this.#now - (silent.get(peer.id) ?? 0))
+      if (peer !== voter && this.#consensus.isMember(peer.id)) peer.correct(this.#now - (silent.get(peer.id) ?? 0))
   }
-  #learn(fact: Fact, from: NodeId): void {
-    const known = this.#members.get(fact.id)
-    if (fact.id === this.id) {
-      if (hasEnded(fact.state) && !this.#left) this.#expel(from, fact.why)
-    } else if (known !== undefined || this.#members.living < MOST_MEMBERS) {
-      const { isLed } = this.#council
-      const isVoter = this.#council.isVoter(this.id)
-      // a voter tells others what a member tells of itself, and nobody else does
-      const change = this.#members.merge(fact, isLed ? !isVoter : fact.id === from)
-      if (change === undefined || hasEnded(fact.state)) return
-      this.#peerOf(fact.id)
-      if (fact.id === from && (!isLed || isVoter)) this.#spread()
+  #mergeRecord(member: MemberRecordWire, from: NodeId): void {
+    const known = this.#members.get(member.id)
+    if (member.id === this.id) {
+      if (hasEnded(member.state) && !this.#left) this.#expel(from, member.why)
+    } else if (known !== undefined || this.#members.living < MAX_MEMBERS) {
+      const { isLed } = this.#consensus
+      const isVoter = this.#consensus.isVoter(this.id)
+      // If only some members vote, voters alone relay a member's metadata.
+      const change = this.#members.merge(member, isLed ? !isVoter : member.id === from)
+      if (change === undefined || hasEnded(member.state)) return
+      this.#peerOf(member.id)
+      if (member.id === from && (!isLed || isVoter)) this.#spread()
     }
   }
   #expel(by: NodeId, why: string): void {
-    if (this.#over || this.#left) return
-    if (this.#council.isMember(this.id) && this.#isStalled) this.#releaseJoiners()
-    this.#over = true
-    // it does so each time that it starts
-    const isFounder = by !== this.id && this.#seeds.isAlone && this.#council.roster?.cluster === this.id
+    if (this.#isExpelled || this.#left) return
+    if (this.#consensus.isMember(this.id) && this.#isStalled) this.#releaseJoiners()
+    this.#isExpelled = true
+    // A node without seeds founds its own cluster at every start.
+    const isFounder = by !== this.id && this.#seeds.isAlone && this.#consensus.view?.cluster === this.id
     const hint = isFounder
       ? '; this node started without join, and so started a cluster of its own: give it join, or a dataDir, where it remembers the other nodes'
       : ''
     this.#effects.push({ kind: 'expelled', by, why: `${why}${hint}` })
   }
-  /** Nodes that wait for this one know of its cluster, and so would never found another. They start again. */
+  /** Tells waiting joiners to restart. They know of this node's cluster, so they would never found another. */
   #releaseJoiners(): void {
     const why = `node ${nameOf(this.id)} has ended without a majority, before it could admit this node`
     for (const { id, connected } of this.#peers.values()) {
-      if (!connected || this.#council.isMember(id)) continue
+      if (!connected || this.#consensus.isMember(id)) continue
       this.#effects.push({ kind: 'send', to: id, message: { kind: 'refused', by: this.id, why, isFinal: true } })
     }
   }
 
-  // ── what follows ────────────────────────────────────────────────────────────────────────────────────────────
-  #adopt(roster: Roster): void {
-    const before = this.#council.roster
-    if (before && (roster.number <= before.number || roster.cluster !== before.cluster)) return
-    const members = new Set(roster.members)
-    if (!members.has(this.id) && this.#council.isMember(this.id)) {
+  // ── consequences of an event ────────────────────────────────────────────────────────────────────────────────
+  #adopt(view: MembershipView): void {
+    const before = this.#consensus.view
+    if (before && (view.number <= before.number || view.cluster !== before.cluster)) return
+    const members = new Set(view.members)
+    if (!members.has(this.id) && this.#consensus.isMember(this.id)) {
       return this.#expel(
-        roster.by,
+        view.by,
         `the other members have continued without this node, as they had not heard it for too long`,
       )
     }
-    const [wasVocal, wasMember] = [this.#isVocal, this.#council.isMember(this.id)]
-    this.#council.begin(roster, this.#now)
-    if ((this.#isVocal && !wasVocal) || (members.has(this.id) && !wasMember)) this.#members.renew()
-    for (const id of members) this.#members.raise(id, 'up', `admitted by ${roster.by}`)
+    const [wasRelay, wasMember] = [this.#isRelay, this.#consensus.isMember(this.id)]
+    this.#consensus.begin(view, this.#now)
+    if ((this.#isRelay && !wasRelay) || (members.has(this.id) && !wasMember)) this.#members.renew()
+    for (const id of members) this.#members.raise(id, 'up', `admitted by ${view.by}`)
     for (const id of members) if (id !== this.id && !this.#members.ended(id)) this.#peerOf(id)
     for (const id of before?.members ?? []) {
-      if (!members.has(id)) this.#members.raise(id, 'down', `not heard for too long, says ${roster.by}`)
+      if (!members.has(id)) this.#members.raise(id, 'down', `not heard for too long, says ${view.by}`)
     }
     for (const peer of this.#peers.values()) {
-      if (peer.keep(this.#isDistant(peer.id), this.#now)) this.#urgent.add(peer.id)
+      if (peer.setDistant(this.#isDistant(peer.id), this.#now)) this.#urgent.add(peer.id)
     }
   }
 
-  /** `subject`: the one node that an event was about. All others are as before, unless there was news of them. */
+  /** Computes the effects after an event. `subject`: if set, only this peer and changed members need to be checked. */
   #settle(subject: NodeId | undefined): void {
-    if (this.#council.roster === undefined) this.#mayFound()
+    if (this.#consensus.view === undefined) this.#mayFound()
     const { touched } = this.#members
     if (subject !== undefined) touched.add(subject)
-    for (const peer of subject === undefined ? this.#peers.values() : this.#those(touched)) this.#attend(peer)
+    for (const peer of subject === undefined ? this.#peers.values() : this.#peersOf(touched)) this.#checkPeer(peer)
     const linked = (id: NodeId): boolean => this.#peers.get(id)?.connected === true
-    this.#effects.push(...this.#seeds.dial(linked, this.#council.isMember(this.id), this.#now))
+    this.#effects.push(...this.#seeds.dial(linked, this.#consensus.isMember(this.id), this.#now))
     for (;;) {
-      const roster = this.#council.govern(this.#now, () => this.#spreadVote())
-      if (roster === undefined) break
-      const spreads = this.#council.votes.motion?.ballot.by === this.id
-      this.#adopt(roster)
-      if (this.#over) return
+      const view = this.#consensus.govern(this.#now, () => this.#spreadVote())
+      if (view === undefined) break
+      const spreads = this.#consensus.votes.round?.ballot.by === this.id
+      this.#adopt(view)
+      if (this.#isExpelled) return
       if (spreads) this.#spread(true)
     }
-    const record = this.#council.nextRecord()
+    const record = this.#consensus.nextRecord()
     if (record !== undefined) this.#effects.push({ kind: 'store', record })
-    this.#effects.push(...this.#view.changes(this.#now))
-    if (!this.#left) this.#effects.push(...this.#view.quorum(this.quorumUntil(this.#now), this.#now))
+    this.#effects.push(...this.#reporter.changes(this.#now))
+    if (!this.#left) this.#effects.push(...this.#reporter.quorum(this.quorumUntil(this.#now), this.#now))
     this.#beat()
   }
   #mayFound(): void {
@@ -413,21 +421,21 @@ export class Membership {
     this.#adopt({ cluster: this.id, number: 1, members: [this.id], voters: [this.id], by: this.id })
     this.#spread(true)
   }
-  #attend(peer: Peer): void {
+  #checkPeer(peer: MemberPeer): void {
     const { id } = peer
     if (this.#members.ended(id)) {
-      if (this.#council.isMember(id) && !peer.connected) return
+      if (this.#consensus.isMember(id) && !peer.connected) return
       const { state, why } = this.#members.get(id)!
       if (peer.connected && state === 'down') this.#turnAway(id, { kind: 'expelled', why })
       else if (peer.connected) this.#effects.push({ kind: 'disconnect', id, why })
       peer.close(this.#now)
-      if (!this.#council.isMember(id)) this.#peers.delete(id)
+      if (!this.#consensus.isMember(id)) this.#peers.delete(id)
       return
     }
     if (peer.judge(this.#now)) this.#members.touched.add(id)
-    if (peer.connected && this.#council.isMember(id)) return
+    if (peer.connected && this.#consensus.isMember(id)) return
     const { state, addresses } = this.#members.get(id) ?? { state: 'joining', addresses: [] }
-    if (state === 'joining' && !this.#council.isMember(id) && peer.silence(this.#now) > GIVEN_UP)
+    if (state === 'joining' && !this.#consensus.isMember(id) && peer.silence(this.#now) > JOINER_TIMEOUT_MS)
       return this.#giveUp(peer)
     if (peer.connected || peer.dialing || this.#now < peer.retryAt || addresses.length === 0) return
     peer.dial()
@@ -435,117 +443,119 @@ export class Membership {
   }
 
   /**
-   * It may come back, or be a member already, of a roster that this node does not know: nothing is said of it to
-   * others.
+   * Forgets a silent joiner without telling other nodes: it may return, or be a member of a view that is not known here
+   * yet.
    */
-  #giveUp({ id, connected }: Peer): void {
+  #giveUp({ id, connected }: MemberPeer): void {
     if (connected) this.#effects.push({ kind: 'disconnect', id, why: `${id} never finished joining` })
     this.#members.drop(id)
     this.#peers.delete(id)
   }
-  /** Where a few vote, only these beat to each other all the time. */
+  /** True if this node and that member exchange no regular heartbeats, because they are not both voters. */
   #isDistant(id: NodeId): boolean {
-    const { isLed } = this.#council
-    return isLed && this.#council.isMember(id) && !(this.#council.isVoter(this.id) && this.#council.isVoter(id))
+    const { isLed } = this.#consensus
+    return isLed && this.#consensus.isMember(id) && !(this.#consensus.isVoter(this.id) && this.#consensus.isVoter(id))
   }
-  /** Whether this node beats to it all the time: also where it would not answer, or is needed. */
-  #isClose(peer: Peer): boolean {
-    const isStranger = this.#council.isLed && !this.#council.isMember(peer.id) && peer.canBeLed
+  /**
+   * True if this node sends the peer regular heartbeats. That includes peers that have not answered yet, or owe an
+   * acknowledgement.
+   */
+  #sendsRegularly(peer: MemberPeer): boolean {
+    const isStranger = this.#consensus.isLed && !this.#consensus.isMember(peer.id) && peer.canBeLed
     return peer.at < 0 || peer.isNeeded || !(peer.isDistant || isStranger)
   }
   /**
-   * Who beats to the other all the time need not answer. But members rely on a voter's quorum for what is left of it: so
-   * voters renew each other's leases at once.
+   * True if a peer's heartbeat needs an immediate reply. Regular heartbeats make that needless, except between voters:
+   * non-voters rely on the remaining time of a voter's quorum, so voters renew each other's leases at once.
    */
-  #owesAnswer(peer: Peer): boolean {
-    return !this.#isClose(peer) || (this.#council.isLed && this.#council.isVoter(peer.id))
+  #owesAnswer(peer: MemberPeer): boolean {
+    return !this.#sendsRegularly(peer) || (this.#consensus.isLed && this.#consensus.isVoter(peer.id))
   }
   #beat(): void {
     const due = this.#now >= this.#beatAt
     if (due) this.#beatAt = this.#now + this.#times.every
-    this.#at = Math.max(this.#now, this.#at + TICK)
+    this.#at = Math.max(this.#now, this.#at + MIN_TIMESTAMP_STEP_MS)
     const asked = due ? this.#sponsorsToAsk() : []
     if (!due && this.#urgent.size === 0 && this.#answers.size === 0) return
     const quorum = Math.max(0, this.#lentUntil() - this.#now)
     const isStalled = quorum === 0 && this.#isStalled
-    const favorite = this.#council.roster === undefined ? this.#seeds.favorite(this.#peers, this.#now) : undefined
+    const favorite = this.#consensus.view === undefined ? this.#seeds.favorite(this.#peers, this.#now) : undefined
     const status = { quorum, isStalled, favorite }
-    const some = due ? undefined : this.#urgent.union(this.#answers)
-    for (const peer of some === undefined ? this.#peers.values() : this.#those(some)) {
-      const asks = (due && this.#isClose(peer)) || this.#urgent.has(peer.id) || asked.includes(peer.id)
+    const recipients = due ? undefined : this.#urgent.union(this.#answers)
+    for (const peer of recipients === undefined ? this.#peers.values() : this.#peersOf(recipients)) {
+      const asks = (due && this.#sendsRegularly(peer)) || this.#urgent.has(peer.id) || asked.includes(peer.id)
       if (!peer.connected || !(asks || this.#answers.has(peer.id))) continue
       this.#effects.push({ kind: 'send', to: peer.id, message: this.#beatFor(peer, asks, status) })
     }
     this.#urgent.clear()
     this.#answers.clear()
   }
-  *#those(ids: ReadonlySet<NodeId>): Iterable<Peer> {
+  *#peersOf(ids: ReadonlySet<NodeId>): Iterable<MemberPeer> {
     for (const id of ids) {
       const peer = this.#peers.get(id)
       if (peer !== undefined) yield peer
     }
   }
   #sponsorsToAsk(): NodeId[] {
-    const { isLed, roster } = this.#council
-    if (!isLed || this.#council.isVoter(this.id)) return []
-    return this.#sponsors.next(roster!, id => this.#peers.get(id)?.connected === true, this.#now)
+    const { isLed, view } = this.#consensus
+    if (!isLed || this.#consensus.isVoter(this.id)) return []
+    return this.#sponsors.next(view!, id => this.#peers.get(id)?.connected === true, this.#now)
   }
-  /** Until when others may rely on this node's quorum: only on that of one that votes, and goes on to. */
+  /** Until when other members may rely on this node's quorum; 0 unless it is a voter and will remain one. */
   #lentUntil(): number {
-    const { roster, rosters, quorum } = this.#council
-    return roster !== undefined && quorum.votes(rosters) ? this.quorumUntil(this.#now) : 0
+    const { view, views, quorum } = this.#consensus
+    return view !== undefined && quorum.votes(views) ? this.quorumUntil(this.#now) : 0
   }
   /**
-   * Whether that one hears from this node what this has heard of others, and not of itself alone: otherwise each would
-   * tell each other of all. Members have it from voters; one that comes, from those at whose addresses it was told to
-   * join.
+   * True if this node sends the peer the records of other members too, not only its own. Members get those from voters,
+   * and a joiner from its seeds. Otherwise every node would send every record to every other node.
    */
-  #tells(peer: Peer): boolean {
-    return peer.at >= 0 && (peer.lists || !peer.canBeLed || this.#isVocal)
+  #relaysTo(peer: MemberPeer): boolean {
+    return peer.at >= 0 && (peer.lists || !peer.canBeLed || this.#isRelay)
   }
-  #newsFor(peer: Peer): { facts: Fact[]; version: number } {
-    if (this.#tells(peer)) {
-      const { facts, version } = this.#members.since(peer.told)
-      if (!this.#council.isMember(this.id)) return { facts: facts.flatMap(fact => this.#vouchedFor(fact)), version }
+  #changesFor(peer: MemberPeer): { facts: MemberRecordWire[]; version: number } {
+    if (this.#relaysTo(peer)) {
+      const { facts, version } = this.#members.since(peer.ackedVersion)
+      if (!this.#consensus.isMember(this.id)) return { facts: facts.flatMap(member => this.#vouchedFor(member)), version }
       return { facts: [...facts, ...this.#relayedTo(peer, facts)], version }
     }
-    const areMembers = this.#council.isMember(this.id) && this.#council.isMember(peer.id)
-    return this.#members.own(this.id, peer.told, areMembers && peer.at >= 0)
+    const areMembers = this.#consensus.isMember(this.id) && this.#consensus.isMember(peer.id)
+    return this.#members.firstHandSince(this.id, peer.ackedVersion, areMembers && peer.at >= 0)
   }
   /**
-   * Where all vote, each member tells the others of itself. So a peer that does not hear one of them gets that one's news
-   * from here. `sent`: the facts that it gets anyway.
+   * Relays the records of members that the peer cannot reach, since otherwise each member reports only on itself. This
+   * applies only if all members vote. `sent`: the records that the peer gets anyway.
    */
-  #relayedTo(peer: Peer, sent: readonly Fact[]): Fact[] {
-    if (this.#council.isLed || peer.ages.size === 0) return []
+  #relayedTo(peer: MemberPeer, sent: readonly MemberRecordWire[]): MemberRecordWire[] {
+    if (this.#consensus.isLed || peer.ages.size === 0) return []
     const heard = [...peer.ages.keys()].filter(id => this.#peers.get(id)?.connected === true)
-    return heard.flatMap(id => (sent.some(fact => fact.id === id) ? [] : (this.#members.get(id) ?? [])))
+    return heard.flatMap(id => (sent.some(member => member.id === id) ? [] : (this.#members.get(id) ?? [])))
   }
   /**
-   * What a node that is no member passes on: ends, and where the nodes are that it is connected with. Anything more could
-   * outlive its cluster, and keep a name taken in the next one.
+   * Filters what a non-member relays: ended members, and the addresses of connected nodes. Anything more could outlive
+   * its cluster, and keep a name taken in the next one.
    */
-  #vouchedFor(fact: Fact): Fact[] {
-    if (fact.id === this.id || hasEnded(fact.state)) return [fact]
-    return this.#peers.get(fact.id)?.connected === true ? [{ ...fact, state: 'joining' }] : []
+  #vouchedFor(member: MemberRecordWire): MemberRecordWire[] {
+    if (member.id === this.id || hasEnded(member.state)) return [member]
+    return this.#peers.get(member.id)?.connected === true ? [{ ...member, state: 'joining' }] : []
   }
   /** The votes of this node's earlier incarnations, if they may give that peer its quorum back. */
-  #recordsFor(peer: Peer): VoteRecord[] {
-    if (!peer.isStalled || this.#council.isMember(this.id)) return []
-    return this.#records.filter(({ roster }) => roster === null || roster.cluster === peer.cluster)
+  #recordsFor(peer: MemberPeer): VoteRecord[] {
+    if (!peer.isStalled || this.#consensus.isMember(this.id)) return []
+    return this.#records.filter(({ roster: view }) => view === null || view.cluster === peer.cluster)
   }
-  #beatFor(peer: Peer, asks: boolean, { quorum, isStalled, favorite }: Status): Beat {
-    const { roster, number, votes, isLed } = this.#council
-    const isNameTaken = !this.#council.isMember(peer.id) && objectionTo(peer.id, this.id, this.#members)?.isNameTaken
+  #beatFor(peer: MemberPeer, asks: boolean, { quorum, isStalled, favorite }: Status): HeartbeatWire {
+    const { view, number, votes, isLed } = this.#consensus
+    const isNameTaken = !this.#consensus.isMember(peer.id) && objectionTo(peer.id, this.id, this.#members)?.isNameTaken
     const records = this.#recordsFor(peer)
-    if (this.#council.mayGrant(peer)) peer.grant(this.#now)
-    peer.tell(this.#at)
-    const areVoters = this.#council.isVoter(this.id) && this.#council.isVoter(peer.id)
-    const isOther = peer.cluster === '' ? !this.#council.isMember(peer.id) : peer.cluster !== roster?.cluster
+    if (this.#consensus.mayGrant(peer)) peer.grant(this.#now)
+    peer.onSent(this.#at)
+    const areVoters = this.#consensus.isVoter(this.id) && this.#consensus.isVoter(peer.id)
+    const isOther = peer.cluster === '' ? !this.#consensus.isMember(peer.id) : peer.cluster !== view?.cluster
     return {
       kind: 'beat',
-      cluster: roster?.cluster ?? '',
-      founds: roster === undefined && this.#seeds.founds(this.#now),
+      cluster: view?.cluster ?? '',
+      founds: view === undefined && this.#seeds.founds(this.#now),
       lists: this.#seeds.has(peer.id),
       canBeLed: true,
       asks,
@@ -554,15 +564,15 @@ export class Membership {
       heard: peer.at,
       echo: peer.echo,
       quorum,
-      since: peer.told,
-      seen: peer.seen,
-      ...(isNameTaken ? { facts: [], version: peer.told } : this.#newsFor(peer)),
-      ages: this.#council.ages(peer, this.#now),
-      silences: isLed && areVoters ? packSilences(roster!.members, this.#peers, this.#now) : NO_SILENCES,
-      // another cluster is to see how large this one is
-      roster: roster !== undefined && (isOther || (this.#tells(peer) && peer.number < number)) ? roster : null,
-      motion: isLed && !areVoters ? null : (votes.motion ?? null),
-      ...(roster === undefined && { supports: favorite === peer.id }),
+      since: peer.ackedVersion,
+      seen: peer.mergedVersion,
+      ...(isNameTaken ? { facts: [], version: peer.ackedVersion } : this.#changesFor(peer)),
+      ages: this.#consensus.ages(peer, this.#now),
+      silences: isLed && areVoters ? packSilences(view!.members, this.#peers, this.#now) : NO_SILENCES,
+      // Send the view to another cluster too, so that it can compare the sizes.
+      roster: view !== undefined && (isOther || (this.#relaysTo(peer) && peer.number < number)) ? view : null,
+      motion: isLed && !areVoters ? null : (votes.round ?? null),
+      ...(view === undefined && { supports: favorite === peer.id }),
       ...(isStalled && { isStalled }),
       ...(isNameTaken && { isNameTaken }),
       ...(records.length > 0 && { records }),

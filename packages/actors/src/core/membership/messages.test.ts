@@ -1,14 +1,14 @@
 // What a peer may say: everything else is refused, with the place.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Beat, forWire, membershipMessage, MembershipGarbled } from './messages.ts'
+import { type HeartbeatWire, forWire, membershipMessage, MembershipGarbled } from './messages.ts'
 
 const all = ['a~1', 'b~2']
 const roster = { cluster: 'a~1', number: 1, members: all, voters: all, by: 'a~1' }
 const led = { ...roster, voters: ['b~2'] }
 const ballot = { round: 1, by: 'b~2' }
 const fact = { id: 'b~2', state: 'up', why: '', addresses: ['x'], about: new Uint8Array(3), version: 1 } as const
-const beat: Beat = {
+const beat: HeartbeatWire = {
   kind: 'beat',
   cluster: 'a~1',
   founds: false,
@@ -69,14 +69,14 @@ test('earlier releases read a roster as one of which all vote', () => {
   const wire = forWire({ ...beat, roster: led }) as { roster: unknown; motion: { best: { roster: unknown } } }
   expect(wire.roster).toEqual({ cluster: 'a~1', number: 1, voters: all, few: ['b~2'], by: 'a~1' })
   expect(wire.motion.best.roster).toEqual({ cluster: 'a~1', number: 1, voters: all, by: 'a~1' })
-  const { lists, canBeLed, asks, silences, ...earlier } = forWire(beat) as Beat
+  const { lists, canBeLed, asks, silences, ...earlier } = forWire(beat) as HeartbeatWire
   expect(membershipMessage(earlier)).toMatchObject({ canBeLed: false, asks: false, silences: new Uint8Array() })
   expect([lists, canBeLed, asks, silences.length]).toEqual([false, true, true, 4])
 })
 
 test('whatever comes, it is a message or garbled', () => {
   const any = fc.anything({ withNullPrototype: true, withBigInt: true, withTypedArray: true })
-  const keys = fc.constantFrom(...(Object.keys(beat) as (keyof Beat)[]))
+  const keys = fc.constantFrom(...(Object.keys(beat) as (keyof HeartbeatWire)[]))
   fc.assert(
     fc.property(keys, any, (key, value) => {
       try {

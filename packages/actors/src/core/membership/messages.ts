@@ -1,84 +1,96 @@
-// What nodes say to each other about membership, as plain data, and the check of what comes in.
+// The membership messages that nodes exchange, and their validation. All field names here are fixed by the wire.
 //
-// Invariants: every message is complete by itself: only the newest of a sender counts, the others may be lost. What
-// passed `membershipMessage` has the shape it claims, with nothing longer than the limits below, and names nobody whose
-// name could not be one; whether it is true, the protocol judges. A peer that sends anything else has no business here.
-// Earlier releases know only rosters of which all vote: `forWire` writes these as they expect it.
+// Invariants:
+// - Every message is self-contained. Only a sender's newest one counts, so the others may be lost.
+// - A message that passes `membershipMessage` is well-formed, within the size limits, and has only valid node ids. The
+//   protocol judges whether it is true.
+// - On the wire, a view lists all members as `voters`, and the real voters as `few` if they differ (`forWire`).
 import { TroupeError } from '../errors.ts'
-import type { Fact } from './members.ts'
-import { isLed, type NodeId, type Roster } from './roster.ts'
+import type { MemberRecordWire } from './members.ts'
+import { isLed, type NodeId, type MembershipView } from './membership-view.ts'
 import { MAX_RECORDS, type VoteRecord } from './vote-records.ts'
-import type { Acceptance, Ballot, Motion, Proposal } from './votes.ts'
+import type { Acceptance, Ballot, PaxosRoundWire, Proposal } from './votes.ts'
 
-/** Sent to each peer all the time, and at once when there is something to say. Times are of the sender's clock, ms. */
-export interface Beat {
+/**
+ * A heartbeat, sent regularly and at once after a change. Times are in ms on the sender's clock. `at`: when it was
+ * sent.
+ */
+export interface HeartbeatWire {
   readonly kind: 'beat'
-  /** The cluster it belongs to; empty while it joins. */
+  /** The id of the sender's cluster; empty while it is joining. */
   readonly cluster: NodeId
-  /** It would found one, if nobody else does. */
+  /** True if the sender would found a cluster unless another node does. */
   readonly founds: boolean
-  /** It was told to join at the receiver's address. */
+  /** True if the receiver's address is one of the sender's seeds. */
   readonly lists: boolean
-  /** A few may vote for all, as far as it is concerned. */
+  /** True if the sender supports views in which only some members vote. */
   readonly canBeLed: boolean
-  /** The receiver is to answer, unless it beats to the sender all the time. */
+  /** True if the receiver should reply, unless it sends regular heartbeats to the sender anyway. */
   readonly asks: boolean
-  /** Number of its roster, 0 while it has none. */
+  /** The number of the sender's view; 0 while it has none. */
   readonly number: number
   readonly at: number
-  /** The receiver's latest `at` that it has heard, and the latest for which it grants a lease; -1: none. */
+  /**
+   * `heard`: the receiver's latest `at` that the sender has seen. `echo`: the latest for which it grants a lease. -1:
+   * none.
+   */
   readonly heard: number
   readonly echo: number
-  /** For how long it has a quorum, ms. */
+  /** The remaining time of the sender's quorum, in ms. */
   readonly quorum: number
   /**
-   * The facts are its changes behind the number `since`, up to `version`; `seen`: up to where it has taken in the
-   * receiver's.
+   * `facts` are the member records that changed in the sender's table after sequence number `since`, up to `version`.
+   * `seen`: the sequence number up to which the sender has merged the receiver's changes.
    */
   readonly version: number
   readonly since: number
   readonly seen: number
-  readonly facts: readonly Fact[]
-  /** Members that it has not heard for a while, and for how long: neither it nor those it hears. */
+  readonly facts: readonly MemberRecordWire[]
+  /** Members that have been silent to the sender and to the voters that it reaches, each with the silence in ms. */
   readonly ages: readonly (readonly [NodeId, number])[]
-  /** Between voters, of all members: silences.ts. */
+  /** Between voters: the silence of all members, encoded by silences.ts. */
   readonly silences: Uint8Array
-  readonly roster: Roster | null
-  readonly motion: Motion | null
-  /** The sender wants the receiver to found the cluster. Earlier releases send none of the fields from here on. */
+  /** The sender's membership view, if the receiver may need it. */
+  readonly roster: MembershipView | null
+  /** The state of the current vote on the next view, if there is one. */
+  readonly motion: PaxosRoundWire | null
+  /** True if the sender wants the receiver to found the cluster. Release 8 sends none of the fields from here on. */
   readonly supports?: boolean | undefined
-  /** The sender knows a roster, and has no quorum. */
+  /** True if the sender has a view, but no quorum. */
   readonly isStalled?: boolean | undefined
-  /** Another node has the receiver's name in the sender's cluster: the roster is only for comparing two clusters. */
+  /**
+   * True if another node has the receiver's name in the sender's cluster. The view then serves only to compare
+   * clusters.
+   */
   readonly isNameTaken?: boolean | undefined
   /** The votes of the sender's earlier incarnations, for a receiver that is stalled. */
   readonly records?: readonly VoteRecord[] | undefined
 }
 export type MembershipMessage =
-  | Beat
-  /** The receiver is no member any more. */
+  | HeartbeatWire
+  /** The receiver has been removed from the cluster. */
   | { readonly kind: 'expelled'; readonly by: NodeId; readonly why: string }
-  | Refusal
+  | RefusalWire
 
 /** The receiver cannot become a member. */
-interface Refusal {
+interface RefusalWire {
   readonly kind: 'refused'
   readonly by: NodeId
   readonly why: string
-  /** The sender has ended without a quorum, so the receiver should forget the cluster that it has heard of. */
+  /** The sender has ended without a quorum, so the receiver should forget the sender's cluster. */
   readonly isFinal?: boolean | undefined
 }
 
-/** A peer says about membership what makes no sense: its link is to be ended. */
+/** A peer has sent an invalid membership message. Its link must be closed. */
 export class MembershipGarbled extends TroupeError {
   constructor(path: string, what: string) {
     super('membership-garbled', `a message about membership is invalid: ${path} is not a valid ${what}; end that link`)
   }
 }
 
-const MOST = { members: 1_024, addresses: 8, address: 512, why: 1_000, about: 16_384 }
-/** Room for numbers of ballots and versions that are counted up from there. */
-const LARGEST = 2 ** 52
+const LIMITS = { members: 1_024, addresses: 8, address: 512, why: 1_000, about: 16_384 }
+/** The upper limit for numbers from a peer. It leaves room to count ballots and versions up from there. */
+const MAX_NUMBER = 2 ** 52
 const ID = /^[A-Za-z0-9_.-]{1,64}~[0-9a-z]{1,10}$/
 const NAME = /^[A-Za-z0-9_.-]{1,64}$/
 const STATES: ReadonlySet<unknown> = new Set(['joining', 'up', 'leaving', 'down', 'left'])
@@ -96,41 +108,41 @@ const text =
       ? value
       : wrong(path, `string of ${longest} characters at most`)
 const count: Check<number> = (value, path) =>
-  Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) < LARGEST
+  Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) < MAX_NUMBER
     ? (value as number)
     : wrong(path, 'count')
 const time: Check<number> = (value, path) =>
-  typeof value === 'number' && value >= -1 && value < LARGEST ? value : wrong(path, 'time')
+  typeof value === 'number' && value >= -1 && value < MAX_NUMBER ? value : wrong(path, 'time')
 const id: Check<NodeId> = (value, path) =>
   typeof value === 'string' && ID.test(value) ? value : wrong(path, 'node id (name~incarnation)')
 const idOrNone: Check<NodeId> = (value, path) => (value === '' ? '' : id(value, path))
 const bytes: Check<Uint8Array> = (value, path) =>
-  value instanceof Uint8Array && value.length <= MOST.about ? value : wrong(path, `bytes, ${MOST.about} at most`)
-/** One for the node itself, one for other voters, of each member. */
+  value instanceof Uint8Array && value.length <= LIMITS.about ? value : wrong(path, `bytes, ${LIMITS.about} at most`)
+/** Validates the silences: two bytes per member, one from the sender and one from other voters. */
 const silences: Check<Uint8Array> = (value, path) => {
   if (value === undefined) return new Uint8Array()
-  return value instanceof Uint8Array && value.length <= 2 * MOST.members ? value : wrong(path, 'list of silences')
+  return value instanceof Uint8Array && value.length <= 2 * LIMITS.members ? value : wrong(path, 'list of silences')
 }
 const flag: Check<boolean> = (value, path) => (typeof value === 'boolean' ? value : wrong(path, 'boolean'))
-/** Of a later release than some peers have. */
-const flagIfSaid: Check<boolean> = (value, path) => value !== undefined && flag(value, path)
-const state: Check<Fact['state']> = (value, path) =>
-  STATES.has(value) ? (value as Fact['state']) : wrong(path, 'state of a member')
+/** Validates a flag that the sender may omit, which means false. */
+const flagOrFalse: Check<boolean> = (value, path) => value !== undefined && flag(value, path)
+const state: Check<MemberRecordWire['state']> = (value, path) =>
+  STATES.has(value) ? (value as MemberRecordWire['state']) : wrong(path, 'state of a member')
 const constant =
   <T>(wanted: T): Check<T> =>
   (value, path) =>
     value === wanted ? wanted : wrong(path, String(wanted))
 
 const list =
-  <T>(each: Check<T>, most: number): Check<T[]> =>
+  <T>(each: Check<T>, max: number): Check<T[]> =>
   (value, path) =>
-    Array.isArray(value) && value.length <= most
-      ? [...(value as unknown[])].map((one, i) => each(one, `${path}[${i}]`))
-      : wrong(path, `list of ${most} at most`)
+    Array.isArray(value) && value.length <= max
+      ? [...(value as unknown[])].map((item, i) => each(item, `${path}[${i}]`))
+      : wrong(path, `list of ${max} at most`)
 const distinct =
-  <T>(each: Check<T>, keyOf: (one: T) => unknown): Check<T[]> =>
+  <T>(each: Check<T>, keyOf: (item: T) => unknown): Check<T[]> =>
   (value, path) => {
-    const found = list(each, MOST.members)(value, path)
+    const found = list(each, LIMITS.members)(value, path)
     const repeats = found.length > 1 && new Set(found.map(keyOf)).size < found.length
     return repeats ? wrong(path, 'list without repetitions') : found
   }
@@ -146,32 +158,32 @@ function record<T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Chec
   const checks = Object.entries<Check<unknown>>(fields).map(([key, check]) => ({ key, check, step: `.${key}` }))
   return (value, path) => {
     if (typeof value !== 'object' || value === null) return wrong(path, 'object')
-    const made: Record<string, unknown> = {}
-    for (const { key, check, step } of checks) made[key] = check((value as Record<string, unknown>)[key], path + step)
-    return made as T
+    const checked: Record<string, unknown> = {}
+    for (const { key, check, step } of checks) checked[key] = check((value as Record<string, unknown>)[key], path + step)
+    return checked as T
   }
 }
 
-const ids = distinct(id, one => one)
-const why = text(MOST.why)
-interface WireRoster extends Omit<Roster, 'members'> {
-  /** Those who vote, where these are not all. */
+const ids = distinct(id, item => item)
+const why = text(LIMITS.why)
+interface ViewWire extends Omit<MembershipView, 'members'> {
+  /** The voters, if only some members vote. The field `voters` lists all members. */
   readonly few: readonly NodeId[] | undefined
 }
-const rosterShape = record<WireRoster>({
+const viewShape = record<ViewWire>({
   cluster: id,
   number: count,
   voters: ids,
   by: id,
   few: (value, path) => (value === undefined ? undefined : ids(value, path)),
 })
-const roster: Check<Roster> = (value, path) => {
-  const { few, voters: members, ...rest } = rosterShape(value, path)
+const roster: Check<MembershipView> = (value, path) => {
+  const { few, voters: members, ...rest } = viewShape(value, path)
   const voters = few ?? members
-  const isRight = rest.number > 0 && voters.length > 0 && (few?.every(one => members.includes(one)) ?? true)
+  const isRight = rest.number > 0 && voters.length > 0 && (few?.every(item => members.includes(item)) ?? true)
   return isRight ? { ...rest, members, voters } : wrong(path, 'roster: it has no number, or no voters')
 }
-function wireRoster({ members, voters, ...rest }: Roster): Omit<WireRoster, 'few'> & Partial<WireRoster> {
+function viewToWire({ members, voters, ...rest }: MembershipView): Omit<ViewWire, 'few'> & Partial<ViewWire> {
   return { ...rest, voters: members, ...(isLed({ members, voters }) && { few: voters }) }
 }
 const ballot = record<Ballot>({ round: count, by: id })
@@ -183,23 +195,23 @@ export const voteRecords: Check<VoteRecord[]> = list(
 )
 /** A vote record as it is sent and stored. */
 export function wireRecord({ id, roster, accepted }: VoteRecord): object {
-  return { id, roster: roster && wireRoster(roster), accepted: accepted && wireProposal(accepted) }
+  return { id, roster: roster && viewToWire(roster), accepted: accepted && wireProposal(accepted) }
 }
-const wireProposal = ({ ballot, roster }: Proposal): object => ({ ballot, roster: wireRoster(roster) })
+const wireProposal = ({ ballot, roster }: Proposal): object => ({ ballot, roster: viewToWire(roster) })
 const acceptance = record<Acceptance>({ by: id, quiet: ids, wait: time })
-const motion = record<Motion>({
+const motion = record<PaxosRoundWire>({
   base: count,
   ballot,
   promised: ids,
   best: orNull(proposal),
   value: orNull(roster),
-  accepted: distinct(acceptance, one => one.by),
+  accepted: distinct(acceptance, item => item.by),
 })
-const fact = record<Fact>({
+const fact = record<MemberRecordWire>({
   id,
   state,
   why,
-  addresses: list(text(MOST.address), MOST.addresses),
+  addresses: list(text(LIMITS.address), LIMITS.addresses),
   about: bytes,
   version: count,
 })
@@ -207,13 +219,13 @@ const age: Check<readonly [NodeId, number]> = (value, path) => {
   if (!Array.isArray(value) || value.length !== 2) return wrong(path, 'pair')
   return [id(value[0], `${path}[0]`), time(value[1], `${path}[1]`)]
 }
-const beat = record<Beat>({
+const beat = record<HeartbeatWire>({
   kind: constant('beat'),
   cluster: idOrNone,
   founds: flag,
-  lists: flagIfSaid,
-  canBeLed: flagIfSaid,
-  asks: flagIfSaid,
+  lists: flagOrFalse,
+  canBeLed: flagOrFalse,
+  asks: flagOrFalse,
   number: count,
   at: time,
   heard: time,
@@ -222,8 +234,8 @@ const beat = record<Beat>({
   version: count,
   since: count,
   seen: count,
-  facts: distinct(fact, one => one.id),
-  ages: distinct(age, one => one[0]),
+  facts: distinct(fact, item => item.id),
+  ages: distinct(age, item => item[0]),
   silences,
   roster: orNull(roster),
   motion: orNull(motion),
@@ -233,9 +245,9 @@ const beat = record<Beat>({
   records: optional(voteRecords),
 })
 const expelled = record<{ kind: 'expelled'; by: NodeId; why: string }>({ kind: constant('expelled'), by: id, why })
-const refused = record<Refusal>({ kind: constant('refused'), by: id, why, isFinal: optional(flag) })
+const refused = record<RefusalWire>({ kind: constant('refused'), by: id, why, isFinal: optional(flag) })
 
-/** What a peer has sent, checked and copied. Throws MembershipGarbled. */
+/** Validates and copies a message from a peer. Throws MembershipGarbled. */
 export function membershipMessage(value: unknown): MembershipMessage {
   const kind = typeof value === 'object' && value !== null ? (value as { kind?: unknown }).kind : undefined
   if (kind === 'expelled') return expelled(value, 'message')
@@ -243,7 +255,7 @@ export function membershipMessage(value: unknown): MembershipMessage {
   return beat(value, 'message')
 }
 
-/** A message as it is sent. */
+/** Converts a message to its wire format. */
 export function forWire(message: MembershipMessage): object {
   if (message.kind !== 'beat') return message
   const { roster, motion, records, ...rest } = message
@@ -251,11 +263,11 @@ export function forWire(message: MembershipMessage): object {
   return {
     ...rest,
     ...(records && { records: records.map(wireRecord) }),
-    roster: roster && wireRoster(roster),
+    roster: roster && viewToWire(roster),
     motion: motion && {
       ...motion,
       best: best && wireProposal(best),
-      value: value && wireRoster(value),
+      value: value && viewToWire(value),
     },
   }
 }

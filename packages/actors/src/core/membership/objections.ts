@@ -1,20 +1,19 @@
-// Why a node is not talked with: before its handshake is over, by its id alone, or when it shows that it is none of
-// this cluster.
+// The reasons to refuse a node: by its id during the handshake, or when its heartbeat shows that it does not belong to
+// this cluster. Operators of the refused node read these messages, so each says what to do.
 //
-// What stands here is read by people on the other side, and says what they can do. Invariant: a name belongs to one
-// living incarnation; the one that was there first keeps it.
+// Invariant: a name belongs to one living incarnation, and the first one keeps it.
 import { hasEnded, type Members } from './members.ts'
-import { type Beat, isNodeName } from './messages.ts'
-import { compareIds, nameOf, type NodeId, outweighs, type Roster } from './roster.ts'
+import { type HeartbeatWire, isNodeName } from './messages.ts'
+import { compareIds, nameOf, type NodeId, outweighs, type MembershipView } from './membership-view.ts'
 
-/** Characters: a reason has 1,000 at most. */
-const MOST_SEEDS = 600
+/** The room for seed addresses in a reason, which may have at most 1,000 characters. */
+const MAX_SEEDS_CHARS = 600
 
-/** `expelled`: it was a member, and will never be one again; `refused`: it cannot become one now. */
+/** Why a node is turned away. `expelled`: it can never be a member again. `refused`: it cannot become one now. */
 export interface Objection {
   readonly kind: 'expelled' | 'refused'
   readonly why: string
-  /** A living node has its name. */
+  /** Set if a living node has the same name. */
   readonly isNameTaken?: true
 }
 
@@ -38,20 +37,20 @@ export function objectionTo(id: NodeId, self: NodeId, members: Members): Objecti
 }
 
 /**
- * What its heartbeat shows: another cluster, which is to give way to this one; or a roster of a time when it was still
- * a member. `isStalled`: this node has no quorum, so it expels nobody from a cluster that has one.
+ * Returns an objection if a heartbeat comes from another cluster that must yield to this one, or from a removed member
+ * with an outdated view. `isStalled`: this node has no quorum, so it expels no node of a cluster that has one.
  */
-export function strangeIn(
+export function objectionToHeartbeat(
   from: NodeId,
-  { cluster, number, roster: theirs, isStalled: areTheyStalled }: Beat,
-  roster: Roster | undefined,
+  { cluster, number, roster: theirs, isStalled: areTheyStalled }: HeartbeatWire,
+  view: MembershipView | undefined,
   members: Members,
   isStalled: boolean,
 ): Objection | undefined {
-  if (roster === undefined || cluster === '') return undefined
-  if (cluster !== roster.cluster) {
-    // an earlier release may not say how large its cluster is, and goes by the founders' clocks
-    const isOurs = theirs === null ? compareIds(roster.cluster, cluster) < 0 : outweighs(roster, theirs)
+  if (view === undefined || cluster === '') return undefined
+  if (cluster !== view.cluster) {
+    // If the peer has not sent its view, the cluster with the older founder wins.
+    const isOurs = theirs === null ? compareIds(view.cluster, cluster) < 0 : outweighs(view, theirs)
     if (!isOurs || (isStalled && areTheyStalled !== true)) return undefined
     return {
       kind: 'expelled',
@@ -59,18 +58,18 @@ export function strangeIn(
     }
   }
   const state = members.get(from)?.state
-  const was = state === 'up' || state === 'leaving'
-  if (!was || number >= roster.number || roster.members.includes(from)) return undefined
+  const wasMember = state === 'up' || state === 'leaving'
+  if (!wasMember || number >= view.number || view.members.includes(from)) return undefined
   return {
     kind: 'expelled',
     why: `the members went on without ${from}: create a new system, which has a new incarnation`,
   }
 }
 
-/** Where others can join, as many as a message has room for. */
+/** Lists the addresses at which other nodes can join, as many as fit into a message. */
 function seedsIn(members: Members): string {
   const up = members.all().filter(({ state }) => state === 'up')
-  let room = MOST_SEEDS
+  let room = MAX_SEEDS_CHARS
   const fitting = up.flatMap(({ addresses }) => addresses).filter(address => (room -= address.length + 4) > 0)
   return fitting.map(address => `'${address}'`).join(', ')
 }

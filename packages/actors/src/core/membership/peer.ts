@@ -1,97 +1,96 @@
-// One other node, as this one is in touch with it: its connection, when it was heard, and the leases both ways.
+// This node's state for one other node: the connection, the times of contact, and the leases in both directions.
 //
-// A lease is a promise: while it lasts, the node that granted it decides nothing without the one that holds it. On the
-// holder's clock it runs from when the heartbeat that asked for it was sent; on the granter's from when that was
-// received, and for a margin longer. So it ends for the holder first, if the two clocks agree within the margin. Where a
-// few vote for all, most members hear each other seldom: a distant one is heard through voters.
+// While a lease lasts, its grantor decides nothing without its holder. For the holder it starts when the requesting
+// heartbeat was sent. For the grantor it starts on receipt, and lasts a margin longer. So it expires for the holder
+// first, if the clocks drift by less than the margin. A "distant" peer is monitored only through the voters' reports.
 //
-// Invariants: `lease` and `granted` are in real time, also while this process did not run; only silence is excused. A
-// peer that hears nothing of what this node sends (`reached`) counts as silent, though it is heard: nothing can be
-// decided with it. A node that had stopped first reads what has come meanwhile, before it counts anybody as silent.
+// Invariants:
+// - Leases run in real time, even while this process is paused. Only silence is excused.
+// - A peer that does not receive this node's heartbeats counts as silent, since nothing can be decided with it.
+// - After a pause, this node reads the pending messages before it counts any peer as silent.
 import { FailureDetector } from './failure-detector.ts'
 import type { MembershipTimes } from './times.ts'
-import type { Beat } from './messages.ts'
-import { compareIds, type NodeId } from './roster.ts'
+import type { HeartbeatWire } from './messages.ts'
+import { compareIds, type NodeId } from './membership-view.ts'
 
 const NO_AGES: ReadonlyMap<NodeId, number> = new Map()
 
-export class Peer {
+export class MemberPeer {
   readonly id: NodeId
   readonly #times: MembershipTimes
   readonly detector: FailureDetector
   connected = false
-  /** There was a connection with this incarnation: if its address refuses the next one, it has ended. */
-  met = false
+  /** True if this incarnation was ever connected. If its address then refuses a connection, it has ended. */
+  wasConnected = false
   dialing = false
-  /** When to connect again. */
+  /** When to dial the peer again. */
   retryAt: number
   #backoff = 0
-  /** Its newest heartbeat's time, by its clock; and when that came. */
+  /** The timestamp of the peer's newest heartbeat, on its clock; and when that arrived here. */
   at = -1
-  #came = 0
-  /** Whether that one gets a lease. */
+  #receivedAt = 0
+  /** True if the peer's newest heartbeat has been granted a lease. */
   #grants = false
-  /** When this node sent the newest heartbeat that it has heard. */
+  /** When this node sent the newest heartbeat that the peer has received. */
   reached: number
-  /** Since when it has been heard without a gap. */
-  #since: number
-  /** Until when this node has its lease; until when it has this node's. */
+  /** Since when the peer's heartbeats have arrived without a gap. */
+  #steadySince: number
+  /** When the lease that this node holds from the peer expires; and when the lease granted to the peer expires. */
   lease = 0
   granted = 0
-  /** Until when it has a quorum. */
+  /** When the peer's quorum expires. */
   quorum = 0
-  /** Its changes that this node has taken in, and this node's that it has. */
-  seen = 0
-  told = 0
+  /**
+   * The sequence numbers of the peer's changes that this node has merged, and of this node's changes that the peer has.
+   */
+  mergedVersion = 0
+  ackedVersion = 0
   number = 0
   cluster: NodeId = ''
   founds = false
-  /** It counts toward the expected size of a cluster that this node founds. */
+  /** True if the peer counts toward the expected size of a cluster that this node founds. */
   supports = false
-  /** It was told to join at this node's address. */
+  /** True if this node's address is one of the peer's seeds. */
   lists = false
-  /** It has heard this node. */
+  /** True once the peer has received a heartbeat from this node. */
   knows = false
   ages: ReadonlyMap<NodeId, number> = NO_AGES
-  /** Of a release in which a few may vote for all. */
+  /** True if the peer supports views in which only some members vote. */
   canBeLed = false
-  /** It knows a roster, and has no quorum. */
+  /** True if the peer has a view, but no quorum. */
   isStalled = false
-  /** It was told that its name is taken. */
+  /** True once the peer has been notified that its name is taken. */
   wasRefused = false
-  /** These two do not beat to each other all the time. */
+  /** True if this node and the peer exchange no regular heartbeats. */
   isDistant = false
-  /**
-   * When this node was in touch with it, when a voter that tells this node so itself was, and when anybody was, as far
-   * as this node knows.
-   */
-  touched: number
-  reported: number
-  #known: number
-  /** When it was sent the first heartbeat since the last one that it is known to have heard. */
-  #unheard: number | undefined
-  /** Since when something waits for it that it has not confirmed. */
-  #needed: number | undefined
+  /** The last known contact with the peer: by this node, by a voter that reported it first-hand, and by any node. */
+  directContact: number
+  reportedContact: number
+  #lastKnownContact: number
+  /** When the oldest heartbeat was sent that the peer has not confirmed yet. */
+  #unconfirmedSince: number | undefined
+  /** Since when the peer has owed an acknowledgement for data sent to it. */
+  #neededSince: number | undefined
 
-  /** The later one dials, so that there is one connection in the end; the earlier one does if nothing comes of that. */
+  /** The younger node dials first, so that there is only one connection. The older node dials if none arrives. */
   constructor(id: NodeId, self: NodeId, times: MembershipTimes, now: number) {
     this.id = id
     this.#times = times
     this.detector = new FailureDetector(times, now)
     this.reached = now
-    this.#since = now
-    this.touched = this.reported = this.#known = now
+    this.#steadySince = now
+    this.directContact = this.reportedContact = this.#lastKnownContact = now
     this.retryAt = compareIds(self, id) > 0 ? now : now + times.retry[1]
   }
 
   connect(now: number): void {
-    if (!this.met) this.#beginAnew(now)
+    if (!this.wasConnected) this.#resetSilence(now)
     this.connected = true
-    this.met = true
+    this.wasConnected = true
     this.dialing = false
     this.#backoff = 0
   }
-  #beginAnew(now: number): void {
+  #resetSilence(now: number): void {
     this.detector.heard(now)
     this.reached = Math.max(this.reached, now)
   }
@@ -110,23 +109,23 @@ export class Peer {
     this.retryAt = now + this.#backoff
   }
 
-  /** A heartbeat. False: it is an older one. */
-  hear(beat: Beat, now: number): boolean {
+  /** Records a heartbeat from the peer. Returns false if it is older than the last one. */
+  onHeartbeat(beat: HeartbeatWire, now: number): boolean {
     if (beat.at <= this.at) return false
     this.at = beat.at
-    this.#came = now
+    this.#receivedAt = now
     this.#grants = false
-    if (this.detector.silence(now) >= this.detector.limit) this.#since = now
+    if (this.detector.silence(now) >= this.detector.limit) this.#steadySince = now
     this.detector.heard(now)
     this.reached = Math.max(this.reached, Math.min(beat.heard, now))
-    if (beat.heard >= (this.#unheard ?? 0)) this.#unheard = undefined
-    this.touched = Math.max(this.touched, now - Math.max(0, this.#unreached(now)))
-    this.#known = Math.max(this.#known, this.touched)
-    this.told = beat.seen
+    if (beat.heard >= (this.#unconfirmedSince ?? 0)) this.#unconfirmedSince = undefined
+    this.directContact = Math.max(this.directContact, now - Math.max(0, this.#unreached(now)))
+    this.#lastKnownContact = Math.max(this.#lastKnownContact, this.directContact)
+    this.ackedVersion = beat.seen
     this.number = beat.number
     this.cluster = beat.cluster
     this.founds = beat.founds
-    this.supports = beat.supports ?? true // an earlier release does not choose
+    this.supports = beat.supports ?? true // release 8 does not choose a founder
     this.lists = beat.lists
     this.knows ||= beat.heard >= 0
     this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
@@ -134,47 +133,50 @@ export class Peer {
     this.isStalled = beat.isStalled === true
     return true
   }
-  /** A voter was in touch with it at that time, or has heard of one that was. */
-  hearOf(at: number, itself: boolean): void {
-    if (itself) this.reported = Math.max(this.reported, at)
-    this.#learn(Math.max(this.#known, at))
+  /** Records that a voter had contact with the peer at time `at`. `isFirstHand`: the reporting voter itself had it. */
+  onReport(at: number, isFirstHand: boolean): void {
+    if (isFirstHand) this.reportedContact = Math.max(this.reportedContact, at)
+    this.#learn(Math.max(this.#lastKnownContact, at))
   }
-  /** What a voter knows of it, for one that does not vote: it may be worse news than what was known. */
+  /** On a non-voter: adopts a voter's time of last contact with the peer, even if it is earlier than the known one. */
   correct(at: number): void {
-    this.#learn(Math.max(this.touched, at))
+    this.#learn(Math.max(this.directContact, at))
   }
   #learn(known: number): void {
-    this.#known = known
+    this.#lastKnownContact = known
     if (this.connected && known > this.detector.last) this.detector.heard(known)
   }
-  /** Whether the two beat to each other all the time, from now on. True if they did not before: it is to begin. */
-  keep(isDistant: boolean, now: number): boolean {
+  /** Sets whether the peer is distant. Returns true if regular heartbeats must start now. */
+  setDistant(isDistant: boolean, now: number): boolean {
     const begins = this.isDistant && !isDistant
-    if (begins) this.reached = this.#since = now
-    if (isDistant && !this.isDistant) this.#unheard = undefined
+    if (begins) this.reached = this.#steadySince = now
+    if (isDistant && !this.isDistant) this.#unconfirmedSince = undefined
     this.isDistant = isDistant
     return begins
   }
-  /** Whether something waits for it: then it is to say itself that it is there. */
+  /** Sets whether the peer owes an acknowledgement. If so, it must answer heartbeats itself, even if it is distant. */
   need(isNeeded: boolean, now: number): void {
-    this.#needed = isNeeded ? (this.#needed ?? now) : undefined
+    this.#neededSince = isNeeded ? (this.#neededSince ?? now) : undefined
   }
   get isNeeded(): boolean {
-    return this.#needed !== undefined
+    return this.#neededSince !== undefined
   }
-  /** What a heartbeat of this node's own cluster promises. */
-  trust({ echo, heard, quorum }: Beat, now: number): void {
+  /** Records the lease and the quorum that a heartbeat from this node's own cluster grants. */
+  trust({ echo, heard, quorum }: HeartbeatWire, now: number): void {
     if (echo >= 0) this.lease = Math.max(this.lease, Math.min(echo, now) + this.#times.lease)
     this.quorum = quorum > 0 && heard >= 0 ? Math.min(heard, now) + quorum : 0
   }
-  /** It gets a lease for its newest heartbeat, if it hears this node at all. Once given it is not taken back. */
+  /**
+   * Grants a lease for the peer's newest heartbeat, provided that the peer receives this node's. A lease is never
+   * revoked.
+   */
   grant(now: number): void {
-    const unheard = this.isDistant ? now - (this.#unheard ?? now) : now - this.reached
+    const unheard = this.isDistant ? now - (this.#unconfirmedSince ?? now) : now - this.reached
     if (this.#grants || unheard >= this.#times.lease) return
     this.#grants = true
-    this.granted = this.#came + this.#times.lease + this.#times.margin
+    this.granted = this.#receivedAt + this.#times.lease + this.#times.margin
   }
-  /** The time of the heartbeat for which it has a lease. */
+  /** The timestamp of the peer's heartbeat for which it holds a lease; -1 if the newest one has none. */
   get echo(): number {
     return this.#grants ? this.at : -1
   }
@@ -182,40 +184,48 @@ export class Peer {
   excuse(ms: number): void {
     this.detector.excuse(ms)
     this.reached += ms
-    this.#since += ms
-    if (this.#unheard !== undefined) this.#unheard += ms
-    this.touched += ms
-    this.reported += ms
-    this.#known += ms
-    if (this.#needed !== undefined) this.#needed += ms
+    this.#steadySince += ms
+    if (this.#unconfirmedSince !== undefined) this.#unconfirmedSince += ms
+    this.directContact += ms
+    this.reportedContact += ms
+    this.#lastKnownContact += ms
+    if (this.#neededSince !== undefined) this.#neededSince += ms
   }
-  /** For how long it has not been heard, or has not heard this node, ms; a distant one: not by anybody. */
+  /**
+   * The ms without contact in one or both directions. For a distant peer: the ms since any node had contact with it.
+   */
   silence(now: number): number {
-    if (this.isDistant) return Math.max(0, now - this.#known)
+    if (this.isDistant) return Math.max(0, now - this.#lastKnownContact)
     return Math.max(this.detector.silence(now), this.#unreached(now))
   }
-  /** The same as far as it concerns this node alone: a distant one may not answer though others hear it. */
+  /**
+   * Like `silence`, but also counts the time for which a distant peer has not answered this node, although others reach
+   * it.
+   */
   absence(now: number): number {
-    const unanswered = this.isDistant && this.#needed !== undefined ? now - Math.max(this.#came, this.#needed) : 0
+    const unanswered = this.isDistant && this.#neededSince !== undefined ? now - Math.max(this.#receivedAt, this.#neededSince) : 0
     return Math.max(this.silence(now), unanswered)
   }
   /**
-   * Finds out whether it is suspicious: true if that has changed. What voters know of a distant one takes its time until
-   * it is here.
+   * Updates the suspicion of the peer, and returns true if it has changed. Reports on a distant peer get time to
+   * arrive.
    */
   judge(now: number): boolean {
     return this.detector.judge(now, this.absence(now) - (this.isDistant ? 2 * this.#times.every : 0)) !== undefined
   }
-  /** For how long it has not heard this node, ms; a distant one, since there was something to hear. */
+  /**
+   * The ms for which the peer has not received this node's heartbeats. For a distant peer, it counts from the first one
+   * sent.
+   */
   #unreached(now: number): number {
-    const since = this.isDistant ? (this.#unheard ?? now) : Math.max(this.reached, this.#since)
+    const since = this.isDistant ? (this.#unconfirmedSince ?? now) : Math.max(this.reached, this.#steadySince)
     return now - since - 2 * this.#times.every
   }
-  /** A heartbeat goes to it. */
-  tell(at: number): void {
-    this.#unheard ??= at
+  /** Records that a heartbeat with timestamp `at` is sent to the peer. */
+  onSent(at: number): void {
+    this.#unconfirmedSince ??= at
   }
-  /** For how long a voter has not been heard by it, as far as this node knows, ms. */
+  /** The ms since the peer last had contact with the voter `id`, as far as this node knows. */
   age(id: NodeId, now: number): number {
     return (this.ages.get(id) ?? 0) + this.detector.silence(now)
   }

@@ -1,79 +1,82 @@
-// Whether this node has a quorum, and until when: it holds leases of one, or the lease of a node that has one.
+// Computes until when this node has a quorum: it holds leases from a quorum of voters, or from a voter that has one.
 //
-// Nodes that are known to have ended count no more, but not at once: leases that they had granted to others still run.
-// So they are left out when those have run out, or everybody else is on this node's side anyway; and only by a node
-// that had a quorum when it heard of the end, as otherwise things may have been decided that it does not know of.
-// A node without a quorum needs the vote record of the one that has ended (vote-records.ts).
+// A voter that has ended stops counting, but not at once, because leases that it granted may still run. It is excluded
+// when those have expired, or when this node holds leases from all other voters. Only a node that had a quorum when it
+// learned of the end may do so; any other may have missed decisions, and needs the voter's record (vote-records.ts).
 //
-// Invariants: of any two nodes with a quorum at one time the sets of members whose leases they hold overlap.
-import type { Peer } from './peer.ts'
-import { isLed, isQuorum, type NodeId, type Roster } from './roster.ts'
+// Invariant: if two nodes have a quorum at the same time, the sets of voters whose leases they hold overlap.
+import type { MemberPeer } from './peer.ts'
+import { isLed, isQuorum, type NodeId, type MembershipView } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 
 export class Quorum {
   readonly #self: NodeId
-  readonly #peers: ReadonlyMap<NodeId, Peer>
+  readonly #peers: ReadonlyMap<NodeId, MemberPeer>
   readonly #times: MembershipTimes
-  readonly #most: number
-  /** When this node, with a quorum, heard that a voter had ended. */
+  readonly #maxVoters: number
+  /** By ended voter that may be excluded: when this node learned of its end. */
   readonly #ends = new Map<NodeId, number>()
-  /** Who has ended, whether this node had a quorum then or not; and when it last heard of one. */
+  /**
+   * All voters known to have ended, with or without a quorum at the time; and when this node last learned of an end.
+   */
   readonly #known = new Set<NodeId>()
   #lastEnd = -Infinity
-  /** Peers that have said lately that they have a quorum: a few of however many. */
-  readonly #lenders = new Set<Peer>()
+  /** The peers that have recently reported a quorum. There are few of them, even in a large cluster. */
+  readonly #lenders = new Set<MemberPeer>()
 
-  /** `most`: how many vote where there are more members. */
-  constructor(self: NodeId, peers: ReadonlyMap<NodeId, Peer>, times: MembershipTimes, most: number) {
+  /** `maxVoters`: the number of voters in a cluster that has more members than this. */
+  constructor(self: NodeId, peers: ReadonlyMap<NodeId, MemberPeer>, times: MembershipTimes, maxVoters: number) {
     this.#self = self
-    this.#most = most
+    this.#maxVoters = maxVoters
     this.#peers = peers
     this.#times = times
   }
 
-  /** Whether this node holds that member's lease at that time. */
+  /** True if this node holds a lease from member `id` at time `at`. */
   holds(id: NodeId, at: number): boolean {
     return id === this.#self || (this.#peers.get(id)?.lease ?? 0) > at
   }
-  /** Whether those for whom `has` holds are a quorum, as far as this node may say. */
-  test(roster: Roster, has: (id: NodeId) => boolean, at: number): boolean {
-    const alone = roster.voters.every(id => this.#ends.has(id) || this.holds(id, at))
+  /**
+   * True if the voters that satisfy `has` form a quorum, after excluding the ended voters that this node may exclude.
+   */
+  test(view: MembershipView, has: (id: NodeId) => boolean, at: number): boolean {
+    const alone = view.voters.every(id => this.#ends.has(id) || this.holds(id, at))
     const longest = this.#times.lease + this.#times.margin
-    return isQuorum(roster.voters, has, id => {
+    return isQuorum(view.voters, has, id => {
       const end = this.#ends.get(id)
       return end !== undefined && (alone || at >= end + longest)
     })
   }
   /**
-   * Of all of these rosters, as one that is being decided on may be decided already: also the one that leaves this node
-   * out.
+   * True if this node holds the leases of a quorum in all these views. An accepted view may already be decided, even
+   * one that removes this node.
    */
-  #direct(rosters: readonly Roster[], at: number): boolean {
-    return this.votes(rosters) && rosters.every(roster => this.test(roster, id => this.holds(id, at), at))
+  #hasDirectQuorum(views: readonly MembershipView[], at: number): boolean {
+    return this.votes(views) && views.every(view => this.test(view, id => this.holds(id, at), at))
   }
 
-  /** Whether this node votes, and still will: only then may others rely on its quorum. */
-  votes(rosters: readonly Roster[]): boolean {
-    return rosters.every(({ voters }) => voters.includes(this.#self))
+  /** True if this node is a voter in all these views. Only then may other members rely on its quorum. */
+  votes(views: readonly MembershipView[]): boolean {
+    return views.every(({ voters }) => voters.includes(this.#self))
   }
 
-  /** That one has been heard: it may lend its quorum. */
-  heard(peer: Peer, now: number): void {
+  /** Records a heartbeat from a peer, whose quorum this node may be able to borrow. */
+  heard(peer: MemberPeer, now: number): void {
     if (peer.quorum <= now || this.#lenders.has(peer)) return
     for (const one of this.#lenders) if (one.quorum <= now) this.#lenders.delete(one)
     this.#lenders.add(peer)
   }
-  /** Takes note of voters that have ended, if this node may. */
-  heed(rosters: readonly Roster[], ended: (id: NodeId) => boolean, now: number): void {
-    const news = rosters[0]!.voters.filter(id => !this.#ends.has(id) && ended(id))
-    for (const id of news) {
+  /** Records the voters that have ended. They may be excluded only if this node has a quorum now. */
+  noteEnded(views: readonly MembershipView[], ended: (id: NodeId) => boolean, now: number): void {
+    const newlyEnded = views[0]!.voters.filter(id => !this.#ends.has(id) && ended(id))
+    for (const id of newlyEnded) {
       if (this.#known.has(id)) continue
       this.#known.add(id)
       this.#lastEnd = now
     }
-    if (news.length > 0 && this.#direct(rosters, now)) for (const id of news) this.#ends.set(id, now)
+    if (newlyEnded.length > 0 && this.#hasDirectQuorum(views, now)) for (const id of newlyEnded) this.#ends.set(id, now)
   }
-  /** A voter has ended, and this node knows its last vote: so it counts no more, whether this node has a quorum or not. */
+  /** Excludes an ended voter whose last vote this node knows. That is safe even without a quorum. */
   exclude(id: NodeId, now: number): void {
     if (this.#ends.has(id)) return
     this.#ends.set(id, now)
@@ -84,41 +87,41 @@ export class Quorum {
     return this.#ends.has(id)
   }
   /**
-   * Who is in no roster any more, is forgotten. One that voted until now may have told members that do not that it has a
-   * quorum: they may rely on that for as long as on one that has ended.
+   * Switches to a new view, and forgets ended voters that it no longer has. Non-voters may still rely on the quorum of
+   * a former voter, so its removal starts the same wait as an end.
    */
-  begin(roster: Roster, before: Roster | undefined, now: number): void {
-    const isNext = before?.number === roster.number - 1
-    const parts = !isNext || before.voters.some(id => !roster.voters.includes(id))
-    const isLarge = [roster, ...(before ? [before] : [])].some(one => one.members.length > this.#most || isLed(one))
-    if (parts && isLarge) this.#lastEnd = now
+  begin(view: MembershipView, before: MembershipView | undefined, now: number): void {
+    const isNext = before?.number === view.number - 1
+    const dropsVoter = !isNext || before.voters.some(id => !view.voters.includes(id))
+    const isLarge = [view, ...(before ? [before] : [])].some(one => one.members.length > this.#maxVoters || isLed(one))
+    if (dropsVoter && isLarge) this.#lastEnd = now
     for (const id of this.#known) {
-      if (roster.voters.includes(id)) continue
+      if (view.voters.includes(id)) continue
       this.#known.delete(id)
       this.#ends.delete(id)
     }
   }
-  /** Whether no lease of one that has ended runs any more: until then somebody may rely on it, and on whose it had. */
+  /** True if all leases of ended or former voters have expired, so no member relies on their quorum any more. */
   settled(now: number): boolean {
     return now >= this.#lastEnd + this.#times.lease + this.#times.margin
   }
 
-  /** Whose leases it holds, if these are a quorum. */
-  side(rosters: readonly Roster[], now: number): NodeId[] | undefined {
-    return this.#direct(rosters, now) ? rosters[0]!.voters.filter(id => this.holds(id, now)) : undefined
+  /** The voters whose leases this node holds, if they form a quorum. */
+  side(views: readonly MembershipView[], now: number): NodeId[] | undefined {
+    return this.#hasDirectQuorum(views, now) ? views[0]!.voters.filter(id => this.holds(id, now)) : undefined
   }
-  /** Until when this member has a quorum, if no lease is renewed; 0: it has none. */
-  until(rosters: readonly Roster[], now: number): number {
-    const stays = rosters[1]?.members.includes(this.#self) ?? true
-    return stays ? Math.max(this.#directUntil(rosters, now), this.#through(now)) : 0
+  /** When this member's quorum expires unless leases are renewed; 0 if it has none. */
+  until(views: readonly MembershipView[], now: number): number {
+    const stays = views[1]?.members.includes(this.#self) ?? true
+    return stays ? Math.max(this.#directUntil(views, now), this.#borrowedUntil(now)) : 0
   }
-  #directUntil(rosters: readonly Roster[], now: number): number {
-    if (!this.#direct(rosters, now)) return 0
+  #directUntil(views: readonly MembershipView[], now: number): number {
+    if (!this.#hasDirectQuorum(views, now)) return 0
     const longest = now + this.#times.lease
-    const ends = rosters[0]!.voters.map(id => this.#peers.get(id)?.lease ?? 0).filter(end => end > now && end < longest)
-    return ends.toSorted((a, b) => a - b).find(end => !this.#direct(rosters, end)) ?? longest
+    const ends = views[0]!.voters.map(id => this.#peers.get(id)?.lease ?? 0).filter(end => end > now && end < longest)
+    return ends.toSorted((a, b) => a - b).find(end => !this.#hasDirectQuorum(views, end)) ?? longest
   }
-  #through(now: number): number {
+  #borrowedUntil(now: number): number {
     let until = 0
     for (const peer of this.#lenders) {
       const { id, lease, quorum } = peer

@@ -1,43 +1,42 @@
-// How long each member has been silent, as voters tell each other: two bytes a member, in the order of the roster, in
-// steps of 10 ms. The first is of the sender's own contact with it, the second of other voters that told the sender of
-// theirs.
+// Encodes how long each member has been silent, for the heartbeats between voters: two bytes per member, in view order,
+// in steps of 10 ms. The first byte is the sender's own contact, the second what other voters reported first-hand.
 //
-// Invariant: what somebody knows from a third one is passed on once and no further. Otherwise each way would make a
-// silence shorter by the time that the message took, and two voters would keep a dead node alive for each other.
-import type { Peer } from './peer.ts'
-import type { NodeId } from './roster.ts'
+// Invariant: second-hand reports are relayed only once. Otherwise each hop would shorten a silence by its latency, and
+// two voters could keep a dead node alive for each other.
+import type { MemberPeer } from './peer.ts'
+import type { NodeId } from './membership-view.ts'
 
-const STEP = 10
-/** It was silent for that long, or nobody knows. */
-const LONGEST = 255
+const STEP_MS = 10
+/** The largest encoded value: the member has been silent at least this long, or its silence is unknown. */
+const MAX_STEPS = 255
 
 export function packSilences(
   members: readonly NodeId[],
-  peers: ReadonlyMap<NodeId, Peer>,
+  peers: ReadonlyMap<NodeId, MemberPeer>,
   now: number,
 ): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(2 * members.length).fill(LONGEST)
+  const bytes = new Uint8Array(2 * members.length).fill(MAX_STEPS)
   for (const [i, id] of members.entries()) {
     const peer = peers.get(id)
     if (peer === undefined) continue
-    bytes[2 * i] = steps(now - peer.touched)
-    bytes[2 * i + 1] = steps(now - peer.reported)
+    bytes[2 * i] = steps(now - peer.directContact)
+    bytes[2 * i + 1] = steps(now - peer.reportedContact)
   }
   return bytes
 }
-const steps = (ms: number): number => Math.min(LONGEST, Math.ceil(Math.max(0, ms) / STEP))
+const steps = (ms: number): number => Math.min(MAX_STEPS, Math.ceil(Math.max(0, ms) / STEP_MS))
 
-export function hearSilences(
+export function applySilences(
   bytes: Uint8Array,
   members: readonly NodeId[],
-  peers: ReadonlyMap<NodeId, Peer>,
+  peers: ReadonlyMap<NodeId, MemberPeer>,
   now: number,
 ): void {
   for (const [i, id] of members.entries()) {
     const peer = peers.get(id)
-    const [own = LONGEST, told = LONGEST] = bytes.subarray(2 * i, 2 * i + 2)
+    const [direct = MAX_STEPS, relayed = MAX_STEPS] = bytes.subarray(2 * i, 2 * i + 2)
     if (peer?.isDistant !== true) continue
-    if (own < LONGEST) peer.hearOf(now - STEP * own, true)
-    if (told < LONGEST) peer.hearOf(now - STEP * told, false)
+    if (direct < MAX_STEPS) peer.onReport(now - STEP_MS * direct, true)
+    if (relayed < MAX_STEPS) peer.onReport(now - STEP_MS * relayed, false)
   }
 }

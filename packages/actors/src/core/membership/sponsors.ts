@@ -1,36 +1,36 @@
-// The two voters that a node which does not vote has its leases from.
+// Chooses the two voters (sponsors) from which a non-voting member gets its leases.
 //
-// It asks them in turn, one with each heartbeat: so what it sends does not depend on how many nodes there are. One that
-// does not answer, or has no quorum itself, is replaced by the one that has failed least recently.
+// The member polls them alternately, one per heartbeat, so its traffic does not depend on the cluster size. A sponsor
+// that does not answer, or has no quorum, is replaced by the voter that has failed least recently.
 //
-// Invariant: nodes begin at different voters, by their places in the roster, so each voter has its share of them.
-import type { NodeId, Roster } from './roster.ts'
+// Invariant: members start at different voters, by their position in the view, so the load is spread evenly.
+import type { NodeId, MembershipView } from './membership-view.ts'
 
 const SPONSORS = 2
 
 export class Sponsors {
   readonly #self: NodeId
-  /** ms in which an answer must come. */
-  readonly #patience: number
+  /** The time within which a sponsor must answer, in ms. */
+  readonly #timeout: number
   #chosen: NodeId[] = []
-  /** Since when each has not answered. */
+  /** By sponsor: when the oldest unanswered request was sent. */
   readonly #asked = new Map<NodeId, number>()
-  /** When each failed last. */
+  /** By voter: when it last failed as a sponsor. */
   readonly #failed = new Map<NodeId, number>()
 
-  constructor(self: NodeId, patience: number) {
+  constructor(self: NodeId, timeout: number) {
     this.#self = self
-    this.#patience = patience
+    this.#timeout = timeout
   }
 
-  /** Whom to ask now: one of the two, and any that is new. */
-  next({ members, voters }: Roster, isConnected: (id: NodeId) => boolean, now: number): NodeId[] {
-    const there = voters.filter(isConnected)
-    for (const id of this.#chosen) if (now - (this.#asked.get(id) ?? now) >= this.#patience) this.fail(id, now)
-    this.#chosen = this.#chosen.filter(id => there.includes(id))
+  /** Returns the sponsors to poll now: one of the two, and any that is new. */
+  next({ members, voters }: MembershipView, isConnected: (id: NodeId) => boolean, now: number): NodeId[] {
+    const connected = voters.filter(isConnected)
+    for (const id of this.#chosen) if (now - (this.#asked.get(id) ?? now) >= this.#timeout) this.fail(id, now)
+    this.#chosen = this.#chosen.filter(id => connected.includes(id))
     const asks = this.#chosen.slice(0, 1)
     const first = members.indexOf(this.#self) % voters.length
-    const order = [...voters.slice(first), ...voters.slice(0, first)].filter(id => there.includes(id))
+    const order = [...voters.slice(first), ...voters.slice(0, first)].filter(id => connected.includes(id))
     order.sort((a, b) => (this.#failed.get(a) ?? 0) - (this.#failed.get(b) ?? 0))
     for (const id of order) {
       if (this.#chosen.length >= SPONSORS) break

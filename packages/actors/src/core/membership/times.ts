@@ -1,35 +1,34 @@
-// The times that membership keeps, in ms. They belong together: a node that has stopped is suspected after `silence`,
-// and declared down when the leases it was granted have run out, `lease` + `margin` after its last heartbeat, and one
-// more could have come.
+// The timing of the membership protocol, in ms. The values depend on each other: a stopped node is suspected after
+// `silence`, and declared down `lease` + `margin` + `every` after its last heartbeat, when its leases have expired.
 //
-// With the defaults that is 1.4 to 2 s after it has stopped (half of them: 1.8 s), within what is promised. A connection
-// that goes in one direction only is suspicious after 1.2 to 1.6 s, and its end declared within 3.8 s.
+// With the defaults that is 1.4 to 2 s after it has stopped (median 1.8 s). A connection that works in only one
+// direction is suspected after 1.2 to 1.6 s, and its node is declared down within 3.8 s.
 export interface MembershipTimes {
-  /** Between two heartbeats to each peer. */
+  /** The interval between two heartbeats to a peer. */
   readonly every: number
-  /** Silence that is suspicious, by how regular a peer was: least and most. */
+  /** The lower and upper bound of the silence after which a peer is suspected. The timeout adapts between them. */
   readonly silence: readonly [number, number]
   readonly lease: number
-  /** By which a lease is longer for who granted it: what clocks may differ in as long as a lease runs. */
+  /** How much longer a lease lasts for its grantor: the tolerated clock drift during one lease. */
   readonly margin: number
-  /** For how long a suspected one must be heard, the first time, and at most: doubled with each relapse. */
+  /** The first and the longest probation of a suspected peer. It doubles with each relapse. */
   readonly steady: readonly [number, number]
-  /** Before the second attempt to connect, and at most. */
+  /** The first and the longest delay before a connection is retried. */
   readonly retry: readonly [number, number]
-  /** What is not decided by then is put to the vote again. */
+  /** The time after which an undecided ballot is restarted. */
   readonly vote: number
-  /** A seed that nobody hears of counts as not there, when a cluster is founded. */
+  /** The time after which a silent seed counts as absent, so that a cluster can be founded without it. */
   readonly found: number
-  /** After these times, a node without a quorum gives up for others that wait (stranding.ts). */
+  /** The times after which a node without a quorum gives up in favor of waiting nodes (stranding.ts). */
   readonly stranded: {
-    /** No quorum is possible any more. */
+    /** Applies when no quorum is possible any more. */
     readonly hopeless: number
-    /** The missing voters have successors, or another cluster works. */
+    /** Applies when the missing voters have successors, or another cluster has a quorum. */
     readonly replaced: number
-    /** New nodes make a majority with those that are left. */
+    /** Applies when new nodes form a majority with the remaining members. */
     readonly outnumbered: number
   }
-  /** `tick` is called at least so often; what is later is this process's own pause. */
+  /** The longest interval between two `tick` events. A longer gap counts as a pause of this process. */
   readonly tick: number
 }
 

@@ -4,15 +4,17 @@
 // the earlier incarnation has ended, and it accepted nothing later than its record. README.md has the safety argument.
 //
 // Invariant: a record may name a proposal that its node never accepted, but never misses one that it did.
-import type { NodeId, Roster } from './roster.ts'
+import type { NodeId, MembershipView } from './membership-view.ts'
 import { compareBallots, type Proposal } from './votes.ts'
 
 export interface VoteRecord {
-  /** The incarnation that wrote it. */
+  /** The incarnation that wrote the record. */
   readonly id: NodeId
-  /** The roster that admitted it, or on whose successor it voted last. Null: it never knew that it was a member. */
-  readonly roster: Roster | null
-  /** Its last vote on the successor of that roster. */
+  /**
+   * The view that admitted the node, or on whose successor it last voted. Null if it never knew that it was a member.
+   */
+  readonly roster: MembershipView | null
+  /** The node's last vote on the successor of that view. */
   readonly accepted: Proposal | null
 }
 
@@ -23,8 +25,8 @@ export const MAX_RECORDS = 2 * MAX_RECORDS_OF_KIND
 /** The records that a folder keeps, oldest first. Failed attempts to join never push out the record of a member. */
 export function withRecord(records: readonly VoteRecord[], record: VoteRecord): VoteRecord[] {
   const all = [...records.filter(({ id }) => id !== record.id), record]
-  const members = all.filter(({ roster }) => roster !== null).slice(-MAX_RECORDS_OF_KIND)
-  const joiners = all.filter(({ roster }) => roster === null).slice(-MAX_RECORDS_OF_KIND)
+  const members = all.filter(({ roster: view }) => view !== null).slice(-MAX_RECORDS_OF_KIND)
+  const joiners = all.filter(({ roster: view }) => view === null).slice(-MAX_RECORDS_OF_KIND)
   return all.filter(one => members.includes(one) || joiners.includes(one))
 }
 
@@ -39,10 +41,10 @@ export class VoteRecorder {
   }
 
   /** The record that this member must store now, if any. `pending`: the proposal that it wants to accept. */
-  next(roster: Roster, pending: Proposal | null): VoteRecord | undefined {
+  next(view: MembershipView, pending: Proposal | null): VoteRecord | undefined {
     const last = this.#requested
     if (last !== undefined && (pending === null || isSame(last.accepted, pending))) return undefined
-    return (this.#requested = { id: this.#self, roster, accepted: pending })
+    return (this.#requested = { id: this.#self, roster: view, accepted: pending })
   }
   stored({ accepted }: VoteRecord): void {
     this.#stored = accepted

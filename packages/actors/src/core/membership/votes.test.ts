@@ -1,17 +1,17 @@
 // One motion, step by step.
 import { expect, test } from 'vitest'
-import { isQuorum, type Roster } from './roster.ts'
+import { isQuorum, type MembershipView } from './membership-view.ts'
 import { Votes } from './votes.ts'
 
 const voters = ['a~1', 'b~1', 'c~1']
 const LONGEST = 1_400
-const next = (...ids: string[]): Roster => ({
+const next = (...ids: string[]): MembershipView => ({
   ...{ cluster: 'a~1', number: 2, by: ids[0]! },
   ...{ members: ids, voters: ids },
 })
 const fresh = (): { quiet: string[]; wait: number } => ({ quiet: [], wait: 0 })
 const quiet = (id: string, wait: number) => (): { quiet: string[]; wait: number } => ({ quiet: [id], wait })
-const decided = (votes: Votes, now: number, settled = true): Roster | undefined =>
+const decided = (votes: Votes, now: number, settled = true): MembershipView | undefined =>
   votes.decided(
     now,
     () => voters,
@@ -30,11 +30,11 @@ function voter(id: string): Votes {
 function accepted(granted = quiet('c~1', 300)): [Votes, Votes] {
   const [a, b] = [voter('a~1'), voter('b~1')]
   a.open(0)
-  expect(b.merge(a.motion!, 1, granted)).toBe(true)
-  a.merge(b.motion!, 2, granted)
+  expect(b.merge(a.round!, 1, granted)).toBe(true)
+  a.merge(b.round!, 2, granted)
   a.put(() => next('a~1', 'b~1'), 2, granted)
-  expect(b.merge(a.motion!, 3, granted)).toBe(true)
-  a.merge(b.motion!, 4, granted)
+  expect(b.merge(a.round!, 3, granted)).toBe(true)
+  a.merge(b.round!, 4, granted)
   return [a, b]
 }
 
@@ -51,8 +51,8 @@ test('a roster is decided when the leases of those without a vote have run out',
 test('or at once, when all have accepted it', () => {
   const [a, b] = accepted(fresh)
   const c = voter('c~1')
-  c.merge(b.motion!, 5, fresh)
-  a.merge(c.motion!, 6, fresh)
+  c.merge(b.round!, 5, fresh)
+  a.merge(c.round!, 6, fresh)
   expect(decided(a, 6)).toEqual(next('a~1', 'b~1'))
 })
 
@@ -60,9 +60,9 @@ test('who has accepted gives a lease to whoever has too, and to nobody else, als
   const [a, b] = accepted()
   expect([a.mayGrant('b~1'), a.mayGrant('c~1')]).toEqual([true, false])
   const c = voter('c~1')
-  c.merge({ ...b.motion!, value: null, accepted: [], ballot: { round: 7, by: 'c~1' } }, 5, fresh)
-  b.merge(c.motion!, 6, fresh)
-  expect(b.motion!.value).toBeNull()
+  c.merge({ ...b.round!, value: null, accepted: [], ballot: { round: 7, by: 'c~1' } }, 5, fresh)
+  b.merge(c.round!, 6, fresh)
+  expect(b.round!.value).toBeNull()
   expect([b.mayGrant('a~1'), b.mayGrant('c~1')]).toEqual([true, false])
 })
 
@@ -71,18 +71,18 @@ test('a later ballot takes up what may have been decided, and an earlier one is 
   const c = voter('c~1')
   c.open(10)
   c.open(11)
-  b.merge(c.motion!, 12, fresh)
-  c.merge(b.motion!, 13, fresh)
+  b.merge(c.round!, 12, fresh)
+  c.merge(b.round!, 13, fresh)
   c.put(() => next('c~1'), 13, fresh)
-  expect(c.motion!.value).toEqual(next('a~1', 'b~1'))
-  expect(b.merge(a.motion!, 14, fresh)).toBe(false)
-  expect(b.motion!.ballot).toEqual({ round: 2, by: 'c~1' })
+  expect(c.round!.value).toEqual(next('a~1', 'b~1'))
+  expect(b.merge(a.round!, 14, fresh)).toBe(false)
+  expect(b.round!.ballot).toEqual({ round: 2, by: 'c~1' })
 })
 
 test('a motion about another roster is none of its business', () => {
   const [a] = accepted()
   const d = new Votes('c~1')
   d.begin(2)
-  expect(d.merge(a.motion!, 1, fresh)).toBe(false)
-  expect(d.motion).toBeUndefined()
+  expect(d.merge(a.round!, 1, fresh)).toBe(false)
+  expect(d.round).toBeUndefined()
 })

@@ -1,14 +1,14 @@
-// How the next roster is decided: a motion, which is one round of Paxos (Lamport's single decree) among the voters of
-// the last one. All that is known of a motion is one record that travels in heartbeats and merges, so order, loss and
-// duplication do not matter, and a voter that the proposer cannot reach votes through others. Pure.
+// Decides the next view by single-decree Paxos among the voters of the current one. Pure. The whole state of a round is
+// one mergeable record in the heartbeats, so order, loss and duplication do not matter, and votes can be relayed.
 //
-// Who accepts a motion grants no lease to a voter that has not, nor to a member that it leaves out; and says for how
-// long those that it had granted still run (`wait`). A roster is decided when a quorum has accepted it and all of these
-// are dead or have no lease left of any who accepted.
+// A voter that accepts a proposal grants no more leases to voters that have not, or to members that it removes. A view
+// is decided when a quorum has accepted it, and all those nodes have ended or their leases have expired.
 //
-// Invariants: one roster of each number is decided. Whoever holds leases of a quorum has accepted every roster that is
-// decided meanwhile. Safety needs no disk: a process that ends is never this voter again.
-import type { NodeId, Roster } from './roster.ts'
+// Invariants:
+// - At most one view of each number is decided.
+// - A node that holds the leases of a quorum has accepted every view that is decided meanwhile.
+// - Safety needs no disk, because a restarted process is a different voter.
+import type { NodeId, MembershipView } from './membership-view.ts'
 
 export interface Ballot {
   readonly round: number
@@ -16,87 +16,93 @@ export interface Ballot {
 }
 export interface Proposal {
   readonly ballot: Ballot
-  readonly roster: Roster
+  readonly roster: MembershipView
 }
 export interface Acceptance {
   readonly by: NodeId
   /**
-   * Voters, and members that are left out, that it has not heard lately; the leases of these run for `wait` ms at most,
-   * those of others may be as good as new.
+   * The voters and removed members whose leases from this acceptor expire within `wait` ms. Any other lease may be new.
    */
   readonly quiet: readonly NodeId[]
   readonly wait: number
 }
-export interface Motion {
-  /** Number of the roster whose voters vote. */
+/** The state of one Paxos round, as heartbeats carry it. The wire fixes its field names and those of its parts. */
+export interface PaxosRoundWire {
+  /** The number of the view whose voters vote. */
   readonly base: number
   readonly ballot: Ballot
   readonly promised: readonly NodeId[]
-  /** What those who promised had accepted in the highest ballot before. */
+  /** The proposal with the highest ballot that any promising voter had accepted earlier. */
   readonly best: Proposal | null
-  /** What is voted on, when a quorum has promised. */
-  readonly value: Roster | null
+  /** The proposed view, once a quorum has promised. */
+  readonly value: MembershipView | null
   readonly accepted: readonly Acceptance[]
 }
 
-/** Below 0 where the first is lower. */
+/** Negative if ballot `a` is lower than `b`. */
 export function compareBallots(a: Ballot, b: Ballot): number {
   return a.round - b.round || (a.by < b.by ? -1 : a.by > b.by ? 1 : 0)
 }
 const higher = (a: Proposal | null, b: Proposal | null): Proposal | null =>
   a === null || (b !== null && compareBallots(b.ballot, a.ballot) > 0) ? b : a
 
-/** What a voter can say of the leases that it has granted, when it accepts that roster. */
-export type Granted = (next: Roster) => { quiet: NodeId[]; wait: number }
+/** Returns what a voter reports about the leases that it has granted, when it accepts the view `next`. */
+export type Granted = (next: MembershipView) => { quiet: NodeId[]; wait: number }
 
 export class Votes {
   readonly #self: NodeId
   readonly #isStored: (proposal: Proposal) => boolean
   #base = 0
-  motion: Motion | undefined = undefined
-  /** When this motion's ballot was first heard of. */
+  round: PaxosRoundWire | undefined = undefined
+  /** When this node first saw the current ballot. */
   since = 0
-  /** What this voter has accepted last, and who else had when it last looked: these get leases. */
+  /**
+   * The proposal that this voter accepted last. `with`: the other voters known to have accepted it, which still get
+   * leases.
+   */
   accepted: (Proposal & { readonly with: ReadonlySet<NodeId> }) | undefined = undefined
-  /** When an acceptance was first heard of. */
+  /** By voter: when this node first saw its acceptance. */
   readonly #known = new Map<NodeId, number>()
 
-  /** `isStored`: this voter accepts a proposal only once that holds (vote-records.ts). */
+  /** `isStored`: this voter accepts a proposal only once this returns true for it (vote-records.ts). */
   constructor(self: NodeId, isStored: (proposal: Proposal) => boolean = () => true) {
     this.#self = self
     this.#isStored = isStored
   }
 
-  /** A roster has been decided: what was voted on before is over. */
+  /** Resets the voting after the view with number `base` has been decided. */
   begin(base: number): void {
     this.#base = base
-    this.motion = undefined
+    this.round = undefined
     this.accepted = undefined
     this.#known.clear()
   }
 
-  /** A ballot higher than all that were seen. */
+  /** Starts a ballot that is higher than all ballots seen so far. */
   open(now: number): void {
-    const round = (this.motion?.ballot.round ?? 0) + 1
+    const round = (this.round?.ballot.round ?? 0) + 1
     const ballot = { round, by: this.#self }
     const best = this.accepted ? { ballot: this.accepted.ballot, roster: this.accepted.roster } : null
     this.#adopt({ base: this.#base, ballot, promised: [this.#self], best, value: null, accepted: [] }, now)
   }
-  /** With a quorum of promises: puts what was accepted before to the vote, or else what is wanted now. */
-  put(wanted: () => Roster, now: number, granted: Granted): void {
-    const motion = this.motion!
-    this.motion = { ...motion, value: motion.best?.roster ?? wanted() }
+  /** After a quorum has promised: proposes the highest previously accepted view, or else the desired one. */
+  put(desired: () => MembershipView, now: number, granted: Granted): void {
+    const current = this.round!
+    this.round = { ...current, value: current.best?.roster ?? desired() }
     this.accept(now, granted)
   }
 
-  /** Takes in what another knows. True if this voter has voted, which the proposer should hear of soon. */
-  merge(theirs: Motion, now: number, granted: Granted): boolean {
+  /**
+   * Merges a peer's state of the round. Returns true if this voter has promised or accepted, so the proposer should be
+   * told.
+   */
+  merge(theirs: PaxosRoundWire, now: number, granted: Granted): boolean {
     if (theirs.base !== this.#base) return false
-    const order = this.motion ? compareBallots(theirs.ballot, this.motion.ballot) : 1
+    const order = this.round ? compareBallots(theirs.ballot, this.round.ballot) : 1
     if (order < 0) return false
     if (order > 0) this.#adopt(theirs, now)
     else this.#join(theirs, now)
-    const promising = !this.motion!.promised.includes(this.#self)
+    const promising = !this.round!.promised.includes(this.#self)
     if (promising) this.#promise()
     return this.accept(now, granted) || promising
   }
@@ -105,21 +111,21 @@ export class Votes {
    * accepted, and reports it to every later ballot.
    */
   inherit(proposal: Proposal, now: number, granted: Granted): void {
-    const { ballot, roster } = proposal
-    this.merge({ base: this.#base, ballot, promised: [], best: null, value: roster, accepted: [] }, now, granted)
-    if (higher(this.accepted ?? null, proposal) === proposal) this.accepted = { ballot, roster, with: new Set() }
-    const motion = this.motion!
-    if (motion.value === null) this.motion = { ...motion, best: higher(motion.best, proposal) }
+    const { ballot, roster: view } = proposal
+    this.merge({ base: this.#base, ballot, promised: [], best: null, value: view, accepted: [] }, now, granted)
+    if (higher(this.accepted ?? null, proposal) === proposal) this.accepted = { ballot, roster: view, with: new Set() }
+    const current = this.round!
+    if (current.value === null) this.round = { ...current, best: higher(current.best, proposal) }
   }
-  #adopt(motion: Motion, now: number): void {
-    this.motion = motion
+  #adopt(current: PaxosRoundWire, now: number): void {
+    this.round = current
     this.since = now
     this.#known.clear()
     this.#note(now)
   }
-  #join(theirs: Motion, now: number): void {
-    const ours = this.motion!
-    this.motion = {
+  #join(theirs: PaxosRoundWire, now: number): void {
+    const ours = this.round!
+    this.round = {
       ...ours,
       promised: [...new Set([...ours.promised, ...theirs.promised])],
       best: higher(ours.best, theirs.best),
@@ -129,66 +135,69 @@ export class Votes {
     this.#note(now)
   }
   #note(now: number): void {
-    const motion = this.motion!
-    for (const { by } of motion.accepted) if (!this.#known.has(by)) this.#known.set(by, now)
-    if (this.accepted && compareBallots(this.accepted.ballot, motion.ballot) === 0) {
-      this.accepted = { ...this.accepted, with: new Set(motion.accepted.map(({ by }) => by)) }
+    const current = this.round!
+    for (const { by } of current.accepted) if (!this.#known.has(by)) this.#known.set(by, now)
+    if (this.accepted && compareBallots(this.accepted.ballot, current.ballot) === 0) {
+      this.accepted = { ...this.accepted, with: new Set(current.accepted.map(({ by }) => by)) }
     }
   }
   #promise(): void {
-    const motion = this.motion!
+    const current = this.round!
     const mine = this.accepted ? { ballot: this.accepted.ballot, roster: this.accepted.roster } : null
-    this.motion = { ...motion, promised: [...motion.promised, this.#self], best: higher(motion.best, mine) }
+    this.round = { ...current, promised: [...current.promised, this.#self], best: higher(current.best, mine) }
   }
   /** The proposal that is being voted on, if this voter has not accepted it yet. */
   get pending(): Proposal | null {
-    const { motion } = this
-    if (motion === undefined || motion.value === null || motion.accepted.some(({ by }) => by === this.#self))
+    const { round: current } = this
+    if (current === undefined || current.value === null || current.accepted.some(({ by }) => by === this.#self))
       return null
-    return { ballot: motion.ballot, roster: motion.value }
+    return { ballot: current.ballot, roster: current.value }
   }
-  /** Accepts the pending proposal once it is stored. True if it did. */
+  /** Accepts the pending proposal once it is stored. Returns true if it did. */
   accept(now: number, granted: Granted): boolean {
     const { pending } = this
     if (pending === null || !this.#isStored(pending)) return false
-    const motion = this.motion!
-    this.motion = { ...motion, accepted: [...motion.accepted, { by: this.#self, ...granted(pending.roster) }] }
+    const current = this.round!
+    this.round = { ...current, accepted: [...current.accepted, { by: this.#self, ...granted(pending.roster) }] }
     this.accepted = { ...pending, with: new Set() }
     this.#note(now)
     return true
   }
 
-  /** Whether a voter that has accepted may give this one a lease: it goes the same way. */
+  /**
+   * True if this voter may grant a lease to voter `id`: it has accepted nothing, or both have accepted the same
+   * proposal.
+   */
   mayGrant(id: NodeId): boolean {
     return this.accepted === undefined || this.accepted.with.has(id)
   }
-  /** The same of a member that does not vote: it stays one. */
+  /** True if this voter may grant a lease to the non-voter `id`: the accepted view, if any, keeps it as a member. */
   mayKeep(id: NodeId): boolean {
     return this.accepted === undefined || this.accepted.roster.members.includes(id)
   }
 
   /**
-   * The roster that this motion has decided. `bound`: who may hold leases that it has to wait for. `longest`: how long a
-   * lease runs for those who granted it, in ms. `settled`: no lease of those who are dead, or voted before, runs any more.
+   * Returns the view that this round has decided, if any. `bound`: the nodes whose leases must expire first. `longest`:
+   * the duration of a lease for its grantor, in ms. `settled`: all leases of ended or former voters have expired.
    */
   decided(
     now: number,
-    bound: (next: Roster) => readonly NodeId[],
+    bound: (next: MembershipView) => readonly NodeId[],
     quorum: (has: (id: NodeId) => boolean) => boolean,
     dead: (id: NodeId) => boolean,
     longest: number,
     settled: boolean,
-  ): Roster | undefined {
-    const motion = this.motion
-    if (motion === undefined || motion.value === null) return undefined
-    const accepted = motion.accepted.filter(({ by }) => !dead(by))
+  ): MembershipView | undefined {
+    const current = this.round
+    if (current === undefined || current.value === null) return undefined
+    const accepted = current.accepted.filter(({ by }) => !dead(by))
     if (!quorum(id => accepted.some(({ by }) => by === id))) return undefined
     const runs = ({ by, quiet, wait }: Acceptance, id: NodeId): boolean =>
       now < this.#known.get(by)! + (quiet.includes(id) ? wait : longest)
-    for (const id of bound(motion.value)) {
-      if (dead(id) || motion.accepted.some(({ by }) => by === id)) continue
+    for (const id of bound(current.value)) {
+      if (dead(id) || current.accepted.some(({ by }) => by === id)) continue
       if (!settled || accepted.some(one => runs(one, id))) return undefined
     }
-    return motion.value
+    return current.value
   }
 }

@@ -1,28 +1,28 @@
-// A node of a cluster, as data: what others know of it, what it was told to be, what its hub
-// (runtime/hub/hub-worker.ts) is told, and what it tells.
+// The data types that describe a cluster node: its published info, its settings, and the messages to and from its hub
+// (runtime/hub/hub-worker.ts).
 //
-// Invariant: all of this is plain, as it goes between threads.
+// Invariant: all of these are plain data, because they cross threads.
 
 export type NodeState = 'joining' | 'up' | 'suspect' | 'leaving' | 'left' | 'down'
 
-/** A node, as its members know it. Plain data. */
+/** A node, as the other members know it. Plain data. */
 export interface NodeInfo {
-  /** `name~incarnation` */
+  /** The node's id: `name~incarnation`. */
   readonly id: string
   readonly state: NodeState
-  /** Its threads that take actors, and how many each has. */
+  /** The node's threads that host actors, each with its number of actors. */
   readonly threads: readonly (readonly [thread: number, actors: number])[]
-  /** The behaviors that it knows: `name@version`. */
+  /** The behaviors that the node has defined, each as `name@version`. */
   readonly behaviors: readonly string[]
-  /** What it may fail together with; empty where it does not say. */
+  /** The node's failure zone; empty if it has none. */
   readonly zone?: string
-  /** What its release can do (release.ts); 0 while this node has not been connected with it. */
+  /** The node's protocol release (release.ts); 0 until this node has been connected to it. */
   readonly release: number
-  /** Whether its main thread is blocked, as its hub last reported. */
+  /** True if the node's main thread is blocked, as its hub last reported. */
   readonly computes?: boolean
 }
 
-/** PEM texts: a node's key, its certificate, and the authority whose certificates it takes from others. */
+/** PEM texts: a node's key, its certificate, and the certificate authority that it trusts for other nodes. */
 export interface Certificates {
   readonly key: string | Buffer
   readonly cert: string | Buffer
@@ -31,87 +31,91 @@ export interface Certificates {
   readonly serverName?: string | undefined
 }
 
-/** The texts may also be paths of files with them. */
+/** Certificates, or a function that returns them. Each PEM text may also be the path of a file. */
 export type CertificateSource = Certificates | (() => Certificates | Promise<Certificates>)
 
 /** Carries a cluster over a server, in place of sockets between the nodes: what `nats()` returns, for `node.over`. */
 export interface NodeTransport {
-  /** URL of the module that does it, which the hub's thread loads. */
+  /** The URL of the module that implements the transport. The hub's thread loads it. */
   readonly module: string
   /** Plain data for that module. */
   readonly options: unknown
 }
 
-/** Where the threads of a node can be reached by those of others (runtime/paths). */
+/** The addresses at which threads of other nodes can connect directly to this node's threads (runtime/paths). */
 export interface Reach {
-  /** What the paths of their Unix sockets begin with. */
+  /** The common prefix of the threads' Unix socket paths. */
   readonly socket: string
-  /** Undefined: by processes of this machine alone. */
+  /** Undefined if only processes on this machine can connect. */
   readonly tcp: TcpReach | undefined
 }
 export interface TcpReach {
   readonly host: string
-  /** That of the first thread, which the others follow; 0: any. */
+  /** The port of the first thread; the other threads use the following ones. 0: any free port. */
   readonly port: number
-  /** The host that others are told. */
+  /** The host that is advertised to other nodes. */
   readonly told: string
 }
 
 export interface NodeSettings {
   readonly name: string
-  /** ms since 1970. */
+  /** When the system was created, in ms since 1970. */
   readonly incarnation: number
   readonly cluster: string
   readonly listen: readonly string[]
-  /** What others are told of where it listens; empty: `listen`, with the ports that it was given. */
+  /** The addresses that are advertised to other nodes. If empty, `listen` is used, with the ports actually assigned. */
   readonly advertise: readonly string[]
   readonly join: readonly string[]
-  /** How many nodes must be in touch before this one founds a cluster, itself included. */
+  /** How many nodes must be in contact before this one founds a cluster, itself included. */
   readonly expect: number
   readonly secret: string | undefined
   readonly tls: Certificates | undefined
   readonly insecure: boolean
-  /** For connections of their own of threads that talk; undefined: they have none. */
+  /** Where threads listen for direct connections; undefined if those are disabled. */
   readonly paths: Reach | undefined
-  /** Undefined: sockets. */
+  /** The transport that replaces sockets, if any. */
   readonly over: NodeTransport | undefined
-  /** Empty where nothing is said. */
+  /** The node's failure zone; empty if it has none. */
   readonly zone: string
-  /** Which recovery its data descends from (core/links/lineage.ts). Left out: it has no data. */
+  /** The recovery that the node's data descends from (core/links/lineage.ts). Omitted if it has no data. */
   readonly lineage?: number
-  /** The cluster was recovered from this node's disk: it founds one, whoever else is there or missing. */
+  /**
+   * Set if the cluster was recovered from this node's disk. The node then founds a cluster regardless of other nodes.
+   */
   readonly foundsAlone?: true
 }
 
-/** What waits for another node, or is on its way, and is not confirmed by it. */
+/** The bytes that are queued or in flight to a node, and that it has not acknowledged. */
 export type Unconfirmed = readonly [id: string, bytes: number]
 
-/** To the hub. */
-export type HubOrder =
+/** A command from the main thread to the hub. */
+export type HubCommand =
   | { readonly kind: 'behaviors'; readonly behaviors: readonly string[] }
   | { readonly kind: 'leave' }
-  /** `said` tells when others have received all that this node has sent, and another one has its vote. */
+  /**
+   * Flushes. The hub answers `said` when peers have received all that was sent, and this node's vote is handed over.
+   */
   | { readonly kind: 'say' }
-  /** `unconfirmed` tells it. */
+  /** Asks for the unacknowledged bytes of each link. The hub answers `unconfirmed`. */
   | { readonly kind: 'measure' }
   | { readonly kind: 'left' }
-  /** For new connections. */
+  /** Replaces the certificates for new connections. */
   | { readonly kind: 'certificates'; readonly tls: Certificates }
   | { readonly kind: 'close' }
-/** From it. */
-export type HubNews =
+/** A notification from the hub to the main thread. */
+export type HubNotification =
   | { readonly kind: 'open'; readonly addresses: readonly string[] }
   | { readonly kind: 'failed'; readonly error: Error }
   | { readonly kind: 'turnedAway'; readonly message: string }
   | { readonly kind: 'linkFailed'; readonly id: string; readonly message: string }
-  /** For `process.emitWarning` on the main thread, where the program listens. */
+  /** A warning to emit on the main thread, where the application listens for it. */
   | { readonly kind: 'warning'; readonly name: string; readonly message: string }
   | { readonly kind: 'said' }
   | { readonly kind: 'unconfirmed'; readonly links: readonly Unconfirmed[] }
-  | MemberNews
+  | MemberNotification
 
-/** What the process that has the hub is told. */
-export type MemberNews =
+/** A membership notification from the hub to its process. */
+export type MemberNotification =
   | {
       readonly kind: 'changed'
       readonly id: string
@@ -127,9 +131,9 @@ export type MemberNews =
       readonly kind: 'expelled'
       readonly by: string
       readonly why: string
-      /** The addresses of the other members, as far as it knows them. */
+      /** The known addresses of the other members. */
       readonly others?: readonly string[]
     }
   | { readonly kind: 'refused'; readonly why: string }
-  /** It is no member yet, and what stands in the way is another thing than before. */
+  /** This node is still joining, and the reason for the wait has changed. */
   | { readonly kind: 'waits'; readonly why: string }

@@ -2,28 +2,28 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Peers } from './peers.ts'
-import { NOBODY } from './places.ts'
+import { NOBODY } from './thread-ids.ts'
 
 const SELF = 0
 
 test('what is for a lost thread waits until its heir is known, and follows from heir to heir', () => {
   const peers = new Peers(SELF)
   const seen = () =>
-    [1, 2, 3].map(one => (peers.isOpen(one) ? 'open' : peers.isForsaken(one) ? 'over' : peers.standIn(one)))
+    [1, 2, 3].map(one => (peers.awaitsReplacement(one) ? 'open' : peers.hasNoReplacement(one) ? 'over' : peers.lastReplacement(one)))
   expect(seen()).toEqual([1, 2, 3])
   expect(peers.lose(1, false)).toBe(true)
   expect(peers.lose(1, false)).toBe(false)
   expect(seen()).toEqual(['open', 2, 3])
-  peers.inherit(1, 2)
+  peers.setReplacement(1, 2)
   expect(seen()).toEqual([2, 2, 3])
   peers.lose(2, false)
   expect(seen()).toEqual([2, 'open', 3])
-  expect([peers.hasLost(peers.standIn(1)), peers.isGone(1), peers.isGone(2)]).toEqual([true, true, false])
-  peers.inherit(2, 3)
+  expect([peers.hasLost(peers.lastReplacement(1)), peers.isGone(1), peers.isGone(2)]).toEqual([true, true, false])
+  peers.setReplacement(2, 3)
   expect(seen()).toEqual([3, 3, 3])
-  expect(peers.before(3)).toEqual([2, 1])
+  expect(peers.replacedBy(3)).toEqual([2, 1])
   peers.lose(3, false)
-  peers.inherit(3, NOBODY)
+  peers.setReplacement(3, NOBODY)
   expect(seen()).toEqual(['over', 'over', 'over'])
 })
 
@@ -31,22 +31,22 @@ test('actors may come back until the last heir has said that it is done, but for
   const peers = new Peers(SELF)
   for (const one of [1, 2, 3]) peers.lose(one, false)
   expect(peers.reviving).toEqual([1, 2, 3])
-  peers.inherit(1, 2)
-  peers.inherit(2, 4)
+  peers.setReplacement(1, 2)
+  peers.setReplacement(2, 4)
   peers.revived([2])
   expect([peers.isRevived(1), peers.reviving]).toEqual([true, [3]])
-  peers.take([3])
-  expect([peers.standIn(3), peers.answersForLost(3), peers.reviving]).toEqual([SELF, true, []])
+  peers.takeOver([3])
+  expect([peers.lastReplacement(3), peers.answersForLost(3), peers.reviving]).toEqual([SELF, true, []])
 })
 
 test('one that has ended in order has a successor; one that was lost has none of what it had', () => {
   const peers = new Peers(SELF)
   peers.lose(1, true)
   peers.lose(2, false)
-  peers.inherit(1, 3)
-  peers.inherit(2, 3)
+  peers.setReplacement(1, 3)
+  peers.setReplacement(2, 3)
   expect([1, 2].map(one => peers.successor(one))).toEqual([3, 2])
-  peers.take([1, 2])
+  peers.takeOver([1, 2])
   expect([1, 2].map(one => peers.answersForLost(one))).toEqual([false, true])
 })
 
@@ -59,14 +59,14 @@ test('news of ends and heirs may come in any order', () => {
       for (const step of order) {
         const thread = Number(step.at(-1))
         if (step.startsWith('lose')) peers.lose(thread, false)
-        else peers.inherit(thread, thread === 5 ? NOBODY : thread + 1)
+        else peers.setReplacement(thread, thread === 5 ? NOBODY : thread + 1)
       }
       for (const one of threads) {
         const [isLost, hasHeir] = [order.includes(`lose ${one}`), order.includes(`inherit ${one}`)]
         expect(peers.hasLost(one)).toBe(isLost)
-        expect(peers.isOpen(one)).toBe(isLost && !hasHeir)
+        expect(peers.awaitsReplacement(one)).toBe(isLost && !hasHeir)
         const last = threads.find(next => next >= one && !order.includes(`inherit ${next}`)) ?? 5
-        expect([peers.standIn(one), peers.isForsaken(one)]).toEqual([last, last === 5 && order.includes('inherit 5')])
+        expect([peers.lastReplacement(one), peers.hasNoReplacement(one)]).toEqual([last, last === 5 && order.includes('inherit 5')])
       }
     }),
   )

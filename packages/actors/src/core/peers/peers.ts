@@ -1,144 +1,147 @@
-// Threads that are gone, of this node and of others, as one thread knows them: how each has ended, who stands in for
-// it, and what has become of what it had. That is one record for each; a thread without one is there, as far as is
-// known here.
+// One thread's record of the local and remote threads that are gone: how each ended, which thread replaces it, and
+// whether its actors have been revived. A thread without a record is believed to be alive.
 //
-// Invariants: who is gone stays so. Its heir may be gone as well: then whoever stands in for that one stands in for
-// both. What is asked for each message costs nothing as long as no thread is gone.
-import { NOBODY } from './places.ts'
+// Invariants:
+// - A thread that is gone stays gone.
+// - If its replacement is gone too, the next replacement replaces both.
+// - The checks made for each message cost almost nothing while no thread is gone.
+import { NOBODY } from './thread-ids.ts'
 
-interface Peer {
-  /** lost: at once, and what it had may come back. ended: in order, and what it had is elsewhere. */
+interface GoneThreadRecord {
+  /** `lost`: the thread ended abruptly, and its actors may be revived. `ended`: it moved its actors away first. */
   end: 'lost' | 'ended' | undefined
-  /** Who has its place; NOBODY where nobody does; undefined while that is not known. */
-  heir: number | undefined
-  /** Its heir has revived what can be. */
+  /** The thread that replaces this one; NOBODY if none does; undefined while that is unknown. */
+  replacement: number | undefined
+  /** True once the replacement has finished reviving the thread's actors. */
   revived: boolean
-  /** This thread answers for what was spawned there. */
+  /** True if the current thread is responsible for the actors that were spawned there. */
   mine: boolean
 }
 
 export class Peers {
   readonly #self: number
-  readonly #all = new Map<number, Peer>()
+  readonly #all = new Map<number, GoneThreadRecord>()
   /**
-   * Whether any thread is gone; whether this one answers for any; and how many are gone without an heir that is known.
+   * Fast checks: whether any thread is gone; whether this thread replaces any; how many have no known replacement yet.
    */
   someLost = false
   #someMine = false
-  #open = 0
+  #awaitingCount = 0
 
   constructor(self: number) {
     this.#self = self
   }
 
-  // ── what has happened ─────────────────────────────────────────────────────────────────────────────────────────
+  // ── updates ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #of(thread: number): Peer {
+  #recordOf(thread: number): GoneThreadRecord {
     let peer = this.#all.get(thread)
     if (peer === undefined) {
-      peer = { end: undefined, heir: undefined, revived: false, mine: false }
+      peer = { end: undefined, replacement: undefined, revived: false, mine: false }
       this.#all.set(thread, peer)
     }
     return peer
   }
-  /** A thread is gone. False where that was known. */
+  /** Records that a thread is gone. Returns false if that was already known. */
   lose(thread: number, inOrder: boolean): boolean {
-    const peer = this.#of(thread)
+    const peer = this.#recordOf(thread)
     if (peer.end !== undefined) return false
     peer.end = inOrder ? 'ended' : 'lost'
     this.someLost = true
-    if (peer.heir === undefined) this.#open++
+    if (peer.replacement === undefined) this.#awaitingCount++
     return true
   }
-  /** It is known who has its place; once. */
-  inherit(thread: number, heir: number): void {
-    const peer = this.#of(thread)
-    peer.heir = heir
-    if (peer.end !== undefined) this.#open--
+  /** Records the replacement of a thread. Call this once per thread. */
+  setReplacement(thread: number, replacement: number): void {
+    const peer = this.#recordOf(thread)
+    peer.replacement = replacement
+    if (peer.end !== undefined) this.#awaitingCount--
   }
-  /** This thread answers for what was spawned there from now on. */
-  take(threads: readonly number[]): void {
-    for (const thread of threads) this.#of(thread).mine = this.#someMine = true
+  /** Makes the current thread responsible for the actors that were spawned on `threads`. */
+  takeOver(threads: readonly number[]): void {
+    for (const thread of threads) this.#recordOf(thread).mine = this.#someMine = true
   }
-  /** Their heirs have revived what can be. */
+  /** Records that the revival of these threads' actors has finished. */
   revived(threads: readonly number[]): void {
-    for (const thread of threads) this.#of(thread).revived = true
+    for (const thread of threads) this.#recordOf(thread).revived = true
   }
 
   // ── one thread ────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Whether messages to it can no longer arrive. */
+  /** True if the thread is gone, so messages to it can no longer arrive. */
   hasLost(thread: number): boolean {
     return this.someLost && this.#all.get(thread)?.end !== undefined
   }
-  /** Whether it has ended in order: what is not known of its actors has ended, too. */
+  /** True if the thread ended gracefully. Its actors whose location is unknown have then stopped. */
   hasEnded(thread: number): boolean {
     return this.someLost && this.#all.get(thread)?.end === 'ended'
   }
-  /** Who has its place: a thread, which may be gone by now, or NOBODY; undefined while that is not known. */
-  heirOf(thread: number): number | undefined {
-    return this.#all.get(thread)?.heir
+  /** The direct replacement of a thread, which may itself be gone; NOBODY if it has none; undefined while unknown. */
+  replacementOf(thread: number): number | undefined {
+    return this.#all.get(thread)?.replacement
   }
-  /** Who stands in for it: itself, while it is there; the one that is gone, while its heir is not known. */
-  standIn(thread: number): number {
+  /**
+   * Follows the chain of replacements to its last known thread. Returns `thread` itself if it has no known replacement.
+   */
+  lastReplacement(thread: number): number {
     if (this.#all.size === 0) return thread
     if (this.answersFor(thread)) return this.#self
     let last = thread
-    for (let next = this.heirOf(last); next !== undefined && next !== NOBODY; next = this.heirOf(last)) last = next
+    for (let next = this.replacementOf(last); next !== undefined && next !== NOBODY; next = this.replacementOf(last)) last = next
     return last
   }
-  /** Who has what it had, where it has ended in order; itself, where it has not. */
+  /** Returns the current replacement of a thread that ended gracefully; otherwise the thread itself. */
   successor(thread: number): number {
-    return this.hasEnded(thread) ? this.standIn(thread) : thread
+    return this.hasEnded(thread) ? this.lastReplacement(thread) : thread
   }
-  /** Whether this thread answers for what was spawned there, as it has inherited from it. */
+  /** True if the current thread has taken over the actors that were spawned on `home`. */
   answersFor(home: number): boolean {
     return this.#someMine && this.#all.get(home)?.mine === true
   }
-  /** The same, of one that was lost: nobody knows how those of its actors ended that it does not know. */
+  /** Like `answersFor`, but only if `home` ended abruptly, so the fate of its unknown actors is unknown too. */
   answersForLost(home: number): boolean {
     return this.answersFor(home) && !this.hasEnded(home)
   }
-  /** Whether it is gone, and nobody stands in for it. */
-  isForsaken(thread: number): boolean {
-    return this.#all.size > 0 && this.heirOf(this.standIn(thread)) === NOBODY
+  /** True if the thread is gone, and its chain of replacements ends without a live thread. */
+  hasNoReplacement(thread: number): boolean {
+    return this.#all.size > 0 && this.replacementOf(this.lastReplacement(thread)) === NOBODY
   }
-  /** Whether it is gone, and not known who stands in for it. */
-  isOpen(thread: number): boolean {
-    return this.#open > 0 && this.hasLost(thread) && this.heirOf(thread) === undefined
+  /** True if the thread is gone, and its replacement is not known yet. */
+  awaitsReplacement(thread: number): boolean {
+    return this.#awaitingCount > 0 && this.hasLost(thread) && this.replacementOf(thread) === undefined
   }
-  /** Whether it is gone, and nothing waits for who stands in for it. */
+  /** True if the thread is gone, and it is known whether it has a replacement. */
   isGone(thread: number): boolean {
-    return this.hasLost(thread) && !this.isOpen(thread)
+    return this.hasLost(thread) && !this.awaitsReplacement(thread)
   }
-  /** Whether its heir, or one after that, has revived what can be. */
+  /** True if some thread in the chain of replacements has finished reviving this thread's actors. */
   isRevived(thread: number): boolean {
-    for (let next: number | undefined = thread; next !== undefined; next = this.heirOf(next)) {
+    for (let next: number | undefined = thread; next !== undefined; next = this.replacementOf(next)) {
       if (this.#all.get(next)?.revived === true) return true
     }
     return false
   }
 
-  // ── all of them ───────────────────────────────────────────────────────────────────────────────────────────────
+  // ── all threads ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Those that are gone, or whose place another one has taken. */
+  /** The threads that are gone or have been replaced. */
   get gone(): number[] {
-    return this.#those(({ end, heir }) => end !== undefined || heir !== undefined)
+    return this.#filter(({ end, replacement }) => end !== undefined || replacement !== undefined)
   }
-  /** Those of which all is revived, as far as this thread has been told. */
+  /** The threads whose revival is known to have finished. */
   get done(): number[] {
-    return this.#those(({ revived }) => revived)
+    return this.#filter(({ revived }) => revived)
   }
-  /** Those whose place it has, and those whose place they had, as far as that is known yet. */
-  before(thread: number): number[] {
-    return this.#those(({ heir }) => heir === thread).flatMap(one => [one, ...this.before(one)])
+  /** The threads that `thread` replaces, directly or indirectly, as far as is known yet. */
+  replacedBy(thread: number): number[] {
+    return this.#filter(({ replacement }) => replacement === thread).flatMap(other => [other, ...this.replacedBy(other)])
   }
-  /** Those of which others may revive actors still. */
+  /** The lost threads whose actors another thread may still revive. */
   get reviving(): number[] {
     if (this.#all.size === 0) return []
-    return this.gone.filter(one => !this.answersFor(one) && !this.isRevived(one) && !this.isForsaken(one))
+    return this.gone.filter(other => !this.answersFor(other) && !this.isRevived(other) && !this.hasNoReplacement(other))
   }
-  #those(are: (peer: Peer) => boolean): number[] {
-    return [...this.#all].flatMap(([thread, peer]) => (are(peer) ? [thread] : []))
+  #filter(predicate: (peer: GoneThreadRecord) => boolean): number[] {
+    return [...this.#all].flatMap(([thread, peer]) => (predicate(peer) ? [thread] : []))
   }
 }

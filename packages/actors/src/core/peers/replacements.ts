@@ -1,7 +1,8 @@
-// Who waits for a thread to be replaced.
+// Lets callers wait until a lost thread has been replaced.
 //
-// Invariants: whoever waits looks again after each change, since another thread may have been meant; a wait ends with
-// its time, or with the system, so nobody waits for ever.
+// Invariants:
+// - A waiter resolves its target again after each change, since the target may now be another thread.
+// - Every wait ends at its deadline, or when the system closes.
 import type { PeersThread } from './thread.ts'
 import { Alarm } from '../timers.ts'
 
@@ -14,35 +15,35 @@ export class Replacements {
   }
 
   /**
-   * Gives the thread that `wanted` gives, as soon as it is one that is there, or that none follows; or as it is in
-   * time.
+   * Resolves with the result of `target` as soon as that thread is alive or will not be replaced, or at the deadline
+   * `until`.
    */
-  async settled(wanted: () => number, until: number): Promise<number> {
+  async settled(target: () => number, until: number): Promise<number> {
     const { platform } = this.#core
-    let thread = wanted()
+    let thread = target()
     while (platform.awaited(thread) && platform.now() < until && !this.#core.closing) {
-      await this.#change(until)
-      thread = wanted()
+      await this.#nextChange(until)
+      thread = target()
     }
     return thread
   }
 
-  #change(until: number): Promise<void> {
+  #nextChange(until: number): Promise<void> {
     const { timers } = this.#core
     return new Promise(done => {
-      const go = (): void => {
+      const wake = (): void => {
         timers.clear(alarm)
-        this.#waiting.delete(go)
+        this.#waiting.delete(wake)
         done()
       }
-      const alarm = new Alarm(go)
-      this.#waiting.add(go)
+      const alarm = new Alarm(wake)
+      this.#waiting.add(wake)
       timers.set(alarm, until)
     })
   }
 
-  /** A thread has been replaced, or never will be; or the system closes. */
+  /** Wakes all waiters: a thread has been replaced or never will be, or the system is closing. */
   changed(): void {
-    for (const go of [...this.#waiting]) go()
+    for (const wake of [...this.#waiting]) wake()
   }
 }

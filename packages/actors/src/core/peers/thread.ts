@@ -1,23 +1,28 @@
-// What this room needs of its thread.
+// The part of a thread's core that core/peers depends on.
 import type { NodeInfo } from './node-settings.ts'
 import type { Peers } from './peers.ts'
-import type { Places } from './places.ts'
+import type { ThreadIds } from './thread-ids.ts'
 import type { Timers } from '../timers.ts'
 import type { ValueThread } from '../values/thread.ts'
 
 export interface PeersThread extends ValueThread {
   readonly timers: Timers
-  readonly places: Places
+  readonly places: ThreadIds
   readonly peers: Peers
   readonly nodes: {
-    /** Those that can be reached, or may be again. */
+    /** The other nodes that have neither left nor been declared down. */
     readonly others: readonly NodeInfo[]
-    /** Throws InvalidCall where there is no such node, or thread of it. `call`: what was called, for the error. */
+    /**
+     * Resolves a node name and thread number to a thread id. Throws InvalidCall, which names `call`, if either does not
+     * exist.
+     */
     threadOf(name: string, thread: number | undefined, call: string): number
   }
-  /** The system is about to close. */
+  /** True once the system has started to close. */
   readonly closing: boolean
-  /** This node leaves the cluster: nobody may come here from others; and then nothing may begin here any more. */
+  /**
+   * `leaving`: this node is leaving, and accepts no actors from other nodes. `retired`: no actor may start here at all.
+   */
   readonly leaving: boolean
   readonly retired: boolean
 }

@@ -1,28 +1,29 @@
-// A node's certificates as its program gives them: texts, paths of files, or a function. What is renewed there is used
-// without a restart.
+// Loads a node's certificates from PEM texts, files or a function, and picks up renewed ones without a restart.
 //
-//     files, or the program ── every few seconds ─▶ read ─▶ checked ─▶ the hub's thread: for new connections; the others go on
+//     files or function ── polled ─▶ read ─▶ validated ─▶ the hub uses them for new connections
 //
-// Invariants: what does not belong together, as a key whose certificate has not been written yet, is never used: those
-// before are, and it is read again.
+// Invariant: an inconsistent set, such as a key whose certificate has not been written yet, is never used. The previous
+// set stays in use until a later poll succeeds.
 import { readFile } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { NodeRefused } from '../../core/errors.ts'
 import type { Certificates, CertificateSource } from '../../core/peers/node-settings.ts'
 
-/** ms between two looks: at files, and by calling a function. */
-const LOOK = { files: 5_000, call: 60_000 } as const
-/** Looks that may fail one after the other, as while files are written, before it is told. */
-const PATIENCE = 3
+/** How often certificates are polled: from files, and from a function. */
+const POLL_INTERVAL_MS = { files: 5_000, call: 60_000 } as const
+/**
+ * The number of failed polls in a row after which a warning is emitted. A few are normal while files are being written.
+ */
+const MAX_SILENT_FAILURES = 3
 
-const isPath = (given: string | Buffer | undefined): given is string =>
-  typeof given === 'string' && given !== '' && !given.includes('-----BEGIN')
+const isPath = (configured: string | Buffer | undefined): configured is string =>
+  typeof configured === 'string' && configured !== '' && !configured.includes('-----BEGIN')
 
-/** What is there now. Rejects with NodeRefused where a file cannot be read. */
+/** Reads the current certificates from their source. Rejects with NodeRefused if a file cannot be read. */
 export async function certificatesOf(source: CertificateSource): Promise<Certificates> {
-  const given = typeof source === 'function' ? await source() : source
+  const configured = typeof source === 'function' ? await source() : source
   const read = async (part: 'key' | 'cert' | 'ca'): Promise<string | Buffer> => {
-    const text = given[part]
+    const text = configured[part]
     if (!isPath(text)) return text
     return readFile(text, 'utf8').catch((cause: Error) => {
       throw new NodeRefused(`tls.${part} is neither a PEM string nor a file that can be read: ${cause.message}`, {
@@ -31,7 +32,7 @@ export async function certificatesOf(source: CertificateSource): Promise<Certifi
     })
   }
   const [key, cert, ca] = await Promise.all([read('key'), read('cert'), read('ca')])
-  return { ...given, key, cert, ca }
+  return { ...configured, key, cert, ca }
 }
 
 export class Renewal {
@@ -39,29 +40,29 @@ export class Renewal {
   readonly #renewed: (certificates: Certificates) => void
   readonly #timer: NodeJS.Timeout | undefined
   #used: Certificates
-  #isLooking = false
+  #isPolling = false
   #failures = 0
 
-  /** `used`: those that are used now. Tells each time that there are others. */
+  /** `used`: the certificates in use now. `renewed` is called whenever the source has different, valid ones. */
   constructor(
     source: CertificateSource,
     used: Certificates,
     renewed: (certificates: Certificates) => void,
-    every: number = typeof source === 'function' ? LOOK.call : LOOK.files,
+    every: number = typeof source === 'function' ? POLL_INTERVAL_MS.call : POLL_INTERVAL_MS.files,
   ) {
     this.#source = source
     this.#used = used
     this.#renewed = renewed
     const canChange = typeof source === 'function' || [source.key, source.cert, source.ca].some(isPath)
-    if (canChange) this.#timer = setInterval(() => void this.#look(), every).unref()
+    if (canChange) this.#timer = setInterval(() => void this.#poll(), every).unref()
   }
   close(): void {
     clearInterval(this.#timer)
   }
 
-  async #look(): Promise<void> {
-    if (this.#isLooking) return
-    this.#isLooking = true
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return
+    this.#isPolling = true
     try {
       const found = await certificatesOf(this.#source)
       if (!isDeepStrictEqual(found, this.#used)) {
@@ -72,14 +73,14 @@ export class Renewal {
       }
       this.#failures = 0
     } catch (error) {
-      if (++this.#failures === PATIENCE) {
+      if (++this.#failures === MAX_SILENT_FAILURES) {
         process.emitWarning(
           `this node goes on with the certificates that it has, as the renewed ones cannot be used: ${(error as Error).message}`,
           'TroupeWarning',
         )
       }
     } finally {
-      this.#isLooking = false
+      this.#isPolling = false
     }
   }
 }

@@ -1,42 +1,44 @@
-// The names of this process's actors, claimed by the hub while the first thread computes.
+// Claims the names of this process's actors on behalf of a blocked main thread.
 //
-// Whichever node begins to keep the names of the cluster can say that one is free only once the first threads of all
-// others have claimed what their processes have (core/cluster/names.ts). One that computes would keep everybody
-// waiting.
+// A new name registry reports a name as free only after all main threads have claimed their names
+// (core/cluster/names.ts). So one blocked main thread would stall the whole cluster.
 //
-// Invariants: what is claimed here is what the threads have told the hub (core/cluster/names-at-hub.ts), and only while
-// the first thread has left something unread. That claims the same once it goes on, which changes nothing. No answer is
-// waited for: a registry that misses the claims asks again.
-import type { Standstill } from './standstill.ts'
+// Invariants:
+// - The hub claims only the names that threads have reported to it (core/cluster/names-at-hub.ts), and only while the
+//   main thread has unread frames. The main thread repeats the claims later, which is harmless.
+// - The hub waits for no answer. A registry that misses the claims asks again.
+import type { StallDetector } from './stall-detector.ts'
 
-/** ms between two claims, and how many there are: a node may not know yet that it keeps the names. */
-const AGAIN = 500
-const TRIES = 4
-/** Of an ask that nobody has: so that who answers answers nobody. */
+/**
+ * The delay between attempts to claim, and their number. The target node may not know yet that it hosts the registry.
+ */
+const RETRY_DELAY_MS = 500
+const MAX_ATTEMPTS = 4
+/** An ask number that no caller has, so that the reply is dropped. */
 export const NO_ASK = 2 ** 31 - 1
-/** The word of a frame that has the number of its ask (core/frames/frame.ts). */
+/** The index of the word that holds a frame's ask number (core/frames/frame.ts). */
 const ASK_WORD = 5
 
-export interface ClaimsParts {
+export interface ClaimsDeps {
   now(): number
-  /** Sends a frame in the name of the first thread to that of another node. */
+  /** Sends a frame to the main thread of `node`, with this process's main thread as its sender. */
   send(node: string, frame: Uint8Array): void
-  /** Says there that these were all. */
+  /** Notifies the registry on `node` that all names have been claimed. */
   done(node: string): void
 }
 
 export class Claims {
-  readonly #first: Standstill
-  readonly #parts: ClaimsParts
-  /** By actor: the claim as the first thread would send it. */
+  readonly #mainThread: StallDetector
+  readonly #deps: ClaimsDeps
+  /** By actor id: the claim frame, as the main thread would send it. */
   readonly #claims = new Map<string, Uint8Array>()
-  /** The other node that keeps the names, if there is one. */
+  /** The node that hosts the name registry, if it is another node. */
   #registry: string | undefined
-  #keeper: { readonly id: string; left: number; next: number } | undefined
+  #pending: { readonly id: string; left: number; next: number } | undefined
 
-  constructor(first: Standstill, parts: ClaimsParts) {
-    this.#first = first
-    this.#parts = parts
+  constructor(mainThread: StallDetector, deps: ClaimsDeps) {
+    this.#mainThread = mainThread
+    this.#deps = deps
   }
 
   keep(actor: string, claim: Uint8Array): void {
@@ -46,27 +48,27 @@ export class Claims {
   forget(actor: string): void {
     this.#claims.delete(actor)
   }
-  /** That node keeps the names from now on; undefined if this one does. */
-  keptBy(id: string | undefined): void {
+  /** Records that the registry has moved to node `id`; undefined means this node. */
+  registryMovedTo(id: string | undefined): void {
     this.#registry = id
-    this.#keeper = id === undefined ? undefined : { id, left: TRIES, next: 0 }
+    this.#pending = id === undefined ? undefined : { id, left: MAX_ATTEMPTS, next: 0 }
   }
-  /** The registry still waits for the names of this process. */
+  /** Handles the registry's reminder that it is still waiting for the names of this process. */
   requested(): void {
-    if (this.#registry !== undefined) this.#keeper ??= { id: this.#registry, left: 1, next: 0 }
+    if (this.#registry !== undefined) this.#pending ??= { id: this.#registry, left: 1, next: 0 }
   }
   get isWaiting(): boolean {
-    return this.#keeper !== undefined
+    return this.#pending !== undefined
   }
-  look(): void {
-    const keeper = this.#keeper
-    if (keeper === undefined) return
-    if (!this.#first.hasUnread) this.#keeper = undefined // it has heard of it
-    const { now, send, done } = this.#parts
-    if (!this.#first.stands || now() < keeper.next) return
-    for (const frame of this.#claims.values()) send(keeper.id, frame.slice())
-    done(keeper.id)
-    keeper.next = now() + AGAIN
-    if (--keeper.left === 0) this.#keeper = undefined
+  poll(): void {
+    const pending = this.#pending
+    if (pending === undefined) return
+    if (!this.#mainThread.hasUnread) this.#pending = undefined // the main thread has read the notice, and claims for itself
+    const { now, send, done } = this.#deps
+    if (!this.#mainThread.isStalled || now() < pending.next) return
+    for (const frame of this.#claims.values()) send(pending.id, frame.slice())
+    done(pending.id)
+    pending.next = now() + RETRY_DELAY_MS
+    if (--pending.left === 0) this.#pending = undefined
   }
 }

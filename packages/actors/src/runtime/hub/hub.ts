@@ -1,150 +1,155 @@
-// The hub: carries frames between the lanes of this process's threads and the links to other nodes, on a thread of its
-// own that runs no code of users, so that nothing blocks it.
+// The hub forwards frames between the lanes of this process's threads and the links to other nodes. It has its own
+// thread, which runs no user code.
 //
-// Invariants: frames between a thread here and a thread there keep their order, class by class. Whatever comes from a
-// peer is checked and translated here, before any core sees it. The hub never stops reading lanes or links, as replies
-// and heartbeats must flow: who sends too much is told to wait. What comes from a node comes before the word that it,
-// or a thread of it, is gone; what it may not have received goes back to whoever sent it.
+// Invariants:
+// - Frames between a local and a remote thread keep their order within each class (user, system).
+// - Every frame from a peer is validated and translated here, before any thread sees it.
+// - The hub never stops reading, since replies and heartbeats must flow. Senders are throttled instead.
+// - All frames from a node precede the notice that it, or one of its threads, is gone.
+// - Frames that a lost node may not have received are returned to their senders.
 import type { NodeInfo, Unconfirmed } from '../../core/peers/node-settings.ts'
 import { callForms, type CallName } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { FENCE, OFFER } from '../../core/frames/move-frame.ts'
-import { HUB, type Places } from '../../core/peers/places.ts'
+import { HUB, type ThreadIds } from '../../core/peers/thread-ids.ts'
 import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
 import { threadNumbers } from '../../core/values/local-numbers.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 import type { Codec } from '../codec/codec.ts'
-import { DOUBT_BIT, isMark, NUMBER_BITS, MARK, NUMBERED_BIT, RETURNED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
-import { LastNumbers } from '../paths/numbers.ts'
-import type { FarMarks } from '../paths/marks.ts'
+import { DOUBT_BIT, isBarrier, NUMBER_BITS, BARRIER_BYTES, NUMBERED_BIT, RETURNED_BIT, SYSTEM_BIT } from '../lanes/remote-lanes.ts'
+import { LastSequenceNumbers } from '../paths/numbers.ts'
+import type { RemoteFlags } from '../paths/remote-flags.ts'
 import type { PathMemory } from '../paths/memory.ts'
 import { Claims, NO_ASK } from './claims.ts'
-import { Deputy } from './deputy.ts'
+import { LossAckProxy } from './loss-ack-proxy.ts'
 import { HubPeer } from './peer.ts'
 import { FLOW, flow, FRAMES, goneThreads, type GoneThread, packRecord, TABLE, THREADS } from './records.ts'
 import { StallAnswers } from './stall-answers.ts'
-import { Standstill } from './standstill.ts'
-import { HubVoice } from './voice.ts'
+import { StallDetector } from './stall-detector.ts'
+import { HubSender } from './sender.ts'
 import type { Receive } from '../lanes/lane.ts'
 import type { Lanes } from '../lanes/lanes.ts'
 import type { Link } from '../net/link.ts'
-import { FrameGate, leave } from '../codec/wire-frame.ts'
-import { PeerTables, ToldTables } from '../codec/wire-tables.ts'
+import { FrameValidator, makeDeadlineRelative } from '../codec/wire-frame.ts'
+import { PeerTables, SentTables } from '../codec/wire-tables.ts'
 
-/** What waits for a thread here before other nodes are told to wait, and when they may go on. */
+/** The backlog of a local thread at which other nodes are told to pause, and at which they may resume. */
 const HIGH_BYTES = 1024 * 1024
 const LOW_BYTES = 256 * 1024
-/**
- * ms for which a thread may take nothing before it counts as computing; and before the hub says for it what others wait
- * for.
- */
-const [PATIENCE, SPEAKS] = [1_000, 100]
-const SHORTEST = (frame.HEADER_WORDS + 1) * 4
-/** What is kept of a frame's last word between two nodes. */
+/** How long a thread may leave frames unread before it is reported as blocked. */
+const BLOCKED_AFTER_MS = 1_000
+/** How long a thread may leave frames unread before the hub answers on its behalf. */
+const STALLED_AFTER_MS = 100
+const MIN_FRAME_BYTES = (frame.HEADER_WORDS + 1) * 4
+/** The flags of a frame's trailing word that are sent between nodes. */
 const FLAGS = SYSTEM_BIT | NUMBERED_BIT | DOUBT_BIT
 
-/** The lanes between the hub and the threads here, as `Lanes` has them. */
+/** The part of `Lanes` that the hub uses to reach the local threads. */
 export type HubLanes = Pick<
   Lanes,
-  'post' | 'barrier' | 'backlog' | 'forsake' | 'onGone' | 'onHeir' | 'lives' | 'gone' | 'unread'
+  'post' | 'barrier' | 'backlog' | 'reclaim' | 'onGone' | 'onReplacement' | 'lives' | 'gone' | 'unread'
 >
-/** A link, as far as the hub needs it. */
-export interface HubLink extends Pick<Link, 'send' | 'join' | 'flush' | 'full' | 'pending' | 'forsake'> {
+/** The part of a link that the hub uses. */
+export interface HubLink extends Pick<Link, 'send' | 'join' | 'flush' | 'full' | 'pending' | 'reclaim'> {
   readonly id: string
   readonly peer: Pick<Link['peer'], 'release'>
 }
 
-export interface HubParts {
+export interface HubDeps {
   readonly lanes: HubLanes
-  readonly places: Places
+  readonly places: ThreadIds
   readonly tables: { readonly places: Symbols; readonly protocols: Symbols; readonly methods: Symbols }
   readonly codec: Codec
   readonly stops: SharedArrayBuffer
   readonly replaced: SharedArrayBuffer
-  /** What a thread here has sent and taken in by paths. */
+  /** Returns the shared memory that records what a local thread has sent and received over direct paths. */
   readonly paths?: ((thread: number) => PathMemory | undefined) | undefined
-  /** What it and the threads here tell each other about those of other nodes, where these have paths. */
-  readonly marks?: FarMarks | undefined
-  /** ms of this process's clock */
+  /** The flags about remote threads that the hub shares with the local threads, if direct paths are enabled. */
+  readonly marks?: RemoteFlags | undefined
+  /** Returns the time on this process's clock, in ms. */
   now(): number
-  /** ms after which a thread that takes nothing counts as computing. */
-  readonly patience?: number
+  /** How long a thread may leave frames unread before it counts as blocked, in ms. */
+  readonly blockedAfterMs?: number
 }
 
 export class Hub {
-  readonly #parts: HubParts
+  readonly #deps: HubDeps
   readonly #lanes: HubLanes
-  readonly #voice: HubVoice
-  readonly #deputy: Deputy
-  readonly #first: Standstill
+  readonly #sender: HubSender
+  readonly #lossAcks: LossAckProxy
+  readonly #mainBlocked: StallDetector
   readonly #claims: Claims
-  /** The same as `#first`, but noticed much sooner. */
-  readonly #stall: Standstill
+  /** Watches the main thread like `#mainBlocked`, but with a much shorter timeout. */
+  readonly #stall: StallDetector
   readonly #stallAnswers: StallAnswers
-  readonly #gate = new FrameGate(travelKinds, callForms)
+  readonly #gate = new FrameValidator(travelKinds, callForms)
   readonly #stops: Int32Array
   readonly #peers = new Map<string, HubPeer>()
-  /** By number, from FIRST_FAR on: whose thread it is, and its number there. */
-  readonly #ways: ({ readonly peer: HubPeer; readonly life: number } | undefined)[] = []
+  /** By remote thread id, counted from the first one: the thread's node, and its number on that node. */
+  readonly #routes: ({ readonly peer: HubPeer; readonly life: number } | undefined)[] = []
   readonly #touched: HubPeer[] = []
-  /** Nodes that had ended before this one came, and why: the threads here hear of one when they have something for it. */
-  readonly #earlier = new Map<string, string>()
-  /** Threads here that are gone, and who follows them. */
+  /**
+   * Nodes that ended before this one joined, with the reason. A thread is notified when it first sends to one of them.
+   */
+  readonly #endedBeforeJoin = new Map<string, string>()
+  /** The local threads that are gone, with their replacements. */
   readonly #gone = new Map<number, GoneThread>()
-  /** What they had taken in of frames that may come by two roads. */
-  readonly #taken = new Map<number, LastNumbers>()
-  /** What has come for a thread whose end the hub has yet to notice: it waits behind what that one has not read. */
+  /**
+   * By local thread that is gone: the last numbered frames that it received. Those may arrive by a path and by the hub.
+   */
+  readonly #taken = new Map<number, LastSequenceNumbers>()
+  /** By local thread whose end the hub has not handled yet: new frames, which must wait behind its unread ones. */
   readonly #early = new Map<number, (() => void)[]>()
-  /** Threads here for which others wait. */
+  /** The local threads for which other nodes have been told to pause. */
   readonly #stopped = new Set<number>()
   #seen: ArrayBufferLike | undefined
   #seenWords: Int32Array = new Int32Array(0)
 
-  constructor(parts: HubParts) {
-    this.#parts = parts
-    this.#lanes = parts.lanes
-    this.#voice = new HubVoice(parts.lanes, parts.codec)
-    const { lanes, places, now, patience = PATIENCE } = parts
-    const say = (as: number, operation: CallName, args: unknown): void => this.#sayAs(as, operation, args)
-    this.#deputy = new Deputy({ lanes, places, now, say, came: id => this.#hasCome(id) }, Math.min(patience, SPEAKS))
-    this.#first = new Standstill(patience, () => lanes.unread(0))
-    this.#claims = new Claims(this.#first, {
+  constructor(deps: HubDeps) {
+    this.#deps = deps
+    this.#lanes = deps.lanes
+    this.#sender = new HubSender(deps.lanes, deps.codec)
+    const { lanes, places, now, blockedAfterMs = BLOCKED_AFTER_MS } = deps
+    const say = (as: number, operation: CallName, args: unknown): void => this.#broadcastAs(as, operation, args)
+    this.#lossAcks = new LossAckProxy({ lanes, places, now, say, came: id => this.#hasActorArrived(id) }, Math.min(blockedAfterMs, STALLED_AFTER_MS))
+    this.#mainBlocked = new StallDetector(blockedAfterMs, () => lanes.unread(0))
+    this.#claims = new Claims(this.#mainBlocked, {
       now,
       send: (node, bytes) => {
         const words = new Int32Array(bytes.buffer)
         words[words.length - 1] = places.number(`${node}/0`) | SYSTEM_BIT
         this.receive(bytes, words, 0, bytes.length, 0)
       },
-      done: node => this.#voice.tellAs(0, places.number(`${node}/0`), 'claimed', [], this.receive, NO_ASK),
+      done: node => this.#sender.tellAs(0, places.number(`${node}/0`), 'claimed', [], this.receive, NO_ASK),
     })
-    this.#stall = new Standstill(Math.min(patience, SPEAKS), () => lanes.unread(0))
+    this.#stall = new StallDetector(Math.min(blockedAfterMs, STALLED_AFTER_MS), () => lanes.unread(0))
     this.#stallAnswers = new StallAnswers({
       stall: this.#stall,
       claims: this.#claims,
-      codec: parts.codec,
-      isGone: id => this.#peers.get(id)?.link === undefined || this.peer(id).over,
-      poke: () => this.#voice.tell(0, 'room', []),
+      codec: deps.codec,
+      isGone: id => this.#peers.get(id)?.link === undefined || this.peer(id).isEnded,
+      poke: () => this.#sender.tell(0, 'room', []),
       vouch: (asker, ticket) => {
         const threads = Array.from({ length: lanes.lives }, (_, thread) => thread).filter(thread => !lanes.gone(thread))
-        this.#voice.tellAs(0, asker, 'vouched', [ticket, threadNumbers(threads)], this.receive)
+        this.#sender.tellAs(0, asker, 'vouched', [ticket, threadNumbers(threads)], this.receive)
       },
     })
-    this.#stops = new Int32Array(parts.stops)
-    parts.lanes.onGone = (thread, how) => this.#threadGone(thread, how === 'ended')
-    parts.lanes.onHeir = (lost, heir) => this.#threadFollowed(lost, heir)
+    this.#stops = new Int32Array(deps.stops)
+    deps.lanes.onGone = (thread, how) => this.#threadGone(thread, how === 'ended')
+    deps.lanes.onReplacement = (lost, replacement) => this.#threadReplaced(lost, replacement)
   }
 
-  /** The node of that id, whether or not there is a link to it. */
+  /** Returns the state for node `id`, and creates it if needed, with or without a link. */
   peer(id: string): HubPeer {
     let peer = this.#peers.get(id)
     if (peer === undefined) {
-      const { places, tables } = this.#parts
-      const own = { ...tables, places, lives: () => this.#lanes.lives }
-      const told = new ToldTables(tables.places, tables.protocols, tables.methods)
-      peer = new HubPeer(id, new PeerTables(own, id), told, this.#stops)
+      const { places, tables } = this.#deps
+      const localTables = { ...tables, places, lives: () => this.#lanes.lives }
+      const told = new SentTables(tables.places, tables.protocols, tables.methods)
+      peer = new HubPeer(id, new PeerTables(localTables, id), told, this.#stops)
       this.#peers.set(id, peer)
-      const why = this.#earlier.get(id)
+      const why = this.#endedBeforeJoin.get(id)
       if (why !== undefined) this.end(id, why)
       else if (this.#gone.size > 0) peer.tellGone(packRecord([...this.#gone.values()]))
     }
@@ -161,36 +166,37 @@ export class Hub {
     const last = words[at]!
     const to = last & NUMBER_BITS
     if (to === HUB) return this.#stallAnswers.fromThread(bytes, words, start, length, from)
-    const { peer, life } = this.#ways[to - FIRST_FAR] ?? this.#wayTo(to)
-    // a thread has heard that the node was gone before this one came: then nobody else will say so here
+    const { peer, life: incarnation } = this.#routes[to - FIRST_FAR] ?? this.#routeTo(to)
+    // A thread has learned that the node departed before this one joined. Membership will never report that, so end it
+    // here.
     if ((last & RETURNED_BIT) !== 0 && peer.link === undefined) this.end(peer.id, 'it was gone before this node came')
-    if (peer.over) {
+    if (peer.isEnded) {
       if ((last & NUMBERED_BIT) !== 0) this.#takeBack(bytes, words, start, length, last, from, to)
       else this.#giveBack(bytes, start, length, from, to)
-      // that thread may have begun since, or have met the other one only now
+      // The sender may have started, or first contacted the target, after the original notice.
       const isDue = (last & RETURNED_BIT) !== 0 || peer.reminds(from, to)
-      if (isDue && !this.#lanes.gone(from)) this.#voice.tell(from, 'nodeDown', [peer.id, peer.why])
+      if (isDue && !this.#lanes.gone(from)) this.#sender.tell(from, 'nodeDown', [peer.id, peer.why])
       return
     }
     if ((last & RETURNED_BIT) !== 0) return
-    // what has a number was to leave by a path, and has its deadline as other nodes read it
-    if ((last & NUMBERED_BIT) === 0) leave(words, start >> 2, this.#parts.now())
-    words[at] = (life << 16) | from | (last & FLAGS)
+    // A numbered frame was prepared for a direct path, so its deadline is already in wire form.
+    if ((last & NUMBERED_BIT) === 0) makeDeadlineRelative(words, start >> 2, this.#deps.now())
+    words[at] = (incarnation << 16) | from | (last & FLAGS)
     peer.send(bytes, words, start, length)
     this.#touch(peer)
   }
-  #wayTo(to: number): { peer: HubPeer; life: number } {
-    const { places } = this.#parts
+  #routeTo(to: number): { peer: HubPeer; life: number } {
+    const { places } = this.#deps
     const peer = this.peer(places.node(to))
     peer.meet(to)
-    return (this.#ways[to - FIRST_FAR] = { peer, life: places.place(to).thread })
+    return (this.#routes[to - FIRST_FAR] = { peer, life: places.place(to).thread })
   }
   #touch(peer: HubPeer): void {
     if (peer.touched) return
     peer.touched = true
     this.#touched.push(peer)
   }
-  /** Writes what has gathered; and lets others go on for whose threads there is room again. */
+  /** Flushes the links, and lets other nodes resume sending to threads whose backlog has drained. */
   flush(): void {
     for (const peer of this.#touched.splice(0)) {
       peer.touched = false
@@ -199,7 +205,7 @@ export class Hub {
     for (const thread of this.#stopped) {
       if (this.#lanes.backlog(thread).bytes > LOW_BYTES) continue
       this.#stopped.delete(thread)
-      this.#sayAll(FLOW, packRecord([thread, false]))
+      this.#broadcastRecord(FLOW, packRecord([thread, false]))
     }
   }
 
@@ -214,7 +220,7 @@ export class Hub {
   }
   record({ id }: Pick<HubLink, 'id'>, kind: number, bytes: Uint8Array, start: number, end: number): void {
     const peer = this.peer(id)
-    if (peer.over) return
+    if (peer.isEnded) return
     switch (kind) {
       case FRAMES:
         return this.#frames(peer, bytes, start, end)
@@ -243,30 +249,32 @@ export class Hub {
       this.#seenWords = new Int32Array(bytes.buffer, 0, bytes.buffer.byteLength >> 2)
     }
     const words = this.#seenWords
-    const now = this.#parts.now()
+    const now = this.#deps.now()
     for (let at = start; at < end;) {
       const length = words[at >> 2]!
-      if (length < MARK || (length & 3) !== 0 || at + length > end) throw new BadFrame('its length is invalid', 0)
+      if (length < BARRIER_BYTES || (length & 3) !== 0 || at + length > end) throw new BadFrame('its length is invalid', 0)
       const last = words[(at + length - 4) >> 2]!
-      const own = (last & NUMBERED_BIT) === 0 ? length - 4 : length - 8
-      if (own < SHORTEST - 4 && length !== MARK) throw new BadFrame('its length is invalid', 0)
+      const bodyLength = (last & NUMBERED_BIT) === 0 ? length - 4 : length - 8
+      if (bodyLength < MIN_FRAME_BYTES - 4 && length !== BARRIER_BYTES) throw new BadFrame('its length is invalid', 0)
       const from = last & NUMBER_BITS
       const thread = from < HUB ? peer.tables.thread(from) : -1
-      const life = (last >>> 16) & (HUB | 0)
-      if (thread < 0 || life >= this.#lanes.lives) throw new BadFrame('an unknown thread', length - 4)
-      const isEmpty = length === MARK && (last & NUMBERED_BIT) !== 0
-      words[at >> 2] = own
-      const kind = isEmpty ? -1 : this.#gate.enter(bytes, words, at >> 2, own, peer.tables, now)
+      const incarnation = (last >>> 16) & (HUB | 0)
+      if (thread < 0 || incarnation >= this.#lanes.lives) throw new BadFrame('an unknown thread', length - 4)
+      const isEmpty = length === BARRIER_BYTES && (last & NUMBERED_BIT) !== 0
+      words[at >> 2] = bodyLength
+      const kind = isEmpty ? -1 : this.#gate.enter(bytes, words, at >> 2, bodyLength, peer.tables, now)
       if (kind === frame.HANDOFF && (words[(at >> 2) + 4]! & 0xffff) === OFFER)
-        this.#deputy.offered(thread, frame.homeOf(words[(at >> 2) + 2]!))
-      if (kind === frame.CALL && life === 0) this.#stallAnswers.toMainThread(bytes, words, at, own, thread)
-      this.#deliver(life, thread | (last & (SYSTEM_BIT | NUMBERED_BIT)), kind, bytes, words, at, length)
+        this.#lossAcks.offered(thread, frame.homeOf(words[(at >> 2) + 2]!))
+      if (kind === frame.CALL && incarnation === 0) this.#stallAnswers.toMainThread(bytes, words, at, bodyLength, thread)
+      this.#deliver(incarnation, thread | (last & (SYSTEM_BIT | NUMBERED_BIT)), kind, bytes, words, at, length)
       at += (length + 7) & ~7
     }
   }
-  /** Hands a frame to a thread here; what is for an actor on one that is gone, thread 0 passes on. */
+  /**
+   * Delivers a frame to a local thread. If that thread is gone, frames for actors go to thread 0, which forwards them.
+   */
   #deliver(
-    life: number,
+    incarnation: number,
     last: number,
     kind: number,
     bytes: Uint8Array,
@@ -275,84 +283,89 @@ export class Hub {
     length: number,
   ): void {
     const isSystem = (last & SYSTEM_BIT) !== 0
-    if (this.#lanes.gone(life)) {
-      if (life === 0 || !isForActor(kind, words, at >> 2)) return
-      if (!this.#gone.has(life)) return this.#keep(life, last, kind, bytes.slice(at, at + length))
-      if (this.#hasTaken(life, last, words, at, length)) return
+    if (this.#lanes.gone(incarnation)) {
+      if (incarnation === 0 || !isForActor(kind, words, at >> 2)) return
+      if (!this.#gone.has(incarnation)) return this.#keep(incarnation, last, kind, bytes.slice(at, at + length))
+      if (this.#hasTaken(incarnation, last, words, at, length)) return
       if ((last & NUMBERED_BIT) !== 0) length -= 4
       last &= ~NUMBERED_BIT
-      life = 0
+      incarnation = 0
     }
-    // the flag for its class tells which number it has
+    // A numbered frame keeps its class flag, because each class has its own sequence.
     const flags = (last & NUMBERED_BIT) === 0 ? 0 : last & (NUMBERED_BIT | SYSTEM_BIT)
-    this.#voice.pass(life, bytes, at, length, (last & NUMBER_BITS) | flags, isSystem)
-    if (this.#stopped.has(life) || this.#lanes.backlog(life).bytes < HIGH_BYTES) return
-    this.#stopped.add(life)
-    this.#sayAll(FLOW, packRecord([life, true]))
+    this.#sender.pass(incarnation, bytes, at, length, (last & NUMBER_BITS) | flags, isSystem)
+    if (this.#stopped.has(incarnation) || this.#lanes.backlog(incarnation).bytes < HIGH_BYTES) return
+    this.#stopped.add(incarnation)
+    this.#broadcastRecord(FLOW, packRecord([incarnation, true]))
   }
-  #keep(life: number, last: number, kind: number, own: Uint8Array<ArrayBuffer>): void {
-    const early = this.#early.get(life) ?? []
-    this.#early.set(life, early)
-    early.push(() => this.#deliver(life, last, kind, own, new Int32Array(own.buffer), 0, own.length))
+  #keep(incarnation: number, last: number, kind: number, copy: Uint8Array<ArrayBuffer>): void {
+    const early = this.#early.get(incarnation) ?? []
+    this.#early.set(incarnation, early)
+    early.push(() => this.#deliver(incarnation, last, kind, copy, new Int32Array(copy.buffer), 0, copy.length))
   }
-  /** Whether a thread that is gone had taken a frame in by a path. */
+  /** True if a thread that is gone had already received this frame over a direct path. */
   #hasTaken(thread: number, last: number, words: Int32Array, at: number, length: number): boolean {
     if ((last & NUMBERED_BIT) === 0) return false
     const number = words[(at + length - 8) >> 2]!
     return this.#taken.get(thread)?.has(last & NUMBER_BITS, (last & SYSTEM_BIT) !== 0, number) === true
   }
   #threads(peer: HubPeer, gone: readonly GoneThread[]): void {
-    for (const [thread, inOrder, heir] of gone) {
+    for (const [thread, inOrder, replacement] of gone) {
       const number = peer.tables.thread(thread)
       this.tellAll('farLost', [number, inOrder])
-      if (heir !== 0) this.tellAll('farHeir', [number, heir < 0 ? heir : peer.tables.thread(heir)])
+      if (replacement !== 0) this.tellAll('farHeir', [number, replacement < 0 ? replacement : peer.tables.thread(replacement)])
     }
   }
 
-  // ── ends ──────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── lost nodes and threads ────────────────────────────────────────────────────────────────────────────────────
 
-  /** A node is down, or has left: then others stand in for its threads. */
+  /**
+   * Ends the session with a node, returns its undelivered frames, and notifies all threads. `hasLeft`: it left
+   * gracefully.
+   */
   end(id: string, why: string, hasLeft = false): void {
     const peer = this.peer(id)
-    if (peer.over) return
+    if (peer.isEnded) return
     peer.end(why)
-    const { marks, places } = this.#parts
-    if (marks !== undefined) for (const thread of places.of(id)) marks.down(thread)
+    const { marks, places } = this.#deps
+    if (marks !== undefined) for (const thread of places.of(id)) marks.setDown(thread)
     const back = (bytes: Uint8Array, at: number, length: number, doubt: number): void => {
       const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength >> 2)
       const last = words[(at + length - 4) >> 2]!
-      const to = this.#parts.places.number(`${id}/${(last >>> 16) & HUB}`)
+      const to = this.#deps.places.number(`${id}/${(last >>> 16) & HUB}`)
       this.#takeBack(bytes, words, at, length, last, last & HUB, to | doubt)
     }
-    peer.link?.forsake((kind, bytes, start, end, written) => {
+    peer.link?.reclaim((kind, bytes, start, end, written) => {
       if (kind !== FRAMES) return
-      const own = bytes.slice(start, end)
-      const words = new Int32Array(own.buffer, 0, own.byteLength >> 2)
-      for (let at = 0; at < own.length; at += (words[at >> 2]! + 7) & ~7)
-        back(own, at, words[at >> 2]!, written ? DOUBT_BIT : 0)
+      const copy = bytes.slice(start, end)
+      const words = new Int32Array(copy.buffer, 0, copy.byteLength >> 2)
+      for (let at = 0; at < copy.length; at += (words[at >> 2]! + 7) & ~7)
+        back(copy, at, words[at >> 2]!, written ? DOUBT_BIT : 0)
     })
     peer.takeWaiting((bytes, at, length) => back(bytes, at, length, 0))
     this.tellAll('nodeDown', [id, why])
-    if (!hasLeft) this.#deputy.told(id)
+    if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
-  /** A node had ended before this one came. */
+  /** Records a node that ended before this one joined. */
   endedBefore(id: string, why: string, hasLeft = false): void {
     if (this.#peers.has(id)) return this.end(id, why, hasLeft)
-    this.#earlier.set(id, why)
-    if (!hasLeft) this.#deputy.told(id) // others may be waiting for the word of all
+    this.#endedBeforeJoin.set(id, why)
+    if (!hasLeft) this.#lossAcks.nodeDown(id) // other nodes may be waiting for the acknowledgements of all threads
   }
-  /** This node was declared down: nothing that its threads still say may get to others by paths. */
+  /** Handles this node's expulsion: blocks all direct paths, so that its threads can reach no other node. */
   expelled(): void {
-    const { marks, places } = this.#parts
+    const { marks, places } = this.#deps
     if (marks === undefined) return
-    for (const id of this.#peers.keys()) for (const thread of places.of(id)) marks.down(thread)
+    for (const id of this.#peers.keys()) for (const thread of places.of(id)) marks.setDown(thread)
   }
-  /** Whether an actor of a node has come here by a path. */
-  #hasCome(id: string): boolean {
-    const { marks, places } = this.#parts
-    return marks !== undefined && [...places.of(id)].some(thread => marks.hasCome(thread))
+  /** True if an actor of node `id` has arrived over a direct path. */
+  #hasActorArrived(id: string): boolean {
+    const { marks, places } = this.#deps
+    return marks !== undefined && [...places.of(id)].some(thread => marks.hasActorArrived(thread))
   }
-  /** One that was to leave, or has left: its deadline is one of this clock again, and it has no number any more. */
+  /**
+   * Returns a frame in wire form to its sender, after restoring its local deadline and removing its sequence number.
+   */
   #takeBack(
     bytes: Uint8Array,
     words: Int32Array,
@@ -363,28 +376,28 @@ export class Hub {
     to: number,
   ): void {
     if ((last & NUMBERED_BIT) !== 0) length -= 4
-    if (isMark(length)) return
-    leave(words, at >> 2, -this.#parts.now())
+    if (isBarrier(length)) return
+    makeDeadlineRelative(words, at >> 2, -this.#deps.now())
     this.#giveBack(bytes, at, length, from, to | (last & DOUBT_BIT))
   }
-  /** A frame that cannot be delivered any more goes back to the thread that it is from. */
+  /** Returns an undeliverable frame to the thread that sent it. */
   #giveBack(bytes: Uint8Array, at: number, length: number, from: number, to: number): void {
     if (this.#lanes.gone(from)) return
-    this.#voice.pass(from, bytes, at, length, to | RETURNED_BIT, true)
+    this.#sender.pass(from, bytes, at, length, to | RETURNED_BIT, true)
   }
 
   #threadGone(thread: number, inOrder: boolean): void {
-    const paths = this.#parts.paths?.(thread)
+    const paths = this.#deps.paths?.(thread)
     if (paths !== undefined) this.#takeOver(thread, paths)
-    // only now another thread may have its place
-    this.#lanes.forsake(thread, (bytes, words, start, length) => {
+    // Reclaim the thread's unread frames. Only after that may another thread reuse its slot.
+    this.#lanes.reclaim(thread, (bytes, words, start, length) => {
       const last = words[(start + length - 4) >> 2]!
       const base = start >> 2
-      if ((last & RETURNED_BIT) !== 0 || length === MARK || !isForActor(frame.kindIn(words[base + 1]!), words, base))
+      if ((last & RETURNED_BIT) !== 0 || length === BARRIER_BYTES || !isForActor(frame.kindIn(words[base + 1]!), words, base))
         return
       if (this.#hasTaken(thread, last, words, start, length)) return
       const size = (last & NUMBERED_BIT) === 0 ? length : length - 4
-      this.#voice.pass(0, bytes, start, size, last & NUMBER_BITS, true)
+      this.#sender.pass(0, bytes, start, size, last & NUMBER_BITS, true)
     })
     this.#stopped.delete(thread)
     const gone: GoneThread = [thread, inOrder, 0]
@@ -394,104 +407,103 @@ export class Hub {
     this.#early.delete(thread)
   }
   /**
-   * Sends what a thread that is gone had sent by paths, and nobody has acknowledged; and keeps in mind what it had
-   * taken in.
+   * Resends the unacknowledged frames that a lost thread had sent over direct paths, and records what it had received.
    */
   #takeOver(thread: number, paths: PathMemory): void {
-    this.#taken.set(thread, new LastNumbers(paths))
+    this.#taken.set(thread, new LastSequenceNumbers(paths))
     for (const ring of paths.rings) {
       for (let position = ring.head; position !== ring.tail; position = ring.after(position)) {
         const at = ring.at(position)
         const length = ring.words[at >> 2]!
-        const own = ring.bytes.slice(at, at + length)
-        const words = new Int32Array(own.buffer)
+        const copy = ring.bytes.slice(at, at + length)
+        const words = new Int32Array(copy.buffer)
         words[words.length - 1]! |= DOUBT_BIT
-        this.receive(own, words, 0, length, thread)
+        this.receive(copy, words, 0, length, thread)
       }
     }
     paths.open = 0
   }
-  #threadFollowed(lost: number, heir: number): void {
-    const gone: GoneThread = [lost, this.#gone.get(lost)?.[1] ?? false, heir]
+  #threadReplaced(lost: number, replacement: number): void {
+    const gone: GoneThread = [lost, this.#gone.get(lost)?.[1] ?? false, replacement]
     this.#gone.set(lost, gone)
     this.#tellGone(gone)
   }
   #tellGone(gone: GoneThread): void {
     const record = packRecord([gone])
     for (const peer of this.#peers.values()) {
-      if (peer.over) continue
+      if (peer.isEnded) continue
       peer.tellGone(record)
       this.#touch(peer)
     }
   }
-  /** Whether others may not have received all that was sent. */
+  /** True if some frame that was sent has not been acknowledged yet. */
   get pending(): boolean {
-    return this.hasPaths || [...this.#peers.values()].some(({ link, over }) => !over && (link?.pending ?? 0) > 0)
+    return this.hasPaths || [...this.#peers.values()].some(({ link, isEnded }) => !isEnded && (link?.pending ?? 0) > 0)
   }
-  /** Whether something that threads here have sent by paths was not acknowledged. */
+  /** True if some frame that a local thread sent over a direct path has not been acknowledged yet. */
   get hasPaths(): boolean {
-    const { lanes, paths } = this.#parts
+    const { lanes, paths } = this.#deps
     const here = Array.from({ length: lanes.lives }, (_, thread) => thread)
     return here.some(thread => !lanes.gone(thread) && paths?.(thread)?.isEmpty === false)
   }
   get unconfirmed(): Unconfirmed[] {
-    return [...this.#peers.values()].flatMap(({ id, over, unconfirmed }) => (over ? [] : [[id, unconfirmed]]))
+    return [...this.#peers.values()].flatMap(({ id, isEnded, unconfirmed }) => (isEnded ? [] : [[id, unconfirmed]]))
   }
-  #sayAll(kind: number, record: Uint8Array): void {
+  #broadcastRecord(kind: number, record: Uint8Array): void {
     for (const peer of this.#peers.values()) {
-      if (peer.over) continue
+      if (peer.isEnded) continue
       peer.link?.send(kind, record)
       this.#touch(peer)
     }
   }
 
-  /** News of another node. */
-  tellOf(node: NodeInfo): void {
-    const { places } = this.#parts
+  /** Sends all local threads an update about another node. */
+  announceNode(node: NodeInfo): void {
+    const { places } = this.#deps
     for (const thread of [0, ...node.threads.map(([number]) => number)]) places.number(`${node.id}/${thread}`)
-    if (node.state === 'leaving') this.#deputy.leaves(node.id)
+    if (node.state === 'leaving') this.#lossAcks.leaves(node.id)
     this.tellAll('node', [node])
   }
-  /** Which node keeps the names. */
-  tellKeeper(id: string): void {
-    const { places, replaced } = this.#parts
+  /** Notifies all local threads of the node that hosts the name registry. */
+  announceRegistry(id: string): void {
+    const { places, replaced } = this.#deps
     const isOther = id !== places.self
     Atomics.store(new Int32Array(replaced), 0, isOther ? 1 : 0)
     this.tellAll('senior', [id])
-    this.#claims.keptBy(isOther ? id : undefined)
+    this.#claims.registryMovedTo(isOther ? id : undefined)
   }
-  /** To be called all the time: whether a thread here computes for which others wait. */
-  look(): void {
-    this.#first.look(this.#parts.now())
-    this.#stall.look(this.#parts.now())
-    this.#deputy.look()
-    this.#claims.look()
+  /** Checks for blocked local threads, and answers on their behalf. Call this on every tick. */
+  poll(): void {
+    this.#mainBlocked.poll(this.#deps.now())
+    this.#stall.poll(this.#deps.now())
+    this.#lossAcks.poll()
+    this.#claims.poll()
   }
-  /** Whether it has to be. */
+  /** True while the hub must keep polling for blocked threads. */
   get isWaiting(): boolean {
-    return this.#deputy.isWaiting || this.#claims.isWaiting || this.#first.hasUnread || this.#first.stands
+    return this.#lossAcks.isWaiting || this.#claims.isWaiting || this.#mainBlocked.hasUnread || this.#mainBlocked.isStalled
   }
-  /** Whether the first thread here computes, and answers nobody. */
-  get computes(): boolean {
-    return this.#first.stands
+  /** True if the main thread of this process is blocked. */
+  get isMainBlocked(): boolean {
+    return this.#mainBlocked.isStalled
   }
-  #sayAs(as: number, operation: CallName, args: unknown): void {
-    const { places } = this.#parts
+  #broadcastAs(as: number, operation: CallName, args: unknown): void {
+    const { places } = this.#deps
     const here = Array.from({ length: this.#lanes.lives }, (_, thread) => thread)
-    const there = [...this.#peers.values()].flatMap(({ id, over }) => (over ? [] : [...places.of(id)]))
+    const there = [...this.#peers.values()].flatMap(({ id, isEnded }) => (isEnded ? [] : [...places.of(id)]))
     for (const thread of [...here, ...there]) {
       if (thread !== as && !(thread < FIRST_FAR && this.#lanes.gone(thread)))
-        this.#voice.tellAs(as, thread, operation, args, this.receive)
+        this.#sender.tellAs(as, thread, operation, args, this.receive)
     }
   }
 
-  /** What the hub itself says to the threads here. */
+  /** Sends a call from the hub itself to all local threads. */
   tellAll(operation: CallName, args: unknown): void {
-    this.#voice.tellAll(operation, args)
+    this.#sender.tellAll(operation, args)
   }
 }
 
-/** Whether a frame is for an actor, wherever it is; not for a thread alone. */
+/** True if a frame is addressed to an actor, wherever that is, and not to a thread. */
 function isForActor(kind: number, words: Int32Array, base: number): boolean {
   if (kind === frame.TELL || kind === frame.ASK) return true
   if (kind === frame.CALL) return (words[base + 1]! & (frame.ADDRESSED << 8)) !== 0

@@ -1,18 +1,20 @@
-// The nodes that this one has known, in its `dataDir`: one that was started without `join`, and comes back, joins them
-// instead of founding another cluster.
+// Remembers the other nodes in the `dataDir`, so that a node without `join` rejoins them after a restart, instead of
+// founding another cluster.
 //
 //     known-nodes-NAME.json   { "format": 1, "cluster": "troupe", "nodes": { "b": ["tcp://db2.example:4000"] } }
 //
-// Invariants: the file is whole at any time, as it is replaced by another one. Those that have left are not in it;
-// those that are down are, as they may come back. A later release may add fields; what stands here keeps its meaning.
+// Invariants:
+// - The file is replaced atomically, so it is always complete.
+// - It omits nodes that have left, but keeps nodes that are down, since they may return.
+// - A later release may add fields, but does not change the meaning of these.
 import { readFileSync } from 'node:fs'
 import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import { renameWithRetry } from '../../disk/rename.ts'
 
-/** The last ones that were up. */
-const MOST = 32
+/** The file keeps this many of the nodes that came up most recently. */
+const MAX_NODES = 32
 const FORMAT = 1
 
 interface Stored {
@@ -25,11 +27,11 @@ export class KnownNodes {
   readonly #folder: string
   readonly #file: string
   readonly #cluster: string
-  /** Addresses by name, the newest last. */
+  /** The addresses by node name, the newest last. */
   readonly #nodes: Map<string, readonly string[]>
   #writing: Promise<void> = Promise.resolve()
 
-  /** Throws InvalidCall where there is a file that cannot be read. */
+  /** Throws InvalidCall if the file exists but has invalid content. */
   constructor(folder: string, name: string, cluster: string) {
     this.#folder = folder
     this.#file = join(folder, `known-nodes-${name}.json`)
@@ -45,13 +47,13 @@ export class KnownNodes {
     if (this.#nodes.get(name)?.join() === addresses.join()) return
     this.#nodes.delete(name)
     this.#nodes.set(name, addresses)
-    if (this.#nodes.size > MOST) this.#nodes.delete(this.#nodes.keys().next().value!)
+    if (this.#nodes.size > MAX_NODES) this.#nodes.delete(this.#nodes.keys().next().value!)
     this.#write()
   }
   hasLeft(name: string): void {
     if (this.#nodes.delete(name)) this.#write()
   }
-  /** Resolves when all is on disk. */
+  /** Resolves when all changes are on disk. */
   settled(): Promise<void> {
     return this.#writing
   }
@@ -87,7 +89,7 @@ function read(file: string): Stored {
   try {
     text = readFileSync(file, 'utf8')
   } catch {
-    // where it is there and cannot be read, it cannot be written either, and that is told
+    // If the file exists but is unreadable, writing it will fail too, and that emits a warning.
     return { format: FORMAT, cluster: '', nodes: {} }
   }
   const stored = parsed(text)
@@ -103,9 +105,9 @@ function parsed(text: string): Partial<Stored> | null {
     return null
   }
 }
-function isStored(it: Partial<Stored> | null): it is Stored {
-  if (it?.format !== FORMAT || typeof it.cluster !== 'string' || typeof it.nodes !== 'object') return false
-  return Object.values(it.nodes ?? {}).every(
-    one => Array.isArray(one) && one.every(address => typeof address === 'string'),
+function isStored(value: Partial<Stored> | null): value is Stored {
+  if (value?.format !== FORMAT || typeof value.cluster !== 'string' || typeof value.nodes !== 'object') return false
+  return Object.values(value.nodes ?? {}).every(
+    addresses => Array.isArray(addresses) && addresses.every(address => typeof address === 'string'),
   )
 }

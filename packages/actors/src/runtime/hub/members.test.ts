@@ -1,9 +1,9 @@
 // Where members are, so that those who vote are not all on one machine; and what becomes of a link that is not wanted.
 import { expect, test } from 'vitest'
 import type { Member } from '../../core/membership/events.ts'
-import { nodeIdOf } from '../../core/membership/roster.ts'
+import { nodeIdOf } from '../../core/membership/membership-view.ts'
 import { CutDetector } from './cut-detector.ts'
-import { type About, HubMembers, type MembersParts, packAbout, placesOf, seniorOf } from './members.ts'
+import { type NodeMetadataWire, HubMembers, type HubMembersDeps, encodeMetadata, placesOf, seniorOf } from './members.ts'
 
 test.each([
   { addresses: ['tcp://db1.example:4000'], machine: undefined, on: 'db1.example' },
@@ -12,7 +12,7 @@ test.each([
   // of an earlier release
   { addresses: ['nats:a~1'], machine: undefined, on: '' },
 ])('a member at $addresses is on the machine "$on"', ({ addresses, machine, on }) => {
-  const about = packAbout({ threads: [], behaviors: [], zone: 'north', ...(machine && { machine }) })
+  const about = encodeMetadata({ threads: [], behaviors: [], zone: 'north', ...(machine && { machine }) })
   expect(placesOf({ about, addresses })).toEqual(['north', on])
 })
 
@@ -23,27 +23,27 @@ test('a node whose name turns out to be taken loses its connection, and may come
   const link = { attached: false, cut: () => done.push('cut'), peer: { release: 0 } }
   const parts = {
     links: { get: () => link, giveUp: () => done.push('given up') },
-    hub: { end: () => done.push('ended'), tellKeeper() {} },
+    hub: { end: () => done.push('ended'), announceRegistry() {} },
     lease: { renew() {} },
     now: () => 0,
     news() {},
   }
-  const about = packAbout({ threads: [], behaviors: [], zone: '' })
+  const about = encodeMetadata({ threads: [], behaviors: [], zone: '' })
   const members = new HubMembers(
     { name: 'a', incarnation: 1, addresses: [], join: [], about },
-    parts as unknown as MembersParts,
+    parts as unknown as HubMembersDeps,
   )
   members.step({ kind: 'connected', id: nodeIdOf('a', 2) })
   expect(done).toEqual(['cut'])
 })
 
-test.each<[string, Partial<About>[], number]>([
+test.each<[string, Partial<NodeMetadataWire>[], number]>([
   ['the oldest node that reaches all', [{ isCutOff: true }, { isCutOff: true }, { isCutOff: false }], 2],
   ['the oldest node that answers, if none does', [{ isCutOff: false, computes: true }, { isCutOff: true }], 1],
   ['the oldest node, beside an earlier release', [{ isCutOff: true }, { isCutOff: false }, {}], 0],
 ])('names are kept by %s', (_, abouts, keeper) => {
   const members = abouts.map((about, seniority) => {
-    return { seniority, about: packAbout({ threads: [], behaviors: [], zone: '', ...about }) } as Member
+    return { seniority, about: encodeMetadata({ threads: [], behaviors: [], zone: '', ...about }) } as Member
   })
   expect(seniorOf(members)).toBe(members[keeper])
 })

@@ -1,11 +1,11 @@
-// Drives membership (core/membership/membership.ts) over the links of this process, and tells its threads and its owner
-// who is there.
+// Drives the membership protocol (core/membership/membership.ts) over this process's links, and reports the members to
+// its threads and to the application.
 //
-// Invariants: each effect is carried out, in order; of each connection that was asked for membership hears what became
-// of it. A node that has ended has no link any more, and its threads' frames went back, before anybody here hears of
-// its end.
+// Invariants:
+// - Every effect is executed, in order, and the outcome of every `connect` is reported back.
+// - Before the end of a node is reported, its link is closed and its undelivered frames are returned.
 import type { LinkRefusal } from '../../core/links/errors.ts'
-import type { Peer } from '../../core/links/handshake.ts'
+import type { LinkPeer } from '../../core/links/handshake.ts'
 import { Membership } from '../../core/membership/membership.ts'
 import type {
   Member,
@@ -14,13 +14,13 @@ import type {
   MembershipSettings,
   NotConnected,
 } from '../../core/membership/events.ts'
-import type { Fact } from '../../core/membership/members.ts'
+import type { MemberRecordWire } from '../../core/membership/members.ts'
 import { forWire, membershipMessage } from '../../core/membership/messages.ts'
-import { type NodeId, nodeIdOf } from '../../core/membership/roster.ts'
+import { type NodeId, nodeIdOf } from '../../core/membership/membership-view.ts'
 import type { VoteRecord } from '../../core/membership/vote-records.ts'
-import { nameOf } from '../../core/peers/places.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
 import { RELEASE_9 } from '../../core/peers/release.ts'
-import type { MemberNews } from '../../core/peers/node-settings.ts'
+import type { MemberNotification } from '../../core/peers/node-settings.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { assertNever } from '../../core/platform.ts'
 import { travelKinds } from '../../core/thread/travel-kinds.ts'
@@ -31,121 +31,128 @@ import type { VoteFile } from './vote-file.ts'
 import type { Hub } from './hub.ts'
 import type { Lease } from '../lanes/lease.ts'
 import type { Link } from '../net/link.ts'
-import type { GreetingFailure } from '../net/greeting.ts'
+import type { HandshakeFailure } from '../net/pending-connection.ts'
 import type { Dialed, Links } from '../net/links.ts'
 import { WireScan } from '../codec/wire-scan.ts'
 
-/** What a node tells of itself: its threads that take actors, with how many each has, and its behaviors. */
-export interface About {
+/**
+ * The metadata that a node publishes: its threads with their actor counts, and its behaviors. The wire fixes the names.
+ */
+export interface NodeMetadataWire {
   readonly threads: readonly (readonly [thread: number, actors: number])[]
   readonly behaviors: readonly string[]
   readonly zone: string
-  /** Its first thread computes, and answers nobody. Nodes of the first release do not say so. */
+  /** True if the node's main thread is blocked. */
   readonly computes?: boolean
-  /** It cannot reach some member (cut-detector.ts). Nodes of earlier releases leave this out. */
+  /** True if the node cannot reach some member (cut-detector.ts). Release 8 omits this. */
   readonly isCutOff?: boolean
-  /** Its machine, where its addresses do not tell that. Nodes of earlier releases do not say so. */
+  /** The node's host name, if its addresses do not show it. */
   readonly machine?: string
 }
 
-export interface MembersParts {
+export interface HubMembersDeps {
   readonly hub: Hub
   readonly links: Links
   readonly codec: Codec
   readonly lease: Lease
-  /** Where it notes who is there, if it has a place for that. */
+  /** The file that remembers the other nodes; undefined if this node keeps none. */
   readonly known: KnownNodes | undefined
-  /** Undefined: this node stores no votes. */
+  /** The file for this node's votes; undefined if it stores none. */
   readonly votes: VoteFile | undefined
   now(): number
-  news(news: MemberNews): void
+  news(news: MemberNotification): void
 }
 
-interface Told {
+interface ReportedNode {
   readonly about: Uint8Array
   readonly state: string
   readonly release: number
   readonly text: string
 }
-/** ms for which frames wait for a node that nobody knows: it ended before this one came. */
-const UNKNOWN = 5_000
-const MOST_TOLD = 1_024
+/** How long frames wait for a node that is not a member, before it is assumed to have ended before this one joined. */
+const UNKNOWN_NODE_TIMEOUT_MS = 5_000
+const MAX_REPORTED_THREADS = 1_024
 
 export class HubMembers {
-  readonly #parts: MembersParts
+  readonly #deps: HubMembersDeps
   readonly #membership: Membership
   readonly #scan = new WireScan(travelKinds)
   readonly #cuts = new CutDetector()
-  /** By node: what the threads here were told of it, and from what. */
-  readonly #told = new Map<string, Told>()
-  /** By what members tell of themselves. */
-  readonly #places = new WeakMap<Uint8Array, readonly string[]>()
-  /** For whom something waits. */
+  /** By node id: the info that was last sent to the local threads, and the inputs from which it was built. */
+  readonly #reported = new Map<string, ReportedNode>()
+  /** Caches the failure domains of members, by their metadata. */
+  readonly #domains = new WeakMap<Uint8Array, readonly string[]>()
+  /** The nodes that owe an acknowledgement. */
   #needed: ReadonlySet<NodeId> = new Set()
   #senior: string | undefined
-  /** What was told of why this node is no member yet. */
+  /** The last reported reason why this node is still joining. */
   #waits: string | undefined
 
-  constructor(settings: MembershipSettings, parts: MembersParts) {
-    this.#parts = parts
-    const placesOf = (member: Fact): readonly string[] => this.#placesOf(member)
-    this.#membership = new Membership({ placesOf, records: parts.votes?.earlier, ...settings }, parts.now())
+  constructor(settings: MembershipSettings, deps: HubMembersDeps) {
+    this.#deps = deps
+    const placesOf = (member: MemberRecordWire): readonly string[] => this.#domainsOf(member)
+    this.#membership = new Membership({ placesOf, records: deps.votes?.earlier, ...settings }, deps.now())
   }
 
-  #placesOf(member: Fact): readonly string[] {
-    let places = this.#places.get(member.about)
-    if (places === undefined) this.#places.set(member.about, (places = placesOf(member)))
+  #domainsOf(member: MemberRecordWire): readonly string[] {
+    let places = this.#domains.get(member.about)
+    if (places === undefined) this.#domains.set(member.about, (places = placesOf(member)))
     return places
   }
 
-  /** How many members there are. */
+  /** The number of members. */
   get count(): number {
     return this.#membership.roster?.members.length ?? 1
   }
   step(event: MembershipEvent): void {
-    const now = this.#parts.now()
+    const now = this.#deps.now()
     const effects = this.#membership.step(event, now)
-    this.#parts.lease.renew(this.#membership.quorumUntil(now), now)
-    for (const effect of effects) this.#do(effect)
+    this.#deps.lease.renew(this.#membership.quorumUntil(now), now)
+    for (const effect of effects) this.#execute(effect)
   }
-  /** Whether this node has had a quorum, but no connection to some member, for several seconds. */
+  /** True if this node has had a quorum, but no connection to some member, for several seconds. */
   checkCutOff(): boolean {
-    const now = this.#parts.now()
+    const now = this.#deps.now()
     const members = this.#membership.quorumUntil(now) > now ? this.#membership.members() : []
     const others = members.filter(({ id, seniority }) => seniority !== undefined && id !== this.#membership.id)
-    const unlinked = others.map(({ id }) => id).filter(id => this.#parts.links.get(id as never)?.attached !== true)
+    const unlinked = others.map(({ id }) => id).filter(id => this.#deps.links.get(id as never)?.attached !== true)
     return this.#cuts.check(unlinked, now)
   }
-  /** Whether this node may say that it has left. */
+  /** True if this node may announce that it has left. */
   get mayGo(): boolean {
-    return this.#membership.mayGo(this.#parts.now())
+    return this.#membership.mayGo(this.#deps.now())
   }
   tick(): void {
-    this.#need()
+    this.#reportUnacknowledged()
     this.step({ kind: 'tick' })
-    this.#tellAbout()
-    const { hub, now, news } = this.#parts
+    this.#reportChanges()
+    const { hub, now, news } = this.#deps
     const why = this.#membership.obstacles()
     if (why !== undefined && why !== this.#waits) news({ kind: 'waits', why })
     this.#waits = why
     for (const peer of hub.peers()) {
-      if (peer.over || !peer.waits) continue
+      if (peer.isEnded || !peer.waits) continue
       peer.since ??= now()
-      if (this.#isEarlierLife(peer.id)) hub.end(peer.id, 'it was an earlier life of this node')
-      else if (now() - peer.since >= UNKNOWN && !this.#membership.members().some(({ id }) => id === peer.id))
+      if (this.#isEarlierIncarnation(peer.id)) hub.end(peer.id, 'it was an earlier life of this node')
+      else if (now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS && !this.#membership.members().some(({ id }) => id === peer.id))
         hub.end(peer.id, 'it is not a member of this cluster')
     }
   }
-  /** Nodes seldom speak where they have nothing to say: whoever has not confirmed something is to show that it is there. */
-  #need(): void {
-    const waiting = [...this.#parts.links.all()].filter(({ attached, pending }) => attached && pending > 0)
+  /**
+   * Tells membership which nodes owe an acknowledgement. Those must answer heartbeats even if they are otherwise
+   * distant.
+   */
+  #reportUnacknowledged(): void {
+    const waiting = [...this.#deps.links.all()].filter(({ attached, pending }) => attached && pending > 0)
     const ids = new Set<NodeId>(waiting.map(({ id }) => id))
     if (ids.size === this.#needed.size && ids.isSubsetOf(this.#needed)) return
     this.#needed = ids
     this.step({ kind: 'needed', ids })
   }
-  /** Of this node's name: nobody would have taken it in before that one had ended. */
-  #isEarlierLife(id: string): boolean {
+  /**
+   * True if `id` is an earlier incarnation of this node. It must have ended, or this node would not have been admitted.
+   */
+  #isEarlierIncarnation(id: string): boolean {
     const { id: self } = this.#membership
     if (id === self || nameOf(id) !== nameOf(self)) return false
     return this.#membership.members().some(one => one.id === self && one.state !== 'joining')
@@ -153,28 +160,28 @@ export class HubMembers {
 
   // ── links ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  admit(peer: Peer): LinkRefusal | undefined {
+  admit(peer: LinkPeer): LinkRefusal | undefined {
     const objection = this.#membership.objection(nodeIdOf(peer.name, peer.incarnation), peer.release < RELEASE_9)
     if (objection === undefined) return undefined
     return { reason: objection.kind === 'expelled' ? 'declared-down' : 'name-taken', message: objection.why }
   }
   /**
-   * Whoever has dialed may say that this node is down. That is all that it hears where it knows no address of the others,
-   * as in a cluster that was founded apart, and their first word of it was lost.
+   * Handles a dialer's refusal that declares this node down. This may be the only notice for a node that knows no
+   * address of the others, as in a separately founded cluster, if their first message was lost.
    */
-  turnedAway({ refusal, trusted, peer }: GreetingFailure): void {
+  turnedAway({ refusal, trusted, peer }: HandshakeFailure): void {
     if (refusal?.reason !== 'found-down' || trusted !== true || peer === undefined) return
     this.step({ kind: 'failed', id: nodeIdOf(peer.name, peer.incarnation), why: 'expelled', reason: refusal.message })
   }
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void {
     const nobody = { place: () => false, protocol: () => false }
     this.#scan.body(bytes, start, end, nobody)
-    const message = membershipMessage(this.#parts.codec.decode(bytes, start, end, undefined))
+    const message = membershipMessage(this.#deps.codec.decode(bytes, start, end, undefined))
     this.step({ kind: 'received', from: link.id as unknown as NodeId, message })
   }
 
-  #do(effect: MembershipEffect): void {
-    const { links, codec, news } = this.#parts
+  #execute(effect: MembershipEffect): void {
+    const { links, codec, news } = this.#deps
     switch (effect.kind) {
       case 'send': {
         const link = links.get(effect.to as never)
@@ -204,7 +211,7 @@ export class HubMembers {
   }
 
   async #store(record: VoteRecord): Promise<void> {
-    if (await this.#parts.votes!.store(record)) this.step({ kind: 'stored', record })
+    if (await this.#deps.votes!.store(record)) this.step({ kind: 'stored', record })
   }
 
   get #others(): string[] {
@@ -212,23 +219,26 @@ export class HubMembers {
     return living.flatMap(({ addresses }) => addresses)
   }
 
-  /** Somebody is there who may be a stranger, or in a cluster that was founded apart. The address has the node's id. */
+  /**
+   * Dials a node that the message server has found, which may be new or in another cluster. The address contains its
+   * id.
+   */
   meet(address: string): void {
     const id = address.slice(address.indexOf(':') + 1)
-    if (this.#parts.links.get(id as never)?.attached !== true) this.#connect(id, undefined, [address], [])
+    if (this.#deps.links.get(id as never)?.attached !== true) this.#connect(id, undefined, [address], [])
   }
-  /** Tries one address after the other. */
+  /** Dials the addresses one after the other, until one succeeds. */
   #connect(
     id: NodeId | undefined,
     address: string | undefined,
     addresses: readonly string[],
-    failures: readonly GreetingFailure[],
+    failures: readonly HandshakeFailure[],
   ): void {
     const next = addresses[failures.length]
     const asked = { ...(id !== undefined && { id }), ...(address !== undefined && { address }) }
     if (next === undefined) return this.step({ kind: 'failed', ...asked, ...whyFailed(failures) })
     const done = (dialed: Dialed): void => {
-      if (dialed.kind === 'failed') return this.#connect(id, address, addresses, [...failures, this.#ownedUp(dialed)])
+      if (dialed.kind === 'failed') return this.#connect(id, address, addresses, [...failures, this.#classifyFailure(dialed)])
       this.step({
         kind: 'connected',
         id: dialed.link.id as unknown as NodeId,
@@ -236,45 +246,45 @@ export class HubMembers {
       })
     }
     try {
-      this.#parts.links.dial(next, done, id === undefined ? undefined : expected(id))
+      this.#deps.links.dial(next, done, id === undefined ? undefined : expected(id))
     } catch (error) {
       this.#connect(id, address, addresses, [...failures, { reason: 'error', message: (error as Error).message }])
     }
   }
-  /** Where this node itself would not have the other one, that is nothing that the other one has said. */
-  #ownedUp(failure: GreetingFailure): GreetingFailure {
+  /** Turns a refusal into a plain error if it came from this node itself, or is an unauthenticated `declared-down`. */
+  #classifyFailure(failure: HandshakeFailure): HandshakeFailure {
     const { peer, refusal, trusted } = failure
-    const own = peer !== undefined && this.#parts.hub.peer(nodeIdOf(peer.name, peer.incarnation)).over
+    const isOwnRefusal = peer !== undefined && this.#deps.hub.peer(nodeIdOf(peer.name, peer.incarnation)).isEnded
     const doubtful = refusal?.reason === 'declared-down' && trusted !== true
-    return own || doubtful ? { reason: 'error', message: failure.message } : failure
+    return isOwnRefusal || doubtful ? { reason: 'error', message: failure.message } : failure
   }
   #disconnect({ id, why, mayReturn }: Extract<MembershipEffect, { kind: 'disconnect' }>): void {
-    const { hub, links } = this.#parts
+    const { hub, links } = this.#deps
     const member = this.#membership.members().find(one => one.id === id)
     if (mayReturn === true || (member !== undefined && !hasEnded(member.state))) return links.get(id as never)?.cut()
     links.giveUp(expected(id))
     hub.end(id, why)
   }
 
-  /** It has sent what makes no sense, and that is lost: nothing of it is taken or sent any more. */
+  /** Ends the session with a peer that has sent invalid data. Nothing is sent to it or accepted from it any more. */
   garbled(link: Link, why: string): void {
-    this.#parts.links.giveUp(link.peer)
-    this.#parts.hub.end(link.id, why)
+    this.#deps.links.giveUp(link.peer)
+    this.#deps.hub.end(link.id, why)
   }
 
-  // ── who is there ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── reporting members ─────────────────────────────────────────────────────────────────────────────────────────
 
   #changed({ member, from, to, why }: Extract<MembershipEffect, { kind: 'changed' }>): void {
-    const { hub, links, news } = this.#parts
+    const { hub, links, news } = this.#deps
     const self = member.id === this.#membership.id
-    if (!self && to === 'up') this.#parts.known?.isUp(member.name, member.addresses)
-    if (!self && to === 'left') this.#parts.known?.hasLeft(member.name)
+    if (!self && to === 'up') this.#deps.known?.isUp(member.name, member.addresses)
+    if (!self && to === 'left') this.#deps.known?.hasLeft(member.name)
     if (!self && hasEnded(to)) {
       links.giveUp(expected(member.id))
       if (from === undefined) hub.endedBefore(member.id, why, to === 'left')
       else hub.end(member.id, why, to === 'left')
     }
-    this.#tellAbout()
+    this.#reportChanges()
     news({
       kind: 'changed',
       id: member.id,
@@ -286,51 +296,51 @@ export class HubMembers {
     })
   }
   #infoOf(member: Member, state: NodeInfo['state']): NodeInfo {
-    return { id: member.id, state, release: this.#releaseOf(member.id), ...aboutOf(member) }
+    return { id: member.id, state, release: this.#releaseOf(member.id), ...metadataOf(member) }
   }
   #releaseOf(id: NodeId): number {
-    return this.#parts.links.get(id as never)?.peer.release ?? 0
+    return this.#deps.links.get(id as never)?.peer.release ?? 0
   }
-  /** Tells the threads here what is new about other nodes. */
-  #tellAbout(): void {
-    const { hub } = this.#parts
+  /** Sends the local threads what has changed about other nodes, and which node hosts the name registry. */
+  #reportChanges(): void {
+    const { hub } = this.#deps
     const members = this.#membership.members()
     for (const member of members) {
       if (member.id === this.#membership.id || hasEnded(member.state)) continue
       const { about, state } = member
-      const told = this.#told.get(member.id)
+      const reported = this.#reported.get(member.id)
       const release = this.#releaseOf(member.id)
-      if (told?.about === about && told.state === state && told.release === release) continue
+      if (reported?.about === about && reported.state === state && reported.release === release) continue
       const info = this.#infoOf(member, state)
       const text = JSON.stringify(info)
-      this.#told.set(member.id, { about, state, release, text })
-      if (told?.text === text) continue
+      this.#reported.set(member.id, { about, state, release, text })
+      if (reported?.text === text) continue
       hub.peer(member.id).since = -1
-      hub.tellOf(info)
+      hub.announceNode(info)
     }
     const senior = seniorOf(members)?.id
     if (senior === undefined || senior === this.#senior) return
     this.#senior = senior
-    hub.tellKeeper(senior)
+    hub.announceRegistry(senior)
   }
-  /** A thread here has just begun: it hears of all. */
-  tellAgain(): void {
-    this.#told.clear()
+  /** Reports all nodes again, because a local thread has just started. */
+  reportAll(): void {
+    this.#reported.clear()
     this.#senior = undefined
-    this.#tellAbout()
+    this.#reportChanges()
   }
 }
 
 /**
- * The node that has been there longest, of those whose first thread can answer; where none can, of all. One that reaches
- * all members comes first, unless a node of an earlier release is there, which would choose another one.
+ * Picks the node for the name registry: the oldest whose main thread is not blocked, or else the oldest. A node that
+ * reaches all members is preferred, unless a member has release 8, which would choose differently.
  */
 export function seniorOf(members: readonly Member[]): Member | undefined {
   const admitted = members.filter(({ seniority }) => seniority !== undefined)
   const byAge = admitted.toSorted((one, two) => one.seniority! - two.seniority!)
-  const answering = byAge.filter(member => aboutOf(member).computes !== true)
-  const allReport = byAge.every(member => aboutOf(member).isCutOff !== undefined)
-  return answering.find(member => allReport && aboutOf(member).isCutOff === false) ?? answering[0] ?? byAge[0]
+  const answering = byAge.filter(member => metadataOf(member).computes !== true)
+  const allReport = byAge.every(member => metadataOf(member).isCutOff !== undefined)
+  return answering.find(member => allReport && metadataOf(member).isCutOff === false) ?? answering[0] ?? byAge[0]
 }
 const hasEnded = (state: string): boolean => state === 'down' || state === 'left'
 
@@ -339,7 +349,7 @@ function expected(id: NodeId): { name: string; incarnation: number } {
   return { name: id.slice(0, at), incarnation: Number.parseInt(id.slice(at + 1), 36) }
 }
 
-function whyFailed(failures: readonly GreetingFailure[]): {
+function whyFailed(failures: readonly HandshakeFailure[]): {
   why: NotConnected
   reason?: string
 } {
@@ -365,38 +375,38 @@ function whyFailed(failures: readonly GreetingFailure[]): {
   return { why: refused ? 'refused' : 'unreachable', reason }
 }
 
-/** The zone of a member, and its machine as far as anything tells. */
+/** Returns a member's failure domains: its zone, and its machine as far as that is known. */
 export function placesOf(member: Pick<Member, 'about' | 'addresses'>): readonly [zone: string, machine: string] {
-  const { zone, machine = '' } = aboutOf(member)
+  const { zone, machine = '' } = metadataOf(member)
   const hosts = member.addresses.flatMap(address => /^tcp:\/\/(.*):\d+$/.exec(address)?.[1] ?? [])
   return [zone, hosts[0] ?? machine]
 }
 
-/** What a member tells of itself, as far as it makes sense. */
-function aboutOf({ about }: Pick<Member, 'about'>): About {
-  const known = read.get(about)
+/** Returns a member's decoded metadata, or an empty one if it is invalid. */
+function metadataOf({ about }: Pick<Member, 'about'>): NodeMetadataWire {
+  const known = metadataCache.get(about)
   if (known !== undefined) return known
-  const found = readAbout(about)
-  read.set(about, found)
+  const found = decodeMetadata(about)
+  metadataCache.set(about, found)
   return found
 }
-const read = new WeakMap<Uint8Array, About>()
-function readAbout(about: Uint8Array): About {
+const metadataCache = new WeakMap<Uint8Array, NodeMetadataWire>()
+function decodeMetadata(about: Uint8Array): NodeMetadataWire {
   try {
-    const told = JSON.parse(new TextDecoder().decode(about)) as Partial<About>
-    const { threads, behaviors, zone, computes, isCutOff, machine } = told
-    const right =
+    const reported = JSON.parse(new TextDecoder().decode(about)) as Partial<NodeMetadataWire>
+    const { threads, behaviors, zone, computes, isCutOff, machine } = reported
+    const isValid =
       Array.isArray(threads) &&
-      threads.length <= MOST_TOLD &&
+      threads.length <= MAX_REPORTED_THREADS &&
       threads.every(
         one => Array.isArray(one) && one.length === 2 && one.every(n => Number.isSafeInteger(n) && n >= 0),
       ) &&
       Array.isArray(behaviors) &&
       behaviors.every(name => typeof name === 'string') &&
       typeof zone === 'string'
-    if (right)
+    if (isValid)
       return {
-        threads: threads as About['threads'],
+        threads: threads as NodeMetadataWire['threads'],
         behaviors,
         zone,
         computes: computes === true,
@@ -404,10 +414,10 @@ function readAbout(about: Uint8Array): About {
         ...(typeof machine === 'string' && { machine }),
       }
   } catch {
-    // it tells nothing
+    // Invalid metadata counts as empty.
   }
   return { threads: [], behaviors: [], zone: '' }
 }
-export function packAbout(about: About): Uint8Array {
+export function encodeMetadata(about: NodeMetadataWire): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(about))
 }

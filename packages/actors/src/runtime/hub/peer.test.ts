@@ -1,8 +1,8 @@
 // What waits for a node until there is a link to it.
 import { expect, test } from 'vitest'
-import { PeerTables, ToldTables } from '../codec/wire-tables.ts'
+import { PeerTables, SentTables } from '../codec/wire-tables.ts'
 import { SharedTable } from '../codec/shared-table.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import type { HubLink } from './hub.ts'
 import { HubPeer } from './peer.ts'
 import { FRAMES, THREADS } from './records.ts'
@@ -10,8 +10,8 @@ import { FRAMES, THREADS } from './records.ts'
 test('that a thread is gone is said behind what it had sent, and ahead of what others sent later', () => {
   const table = (): SharedTable => SharedTable.create({ entries: 16, units: 1024 })
   const [names, protocols, methods] = [table(), table(), table()]
-  const own = { places: new Places({ id: 'a~1', places: names }), protocols, methods, lives: () => 2 }
-  const told = new ToldTables(names, protocols, methods)
+  const own = { places: new ThreadIds({ id: 'a~1', places: names }), protocols, methods, lives: () => 2 }
+  const told = new SentTables(names, protocols, methods)
   const peer = new HubPeer('b~1', new PeerTables(own, 'b~1'), told, new Int32Array(8))
   const send = (number: number): void => {
     const words = new Int32Array([16, number, 0, 0])
@@ -33,7 +33,7 @@ test('that a thread is gone is said behind what it had sent, and ahead of what o
     join: (kind: number, bytes: Uint8Array, start: number) =>
       void (kind === FRAMES && sent.push(`frame ${bytes[start + 4]}`)),
     flush: () => {},
-    forsake: () => {},
+    reclaim: () => {},
   } satisfies HubLink
   peer.linked(link)
   peer.tellGone(new Uint8Array([3]))

@@ -1,20 +1,21 @@
-// What two hubs say to each other, in the records of a link: kinds, and those that are not frames, as JSON.
+// The kinds of link records that two hubs exchange, and the JSON encoding of those that are not frames.
 //
-// Invariants: all of a record is checked before any of it counts; whatever makes no sense is a BadFrame, which ends the
-// link. Records keep their order with the frames between them: so a thread's end comes behind all that it has sent.
-import { HUB } from '../../core/peers/places.ts'
+// Invariants:
+// - A record is validated completely before it takes effect. An invalid one throws BadFrame, which ends the link.
+// - All records share one order, so the notice of a thread's end follows all its frames.
+import { HUB } from '../../core/peers/thread-ids.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 
-/** Texts that the numbers in later frames stand for (runtime/codec/wire-tables.ts). */
+/** Record kind: the texts that the numbers in later frames stand for (runtime/codec/wire-tables.ts). */
 export const TABLE = 1
-/** Frames, each with one word behind it: the thread that it is for, the thread that it is from, and SYSTEM_BIT. */
+/** Record kind: frames, each followed by one word with the target thread, the sending thread and SYSTEM_BIT. */
 export const FRAMES = 2
-/** Threads of the sender's that are gone, and who follows them. */
+/** Record kind: threads of the sender that are gone, and their replacements. */
 export const THREADS = 3
-/** No more user frames for a thread of the sender's, or some again. */
+/** Record kind: pauses or resumes the user frames for one thread of the sender. */
 export const FLOW = 4
 
-/** A thread that is gone; `heir`: who follows it, -1 nobody, 0 not known yet. */
+/** A thread that is gone, and its replacement: -1 if it has none, 0 if that is not known yet. */
 export type GoneThread = readonly [thread: number, inOrder: boolean, heir: number]
 export type Flow = readonly [thread: number, stopped: boolean]
 
@@ -26,8 +27,8 @@ export function packRecord(record: readonly GoneThread[] | Flow): Uint8Array {
 }
 export function goneThreads(bytes: Uint8Array): GoneThread[] {
   const list = parsed(bytes)
-  const right = Array.isArray(list) && list.length < HUB && list.every(isGoneThread)
-  if (!right) throw new BadFrame('an invalid THREADS record', 0)
+  const isValid = Array.isArray(list) && list.length < HUB && list.every(isGoneThread)
+  if (!isValid) throw new BadFrame('an invalid THREADS record', 0)
   return list
 }
 export function flow(bytes: Uint8Array): Flow {
@@ -40,11 +41,11 @@ export function flow(bytes: Uint8Array): Flow {
 
 const isThread = (value: unknown): boolean =>
   Number.isInteger(value) && (value as number) >= 0 && (value as number) < HUB
-function isGoneThread(one: unknown): one is GoneThread {
-  if (!Array.isArray(one) || one.length !== 3) return false
-  const [thread, inOrder, heir] = one as unknown[]
-  const isHeir = heir === -1 || isThread(heir)
-  return isThread(thread) && typeof inOrder === 'boolean' && isHeir
+function isGoneThread(value: unknown): value is GoneThread {
+  if (!Array.isArray(value) || value.length !== 3) return false
+  const [thread, inOrder, replacement] = value as unknown[]
+  const isReplacement = replacement === -1 || isThread(replacement)
+  return isThread(thread) && typeof inOrder === 'boolean' && isReplacement
 }
 function parsed(bytes: Uint8Array): unknown {
   try {

@@ -25,9 +25,9 @@ const resolveBySystem: Resolve = host =>
 interface Name {
   readonly host: string
   ips: readonly string[]
-  /** It has had more than one address, at once or in turn. */
+  /** True if the name has had more than one address, at once or in turn. */
   isShared: boolean
-  /** A lookup that has not ended: it occupies a thread of the process's pool, so no second one starts. */
+  /** The lookup in progress, if any. It occupies a thread of the process's pool, so no second one starts. */
   pending: Promise<void> | undefined
 }
 
@@ -65,7 +65,7 @@ export class SeedAddresses {
     name.pending = undefined
     if (found.size === 0) return
     name.isShared ||= new Set([...name.ips, ...found]).size > 1
-    // sorted, so that all nodes choose the same ones, and meet there
+    // Sort, so that all nodes choose the same addresses and meet there.
     name.ips = [...found].toSorted().slice(0, MAX_ADDRESSES)
   }
 }

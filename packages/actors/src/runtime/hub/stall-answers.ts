@@ -1,12 +1,14 @@
 // Answers for the main thread of this process while that is stalled (core/cluster/stalls.ts).
 //
-// Invariants: the hub vouches only for a thread that leaves frames unread, and only about nodes of which that thread has
-// had no actor. It keeps no question, because the asker repeats it. The thread still answers for itself when it goes on.
+// Invariants:
+// - The hub vouches only while the thread leaves frames unread, and only about nodes of which it has had no actor.
+// - The hub keeps no request, because the sender repeats it.
+// - The main thread still answers for itself when it resumes.
 import * as frame from '../../core/frames/frame.ts'
 import { callNames } from '../../core/thread/actor-calls.ts'
 import type { Codec } from '../codec/codec.ts'
 import type { Claims } from './claims.ts'
-import type { Standstill } from './standstill.ts'
+import type { StallDetector } from './stall-detector.ts'
 
 const VOUCH = callNames.indexOf('vouch')
 const HUB_NOTICE = callNames.indexOf('hubNotice')
@@ -14,19 +16,19 @@ const REPORT_NAMES = callNames.indexOf('reportNames')
 const OPERATION_WORD = 4
 
 type Question = [ticket: number, nodes: string[], areGone: boolean]
-/** `name` comes right before the claim for that actor. */
+/** A notice from a local thread to the hub. A `name` notice directly precedes the claim for that actor. */
 type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor: string]
 
 export interface StallAnswersDeps {
-  /** Of the main thread. */
-  readonly stall: Standstill
+  /** The stall detector of the main thread. */
+  readonly stall: StallDetector
   readonly claims: Claims
   readonly codec: Codec
-  /** Whether nothing comes from that node any more. */
+  /** True if the hub accepts no more frames from that node. */
   isGone(node: string): boolean
-  /** Sends the main thread something to read, so that a stall shows. */
+  /** Sends the main thread a frame to read, so that a stall becomes visible. */
   poke(): void
-  /** Answers in the name of the main thread. */
+  /** Sends the vouch to `asker`, with the main thread as its sender. */
   vouch(asker: number, ticket: number): void
 }
 
@@ -40,7 +42,7 @@ export class StallAnswers {
     this.#deps = deps
   }
 
-  /** Takes a call that a thread of this process has sent to the hub. `length` includes the frame's last word. */
+  /** Handles a call that a local thread has sent to the hub. `length` includes the frame's trailing word. */
   fromThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const { claims, stall, poke } = this.#deps
     const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
@@ -54,7 +56,7 @@ export class StallAnswers {
       else claims.forget(id)
     } else claims.keep(this.#claimants.get(from)!, bytes.slice(start, start + length))
   }
-  /** Sees a checked call of another node on its way to the main thread. `length` is without the frame's last word. */
+  /** Inspects a validated call from another node to the main thread. `length` excludes the frame's trailing word. */
   toMainThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
     if (operation === VOUCH) this.#answer(this.#args(bytes, words, start, length) as Question, from)
@@ -63,7 +65,7 @@ export class StallAnswers {
 
   #answer([ticket, nodes, areGone]: Question, asker: number): void {
     const { stall, isGone, vouch } = this.#deps
-    if (!stall.stands || !stall.hasUnread) return
+    if (!stall.isStalled || !stall.hasUnread) return
     if (nodes.every(id => !this.#guestNodes.has(id) && (!areGone || isGone(id)))) vouch(asker, ticket)
   }
   #args(bytes: Uint8Array, words: Int32Array, start: number, length: number): unknown {

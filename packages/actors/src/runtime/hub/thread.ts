@@ -1,27 +1,27 @@
-// The hub's thread as the first thread of its process sees it: starts it, hears of what happens in the cluster, ends
-// it.
+// The main thread's handle on the hub's worker: starts it, receives its notifications, and stops it.
 //
-// Invariants: it keeps no process alive by itself; its failure is a fault of this package, and told as one, since a
-// node that cannot speak with others must not go on as if it could.
+// Invariants:
+// - The hub does not keep the process alive.
+// - A failure of the hub is reported as a fault of this package, since a node without its hub must not continue.
 import { Worker } from 'node:worker_threads'
 import { allDefined } from '../../core/behaviors/definition.ts'
 import { NodeRefused } from '../../core/errors.ts'
 import { isOutdated } from '../../core/links/lineage.ts'
-import type { CertificateSource, HubNews, HubOrder } from '../../core/peers/node-settings.ts'
+import type { CertificateSource, HubNotification, HubCommand } from '../../core/peers/node-settings.ts'
 import { Renewal } from './certificates.ts'
 import type { HubTask } from './hub-worker.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 import { archiveOptions } from '../modules/plug-and-play.ts'
 
-/** ms between two looks whether modules have defined more behaviors. */
-const LOOK = 500
-/** ms that it has to end by itself. */
-const END_WITHIN = 1_000
-/** ms that a node needs to join. */
-const WORTH_TRYING = 1_000
+/** How often the main thread checks whether modules have defined more behaviors. */
+const BEHAVIOR_POLL_MS = 500
+/** How long the hub gets to exit before it is terminated. */
+const CLOSE_TIMEOUT_MS = 1_000
+/** A node tries to join again only if at least this much time remains. */
+const MIN_JOIN_TIME_MS = 1_000
 
 export interface HubEvents {
-  news(news: HubNews): void
+  news(news: HubNotification): void
   failed(error: Error): void
 }
 
@@ -33,14 +33,14 @@ export class HubThread {
   readonly #renewal: Renewal | undefined
   #behaviors = 0
   #closing = false
-  /** Where others can connect to, once it listens. */
+  /** The addresses at which other nodes can connect, once the hub listens. */
   addresses: readonly string[] = []
-  /** Why it is no member yet, as others say; and as far as this node knows by itself. */
+  /** Why this node is still joining: as other nodes report it, and as this node sees it. */
   #refused: string | undefined
   #waits = 'it took too long to start'
-  #up: ((end: boolean | Error) => void) | undefined
+  #settleJoin: ((end: boolean | Error) => void) | undefined
 
-  /** `source`: where the certificates of its task are from, and renewed ones come. */
+  /** `source`: where the task's certificates came from. It is polled for renewed ones. */
   constructor(task: HubTask, events: HubEvents, source?: CertificateSource) {
     this.#events = events
     const { tls } = task.settings
@@ -49,31 +49,31 @@ export class HubThread {
     const { NODE_COMPILE_CACHE } = compileCache()?.env ?? {}
     const env = { ...(NODE_COMPILE_CACHE !== undefined && { NODE_COMPILE_CACHE }) }
     const worker = started(() => new Worker(url, { workerData: task, execArgv: archiveOptions(), env, name: 'hub' }))
-    worker.on('message', (news: HubNews) => this.#take(news))
+    worker.on('message', (news: HubNotification) => this.#onNotification(news))
     worker.on('error', error => this.#failed(error as Error))
     this.#ended = new Promise(done => worker.once('exit', () => done()))
     worker.unref()
     this.#worker = worker
-    this.#timer = setInterval(() => this.tellBehaviors(), LOOK).unref()
+    this.#timer = setInterval(() => this.tellBehaviors(), BEHAVIOR_POLL_MS).unref()
     this.tellBehaviors()
   }
 
   /**
-   * Resolves with true when this node is a member. Resolves with false when the others have declared it down before it
-   * was one, as may happen to a process that got no time on a busy machine: it can come back, as a new one. Rejects
-   * with NodeRefused when it cannot listen, and after `left`, which is what remains of `within`; both are in ms.
+   * Resolves with true when this node is a member. Resolves with false if it was declared down before that, as may
+   * happen on a busy machine; it can then retry as a new incarnation. Rejects with NodeRefused if it cannot listen, or
+   * after `left` ms, which is what remains of the total timeout `within`.
    */
   joined(within: number, left: number): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      const give = (): void =>
-        this.#up?.(new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`))
-      // a timer that is to take longer fires at once
-      const timeout = left < 2 ** 31 ? setTimeout(give, left) : undefined
+      const giveUp = (): void =>
+        this.#settleJoin?.(new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`))
+      // A longer timeout would overflow, and fire at once.
+      const timeout = left < 2 ** 31 ? setTimeout(giveUp, left) : undefined
       const until = performance.now() + left
-      this.#up = end => {
-        if (end === false && until - performance.now() < WORTH_TRYING) return
+      this.#settleJoin = end => {
+        if (end === false && until - performance.now() < MIN_JOIN_TIME_MS) return
         clearTimeout(timeout)
-        this.#up = undefined
+        this.#settleJoin = undefined
         if (end instanceof Error) reject(end)
         else resolve(end)
       }
@@ -81,44 +81,44 @@ export class HubThread {
   }
 
   get #obstacle(): string {
-    const said = this.#refused
-    return said === undefined || this.#waits.includes(said) ? this.#waits : said
+    const refusal = this.#refused
+    return refusal === undefined || this.#waits.includes(refusal) ? this.#waits : refusal
   }
 
-  #take(news: HubNews): void {
+  #onNotification(news: HubNotification): void {
     if (news.kind === 'open') this.addresses = news.addresses
     else if (news.kind === 'refused') this.#refused = news.why
     else if (news.kind === 'waits') this.#waits = news.why || this.#waits
     else if (news.kind === 'turnedAway') this.#refused = news.message
     else if (news.kind === 'warning') process.emitWarning(news.message, news.name)
     else if (news.kind === 'failed') return this.#failed(news.error)
-    else if (news.kind === 'changed' && news.self && news.to === 'up') this.#up?.(true)
+    else if (news.kind === 'changed' && news.self && news.to === 'up') this.#settleJoin?.(true)
     else if (news.kind === 'expelled') {
       this.#refused = news.why
-      if (this.#up !== undefined && isOutdated(news.why)) return this.#up(new NodeRefused(news.why))
-      if (this.#comesBack()) return
+      if (this.#settleJoin !== undefined && isOutdated(news.why)) return this.#settleJoin(new NodeRefused(news.why))
+      if (this.#retryJoin()) return
     }
     this.#events.news(news)
   }
-  /** Of that the program hears nothing. */
-  #comesBack(): boolean {
-    const up = this.#up
+  /** Restarts a pending join after an expulsion. Returns true if it did, so that the application is not notified. */
+  #retryJoin(): boolean {
+    const up = this.#settleJoin
     up?.(false)
-    return up !== undefined && this.#up === undefined
+    return up !== undefined && this.#settleJoin === undefined
   }
   #failed(error: Error): void {
-    if (this.#up !== undefined) return this.#up(notStarted(error))
+    if (this.#settleJoin !== undefined) return this.#settleJoin(notStarted(error))
     if (!this.#closing) this.#events.failed(error)
   }
 
-  /** The behaviors that modules of this process have defined: other nodes may spawn them here. */
+  /** Publishes the behaviors that this process has defined, so that other nodes can spawn them here. */
   tellBehaviors(): void {
     const all = allDefined()
     if (all.length === this.#behaviors) return
     this.#behaviors = all.length
     this.order({ kind: 'behaviors', behaviors: all.map(({ name, version }) => `${name}@${version}`) })
   }
-  order(order: HubOrder): void {
+  order(order: HubCommand): void {
     this.#worker.postMessage(order)
   }
 
@@ -128,13 +128,13 @@ export class HubThread {
     this.#renewal?.close()
     this.#worker.ref()
     this.order({ kind: 'close' })
-    const timeout = setTimeout(() => void this.#worker.terminate(), END_WITHIN)
+    const timeout = setTimeout(() => void this.#worker.terminate(), CLOSE_TIMEOUT_MS)
     await this.#ended
     clearTimeout(timeout)
   }
 }
 
-/** Where the machine grants no more threads, `new Worker` throws. */
+/** Starts the worker. `new Worker` throws if the operating system refuses another thread. */
 function started(start: () => Worker): Worker {
   try {
     return start()

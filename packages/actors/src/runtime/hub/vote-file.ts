@@ -11,7 +11,7 @@ import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { words } from '../../core/errors.ts'
 import { voteRecords, wireRecord } from '../../core/membership/messages.ts'
-import { nameOf, type NodeId } from '../../core/membership/roster.ts'
+import { nameOf, type NodeId } from '../../core/membership/membership-view.ts'
 import { type VoteRecord, withRecord } from '../../core/membership/vote-records.ts'
 import { tryLock } from '../../disk/lock.ts'
 import { renameWithRetry } from '../../disk/rename.ts'
@@ -25,19 +25,21 @@ export class VoteFile {
   readonly #path: string
   readonly #unlock: () => void
   #records: readonly VoteRecord[]
-  /** Whether the file may have a record of this incarnation. */
+  /** True if the file may have a record of this incarnation. */
   #isWritten = false
   #isFailing = false
   #isClosed = false
   #writing: Promise<unknown> = Promise.resolve()
 
-  /** Undefined if the folder cannot be locked: then the node runs like one without a folder. */
+  /**
+   * Locks and reads the file. Resolves with undefined if the folder cannot be locked; the node then stores no votes.
+   */
   static async open(folder: string, id: NodeId): Promise<VoteFile | undefined> {
     const base = join(resolve(folder), `votes-${nameOf(id)}`)
     const unlock = await lock(`${base}.lock`)
     if (unlock === undefined) return undefined
     const file = new VoteFile(`${base}.json`, await read(`${base}.json`), unlock)
-    // others may admit this node, and count on it, before it hears of that
+    // Store a first record now: other nodes may admit this node, and count on it, before it learns of that.
     void file.store({ id, roster: null, accepted: null })
     return file
   }
@@ -91,7 +93,7 @@ export class VoteFile {
     await renameWithRetry(next, this.#path)
     await syncFolder(dirname(this.#path))
   }
-  /** Whether the folder certainly has no record of this incarnation afterwards. */
+  /** Deletes the file. Returns true if the folder then certainly has no record of this incarnation. */
   async #remove(): Promise<boolean> {
     if (!this.#isWritten) return true
     try {
@@ -111,7 +113,7 @@ function warn(error: unknown, effect: string): void {
   process.emitWarning(`this node cannot store its votes in its dataDir (${words(error)}). ${effect}`, 'TroupeWarning')
 }
 
-/** Returns what releases the lock. */
+/** Locks the file at `path`, and returns a function that unlocks it; undefined if locking fails. */
 async function lock(path: string): Promise<(() => void) | undefined> {
   const hasLocks = await import('node:sqlite').then(Boolean, () => false) // some other runtimes lack it
   if (!hasLocks) return undefined
@@ -126,7 +128,7 @@ async function lock(path: string): Promise<(() => void) | undefined> {
   }
 }
 
-/** A file that is missing, damaged, of a later format or a copy proves nothing. */
+/** Reads the stored records. A file that is missing, damaged, copied or of a later format counts as empty. */
 async function read(path: string): Promise<VoteRecord[]> {
   try {
     const handle = await open(path)
@@ -143,7 +145,7 @@ async function read(path: string): Promise<VoteRecord[]> {
 }
 const identityOf = ({ ino, birthtimeNs }: BigIntStats): string => `${ino} ${birthtimeNs}`
 
-/** Replicas are stored in this folder, too: so it must be there after a power cut. */
+/** Creates the folder durably. Replicas are stored there too, so it must survive a power cut. */
 async function makeFolder(folder: string): Promise<void> {
   const first = await mkdir(folder, { recursive: true })
   if (first === undefined) return
@@ -151,7 +153,7 @@ async function makeFolder(folder: string): Promise<void> {
     await syncFolder(dirname(created))
 }
 async function syncFolder(folder: string): Promise<void> {
-  if (process.platform === 'win32') return // it cannot open a folder, and need not
+  if (process.platform === 'win32') return // Windows cannot open a folder, and needs no sync
   const handle = await open(folder)
   try {
     await handle.sync()

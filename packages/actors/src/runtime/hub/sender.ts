@@ -1,25 +1,26 @@
-// What the hub gives to the threads of its process: frames of other nodes, and calls of its own.
+// Writes frames from the hub to the threads of its process: frames of other nodes, and the hub's own calls.
 //
-// Invariants: behind each frame is one word more, which says who it is from, or that it could not be delivered
-// (runtime/lanes/far-lanes.ts). None is refused: how much may wait is seen to by who sends (hub.ts). That a thread or
-// node is lost comes behind all that was passed on of it.
+// Invariants:
+// - Each frame has a trailing word, which names its sender or marks it as returned (runtime/lanes/remote-lanes.ts).
+// - No frame is refused. Flow control is up to the caller (hub.ts).
+// - The notice that a thread or node is lost follows all frames that were forwarded from it.
 import { type CallName, callNames } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
-import { HUB } from '../../core/peers/places.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
 import { FIRST_FAR, type Packed } from '../../core/platform.ts'
 import type { Codec } from '../codec/codec.ts'
-import { SYSTEM_BIT } from '../lanes/far-lanes.ts'
+import { SYSTEM_BIT } from '../lanes/remote-lanes.ts'
 import type { Receive } from '../lanes/lane.ts'
 import type { HubLanes } from './hub.ts'
 
-const SCRATCH = 64 * 1024
-/** What is said of others that are gone: nothing of theirs may come later. */
-const LAST_WORDS = new Set<CallName>(['nodeDown', 'farLost'])
+const INITIAL_BUFFER_BYTES = 64 * 1024
+/** The calls that report a loss. No frame from the lost thread or node may be read after them. */
+const LOSS_NOTICES = new Set<CallName>(['nodeDown', 'farLost'])
 
-export class HubVoice {
+export class HubSender {
   readonly #lanes: HubLanes
   readonly #codec: Codec
-  #bytes = new Uint8Array(SCRATCH)
+  #bytes = new Uint8Array(INITIAL_BUFFER_BYTES)
   #words = new Int32Array(this.#bytes.buffer)
 
   constructor(lanes: HubLanes, codec: Codec) {
@@ -27,7 +28,9 @@ export class HubVoice {
     this.#codec = codec
   }
 
-  /** A frame of `length` bytes, the last word among them, which becomes `last`. */
+  /**
+   * Posts a frame of `length` bytes to a thread, and replaces its trailing word, which `length` includes, by `last`.
+   */
   pass(thread: number, bytes: Uint8Array, at: number, length: number, last: number, system: boolean): void {
     this.#reserve(length)
     this.#bytes.set(bytes.subarray(at, at + length))
@@ -37,19 +40,22 @@ export class HubVoice {
     this.#shrink()
   }
 
-  /** A call (core/thread/thread-calls.ts) that no other thread may make, to all threads. */
+  /** Sends all local threads a call (core/thread/thread-calls.ts) that only the hub may make. */
   tellAll(operation: CallName, args: unknown): void {
     const lanes = this.#lanes
     for (let thread = 0; thread < lanes.lives; thread++) if (!lanes.gone(thread)) this.tell(thread, operation, args)
   }
-  /** The same to one. */
+  /** Sends a call to one local thread, by default with the hub as its sender. */
   tell(thread: number, operation: CallName, args: unknown, as = HUB): void {
     const length = this.#write(operation, this.#codec.pack(args), as)
-    if (LAST_WORDS.has(operation)) this.#lanes.barrier(thread)
+    if (LOSS_NOTICES.has(operation)) this.#lanes.barrier(thread)
     this.#lanes.post(thread, this.#bytes, length, true)
     this.#shrink()
   }
-  /** The same in the name of a thread here, to one other; `send`: where that is of another node. */
+  /**
+   * Sends a call to `thread`, with the local thread `as` as its sender. `send` carries the frame if the target is
+   * remote.
+   */
   tellAs(as: number, thread: number, operation: CallName, args: unknown, send: Receive, ask = -1): void {
     if (thread < FIRST_FAR) return this.tell(thread, operation, args, as)
     const length = this.#write(operation, this.#codec.packWire(args), thread | SYSTEM_BIT)
@@ -57,7 +63,7 @@ export class HubVoice {
     send(this.#bytes, this.#words, 0, length, as)
     this.#shrink()
   }
-  /** Gives the length of the frame, its last word included. */
+  /** Encodes a call into the buffer. Returns the frame's length, including its trailing word. */
   #write(operation: CallName, { bytes, start, end }: Packed, last: number): number {
     const at = frame.HEADER_WORDS * 4
     const length = (at + end - start + 3) & ~3
@@ -76,9 +82,9 @@ export class HubVoice {
   #reserve(bytes: number): void {
     if (bytes > this.#bytes.length) this.#resize(2 ** Math.ceil(Math.log2(bytes)))
   }
-  /** One large frame must not keep its memory. */
+  /** Releases the buffer if a large frame has grown it. */
   #shrink(): void {
-    if (this.#bytes.length > SCRATCH) this.#resize(SCRATCH)
+    if (this.#bytes.length > INITIAL_BUFFER_BYTES) this.#resize(INITIAL_BUFFER_BYTES)
   }
   #resize(size: number): void {
     this.#bytes = new Uint8Array(size)

@@ -1,12 +1,12 @@
 // The hub's words to a thread that reads slowly, by real lanes.
 import { expect, test } from 'vitest'
 import { callNames } from '../../core/thread/actor-calls.ts'
-import { HUB } from '../../core/peers/places.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
 import { Codec } from '../codec/codec.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 import { Lanes } from '../lanes/lanes.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
-import { HubVoice } from './voice.ts'
+import { HubSender } from './sender.ts'
 
 const FRAMES = 100
 const LENGTH = 4_000
@@ -15,7 +15,7 @@ const LENGTH = 4_000
 test('the word that a node is lost comes behind all that it had sent, and ahead of what others send later', () => {
   const memory = SharedMemory.create(1, { cores: 2, total: 0, hub: true })
   const [thread, hub] = [new Lanes(memory, 0), new Lanes(memory, HUB)]
-  const voice = new HubVoice(hub, new Codec(SharedTable.create({ entries: 16, units: 1024 }), []))
+  const voice = new HubSender(hub, new Codec(SharedTable.create({ entries: 16, units: 1024 }), []))
   const frame = new Uint8Array(LENGTH)
   const pass = (number: number, system: boolean): void => {
     new Int32Array(frame.buffer)[2] = number

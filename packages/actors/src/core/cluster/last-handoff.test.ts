@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { type Again, bidFarewell, type Farewell } from './farewell.ts'
+import { type RejoinedNode, runLastHandoffs, type LastHandoff } from './last-handoff.ts'
 
 test('the program hears of its end in time, also while this node still tries to join; it leaves all the same', async () => {
-  const [time, joined] = [Promise.withResolvers<void>(), Promise.withResolvers<Again>()]
-  const act: Farewell = async again => void (await again())
+  const [time, joined] = [Promise.withResolvers<void>(), Promise.withResolvers<RejoinedNode>()]
+  const act: LastHandoff = async again => void (await again())
   const core = { farewells: new Map([['copies', act]]), sleep: () => time.promise }
-  const told = bidFarewell(core as never, () => joined.promise)
+  const told = runLastHandoffs(core as never, () => joined.promise)
   time.resolve()
   await told
   let left = 0

@@ -1,27 +1,28 @@
-// How threads of all nodes are called: by numbers within this process, by texts between processes, in words for people.
+// Identifies the threads of all nodes: by number within this process, and by text between processes.
 //
-//   number   below FIRST_FAR: one of this process's threads; above: position in a table of texts that its threads share
+//   number   below FIRST_FAR: a thread of this process; otherwise an index into a table that its threads share
 //   text     `name~incarnation/thread`: the same everywhere; `name~incarnation` is the node's id
 //
-// Invariants: a text has one number in a process, for ever, and no other text has it; a life of a node's process has an
-// incarnation of its own, so what was sent to an earlier one can never be taken for this one's.
+// Invariants:
+// - Within a process, texts and numbers correspond one to one, for ever.
+// - Each run of a node has its own incarnation, so a message for an earlier run is never mistaken for one for this run.
 import { InvalidCall, inWords, NodeLost, SystemClosed } from '../errors.ts'
 import { FIRST_FAR, type NodeIdentity } from '../platform.ts'
 import type { PeersThread } from './thread.ts'
 
-/** So many threads of other nodes a process can tell apart in its life: a frame has room for no more numbers. */
-export const MOST_FAR = 65_536 - FIRST_FAR
-/** Instead of a thread: the one through which a process speaks with others; no actors live there. */
+/** The number of remote threads that a process can identify in its lifetime. A frame has no room for larger numbers. */
+export const MAX_REMOTE_THREADS = 65_536 - FIRST_FAR
+/** The pseudo thread id of the hub, which connects a process to other nodes. It hosts no actors. */
 export const HUB = FIRST_FAR - 1
 
-/** Instead of a thread that stands in for another one. */
+/** The pseudo thread id that means "no replacement". */
 export const NOBODY = -1
 
-export class Places {
-  /** Undefined in a process that is no node. */
+export class ThreadIds {
+  /** This node's identity; undefined if the process is not a cluster node. */
   readonly #self: NodeIdentity | undefined
   readonly #texts = new Map<number, string>()
-  /** By node: the numbers of its threads, of the first so many of the table. */
+  /** By node id: the numbers of its threads, for the first `#indexed` entries of the shared table. */
   readonly #nodes = new Map<string, number[]>()
   #indexed = 0
 
@@ -29,17 +30,17 @@ export class Places {
     this.#self = self
   }
 
-  /** This node's id; empty where it is none. */
+  /** This node's id; empty if the process is not a cluster node. */
   get self(): string {
     return this.#self?.id ?? ''
   }
 
-  /** What it may fail together with; empty where nothing is said. */
+  /** This node's failure zone; empty if it has none. */
   get zone(): string {
     return this.#self?.zone ?? ''
   }
 
-  /** What a thread is called everywhere. */
+  /** Returns the cluster-wide text of a thread id. */
   text(thread: number): string {
     const known = this.#texts.get(thread)
     if (known !== undefined) return known
@@ -52,38 +53,35 @@ export class Places {
     this.#texts.set(thread, text)
     return text
   }
-  /**
-   * The number of a text that another process has sent; it is checked. Throws InvalidCall where there is no room for
-   * more.
-   */
+  /** Returns the local thread id for a validated cluster-wide text. Throws InvalidCall if the table of ids is full. */
   number(text: string): number {
     const at = text.lastIndexOf('/')
     if (text.slice(0, at) === this.self) return Number(text.slice(at + 1))
-    const far = this.#intern(text)
-    if (far < MOST_FAR) return FIRST_FAR + far
+    const index = this.#intern(text)
+    if (index < MAX_REMOTE_THREADS) return FIRST_FAR + index
     throw new InvalidCall(
-      `this node has met ${MOST_FAR} threads of other nodes, and can tell no more apart: restart it`,
+      `this node has met ${MAX_REMOTE_THREADS} threads of other nodes, and can tell no more apart: restart it`,
     )
   }
   #intern(text: string): number {
     try {
       return this.#self!.places.intern(text)
     } catch {
-      return MOST_FAR // the table is full
+      return MAX_REMOTE_THREADS // the table is full
     }
   }
-  /** The id of the node that a thread is of. */
+  /** Returns the id of a thread's node. */
   node(thread: number): string {
     return thread < FIRST_FAR ? this.self : this.text(thread).slice(0, this.text(thread).lastIndexOf('/'))
   }
-  /** The main thread of the node that a thread is of. */
+  /** Returns the main thread of a thread's node. */
   mainOf(thread: number): number {
     return thread < FIRST_FAR ? 0 : this.number(`${this.node(thread)}/0`)
   }
   isMain(thread: number): boolean {
     return thread < FIRST_FAR ? thread === 0 : this.text(thread).endsWith('/0')
   }
-  /** The threads of another node that have numbers here. */
+  /** Lists the threads of another node that have ids in this process. */
   of(id: string): readonly number[] {
     const { places } = this.#self!
     for (const { length } = places; this.#indexed < length; this.#indexed++) {
@@ -95,37 +93,34 @@ export class Places {
     }
     return this.#nodes.get(id) ?? []
   }
-  /** As users say it. */
+  /** Converts a thread id to the form that users see: a thread number, and a node name if it is remote. */
   place(thread: number): { thread: number; node?: string } {
     if (thread < FIRST_FAR) return { thread }
     return { node: nameOf(this.node(thread)), thread: Number(this.text(thread).slice(this.node(thread).length + 1)) }
   }
-  /** For an error. */
-  words(thread: number): string {
+  /** Describes a thread for an error message. */
+  describe(thread: number): string {
     const place = this.place(thread)
     return `thread ${place.thread}${place.node === undefined ? '' : ` of node ${place.node}`}`
   }
 }
 
-/** The name in a node's id. */
+/** Returns the name part of a node id. */
 export function nameOf(id: string): string {
   return id.slice(0, id.lastIndexOf('~'))
 }
 
-// ── what users mean by one ───────────────────────────────────────────────────────────────────────────────────
-// What a user means by a place: a thread of this node, another node, or a thread of that.
+// ── places that users specify ────────────────────────────────────────────────────────────────────────────────
+// A place is a thread of this node, another node, or a thread of another node.
 //
-// Invariant: a number that is accepted names a thread that there has been; it means who has taken its place since.
+// Invariant: an accepted thread number names a thread that has existed, and resolves to its current replacement.
 export type Place = { readonly thread: number } | { readonly node: string; readonly thread?: number | undefined }
 
-/** Whether a node is named: which there are changes by itself. */
+/** True if the place names a node. Unlike threads, nodes can come and go at any time. */
 export function isOnNode(place: Place): boolean {
   return typeof place === 'object' && place !== null && 'node' in place
 }
-/**
- * The number of the thread that is there now; throws InvalidCall where there is none of it. `call` names what was
- * called.
- */
+/** Resolves a place to its current thread id. Throws InvalidCall, which names `call`, if there is no such place. */
 export function threadOf(core: PeersThread, place: Place, call: string): number {
   if (typeof place !== 'object' || place === null || !('thread' in place || 'node' in place)) {
     throw new InvalidCall(`${call}: ${inWords(place)} is not a place; pass thread(n) or node(name)`)
@@ -140,18 +135,17 @@ export function threadOf(core: PeersThread, place: Place, call: string): number 
   throw new InvalidCall(`${call}: there is no thread ${inWords(thread)}; this system has threads 0 to ${threads - 1}`)
 }
 
-// ── whether anybody may begin here ───────────────────────────────────────────────────────────────────────────
-// Whether something may begin on this thread: not once the system closes, or its node leaves.
+// ── admission of new actors ──────────────────────────────────────────────────────────────────────────────────
+// No actor may start on this thread once the system is closing, or its node is leaving.
 //
-// Invariant: what lives on a node that leaves may go on as before, and begin others there, until all of them have
-// moved.
-/** Whether an actor may begin here, for a thread that wants it. Throws SystemClosed or NodeLost. */
+// Invariant: actors on a leaving node keep running, and may spawn there, until all of them have moved.
+/** Throws SystemClosed or NodeLost unless thread `by` may start an actor on this thread. */
 export function checkOpen(core: PeersThread, call: string, by: number = core.platform.thread): void {
   if (core.closing) throw new SystemClosed(`${call}: the system is closed`)
   if (core.retired && by === core.platform.thread) throw new SystemClosed(`${call}: this node has left the cluster`)
   if (refusesFrom(core, by)) throw new NodeLost(`${call}: node ${nameOf(core.places.self)} leaves the cluster`)
 }
-/** Whether something that wants to come here from another node is refused. */
+/** True if spawns and moves from `thread` are refused, because it is remote and this node is leaving. */
 export function refusesFrom(core: PeersThread, thread: number): boolean {
   return core.leaving && thread >= FIRST_FAR
 }

@@ -3,14 +3,14 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   compareIds,
-  electorate,
+  chooseVoters,
   incarnationOf,
   isQuorum,
   nameOf,
   nodeIdOf,
-  type Roster,
-  rosterAfter,
-} from './roster.ts'
+  type MembershipView,
+  nextView,
+} from './membership-view.ts'
 
 const voters = ['a~1', 'b~1', 'c~1', 'd~1']
 const roster = { cluster: 'a~1', number: 4, members: voters, voters, by: 'a~1' }
@@ -53,8 +53,8 @@ test('two that share nobody are never both a quorum, whatever each knows of who 
 
 type Test = (id: string) => boolean
 /** The next roster of `from` where all are to vote, or some. */
-function after(from: Roster, stays: Test, held: Test, newcomers: string[], elect = (ids: readonly string[]) => ids) {
-  const { members, voters } = rosterAfter(from, { stays, held, newcomers, elect }, 'c~1')
+function after(from: MembershipView, stays: Test, held: Test, newcomers: string[], elect = (ids: readonly string[]) => ids) {
+  const { members, voters } = nextView(from, { stays, held, newcomers, elect }, 'c~1')
   return members.join() === voters.join() ? members : { members, voters }
 }
 
@@ -79,8 +79,8 @@ test('where a few vote, others are members at once, and begin to vote when there
 test('who votes is spread over places, and the earlier ones are preferred', () => {
   const nodes = ['a', 'b', 'c', 'd', 'e', 'f']
   const at = (places: string) => (id: string) => places.split(' ')[nodes.indexOf(id)]!.split('/')
-  expect(electorate(nodes, 3, () => [])).toEqual(['a', 'b', 'c'])
-  expect(electorate(nodes, 3, at('x x x y x z'))).toEqual(['a', 'd', 'f'])
-  expect(electorate(nodes, 5, at('x x x y y z'))).toEqual(['a', 'd', 'f', 'b', 'e'])
-  expect(electorate(nodes, 4, at('x/1 x/1 x/1 x/2 y/3 x/1'))).toEqual(['a', 'e', 'd', 'b'])
+  expect(chooseVoters(nodes, 3, () => [])).toEqual(['a', 'b', 'c'])
+  expect(chooseVoters(nodes, 3, at('x x x y x z'))).toEqual(['a', 'd', 'f'])
+  expect(chooseVoters(nodes, 5, at('x x x y y z'))).toEqual(['a', 'd', 'f', 'b', 'e'])
+  expect(chooseVoters(nodes, 4, at('x/1 x/1 x/1 x/2 y/3 x/1'))).toEqual(['a', 'e', 'd', 'b'])
 })

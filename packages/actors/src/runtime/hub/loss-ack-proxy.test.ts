@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { SharedTable } from '../codec/shared-table.ts'
-import { Places } from '../../core/peers/places.ts'
-import { Deputy } from './deputy.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
+import { LossAckProxy } from './loss-ack-proxy.ts'
 
 /** Thread 1 computes, thread 0 takes all that comes. */
-function make(): { deputy: Deputy; said: unknown[]; pass: (ms: number) => void; places: Places } {
-  const places = new Places({ id: 'a~1', places: SharedTable.create({ entries: 64, units: 1_024 }) })
+function make(): { deputy: LossAckProxy; said: unknown[]; pass: (ms: number) => void; places: ThreadIds } {
+  const places = new ThreadIds({ id: 'a~1', places: SharedTable.create({ entries: 64, units: 1_024 }) })
   const said: unknown[] = []
   let time = 0
-  const deputy = new Deputy(
+  const deputy = new LossAckProxy(
     {
       places,
       lanes: { lives: 2, gone: () => false, unread: thread => (thread === 1 ? 7 : undefined) },
@@ -20,14 +20,14 @@ function make(): { deputy: Deputy; said: unknown[]; pass: (ms: number) => void; 
   )
   const pass = (ms: number): void => {
     time += ms
-    deputy.look()
+    deputy.poll()
   }
   return { deputy, said, pass, places }
 }
 
 test('it says for a thread that computes that a node is known to be down, once', () => {
   const { deputy, said, pass } = make()
-  deputy.told('b~1')
+  deputy.nodeDown('b~1')
   pass(50)
   expect(said).toEqual([])
   pass(50)
@@ -38,7 +38,7 @@ test('it says for a thread that computes that a node is known to be down, once',
 test('a thread that may have an actor of that node speaks for itself', () => {
   const { deputy, said, pass, places } = make()
   deputy.offered(places.number('b~1/1'), places.number('c~1/0'))
-  for (const id of ['b~1', 'c~1']) deputy.told(id)
+  for (const id of ['b~1', 'c~1']) deputy.nodeDown(id)
   pass(1_000)
   expect(said).toEqual([])
 })

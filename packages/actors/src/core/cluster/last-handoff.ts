@@ -1,0 +1,30 @@
+// Runs the last handoffs of a node that the cluster has declared down, since it may hold data that no other node has.
+// Its links are closed, so the process rejoins as a new node for this, before the application is notified.
+//
+// Invariants:
+// - The process rejoins only if a handoff asks for it, and all handoffs share that one node.
+// - The application is notified after `LAST_HANDOFF_TIMEOUT_MS` at the latest.
+import type { SystemScope } from '../context/scope.ts'
+import type { ClusterThread } from './thread.ts'
+
+/** The total time for all last handoffs, including rejoining and leaving. */
+const LAST_HANDOFF_TIMEOUT_MS = 10_000
+
+/** The temporary node as which this process has rejoined the cluster. */
+export interface RejoinedNode {
+  readonly system: SystemScope
+  leave(): Promise<unknown>
+}
+/** A task that runs after this node was declared down. `rejoin` resolves with a new system that is a cluster member. */
+export type LastHandoff = (rejoin: () => Promise<SystemScope>) => Promise<void>
+
+export async function runLastHandoffs(core: ClusterThread, startNode: () => Promise<RejoinedNode>): Promise<void> {
+  let next: Promise<RejoinedNode> | undefined
+  const rejoin = async (): Promise<SystemScope> => (await (next ??= startNode())).system
+  const all = Promise.allSettled([...core.farewells.values()].map(handoff => handoff(rejoin)))
+  const timeout = core.sleep(LAST_HANDOFF_TIMEOUT_MS)
+  await Promise.race([all, timeout])
+  // If rejoining failed, the handoff that asked for it has already received the error.
+  const left = next?.then(node => node.leave()).catch(() => {})
+  await Promise.race([left, timeout])
+}
