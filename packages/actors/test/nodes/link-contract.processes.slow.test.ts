@@ -1,7 +1,7 @@
 // What every link promises, held over each transport: Unix sockets, pipes, TCP with TLS and without, NATS, and
 // simulated ones. (What lanes between threads promise as well is in link-ways.processes.test.ts.)
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { Greeting } from '../../src/runtime/net/greeting.ts'
+import { PendingConnection } from '../../src/runtime/net/pending-connection.ts'
 import type { Transport } from '../../src/runtime/net/transport.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { hasNats } from '../fixtures/nats-server.ts'
@@ -113,7 +113,7 @@ describe.each(media)('over $name', medium => {
       const link = a.to(b)
       expect(a.links.giveUp(link.peer)).toBe(link)
       const back: number[] = []
-      link.forsake((_, bytes, start, end) => {
+      link.reclaim((_, bytes, start, end) => {
         back.push(new DataView(bytes.buffer, bytes.byteOffset + start).getInt32(8, true))
         expect(end - start).toBe(back.at(-1)! % 10 === 0 ? 100_000 : 50)
       })
@@ -365,8 +365,8 @@ describe.each(media)('over $name', medium => {
     // Without that, a node took its own refusal for word that it was declared down itself, and ended
     test('say whom they refuse, if that one was given up just before it confirmed', async () => {
       const [a, b] = [await node('a'), await node('b')]
-      const { say } = Greeting.prototype
-      const spy = vi.spyOn(Greeting.prototype, 'say').mockImplementation(function (this: Greeting, message) {
+      const { send: say } = PendingConnection.prototype
+      const spy = vi.spyOn(PendingConnection.prototype, 'send').mockImplementation(function (this: PendingConnection, message) {
         if (message.type === 'confirm') a.links.giveUp(a.to(b).peer)
         say.call(this, message)
       })

@@ -1,7 +1,7 @@
 // Paths in the small case, in all orders: whatever breaks, and whoever is lost, all arrives once and in order, or comes
 // back. And a rule that is broken is found out.
 import { describe, expect, test } from 'vitest'
-import { Numbers } from '../../src/runtime/paths/numbers.ts'
+import { SequenceNumbers } from '../../src/runtime/paths/numbers.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
 import { breaks } from '../breaking.ts'
 import { explorePaths, type Rule, type Scene } from './explore-paths.ts'
@@ -51,23 +51,23 @@ describe('a rule that is broken is found out', { timeout: 300_000 }, () => {
 
   const again = scenes[0]![2]
   test('a path brings a frame ahead of its turn', () => {
-    breaks(Numbers.prototype, 'ahead', old => {
-      return function (this: Numbers, ...args: Parameters<typeof old>) {
+    breaks(SequenceNumbers.prototype, 'ahead', old => {
+      return function (this: SequenceNumbers, ...args: Parameters<typeof old>) {
         return Math.min(1, old.apply(this, args))
       }
     })
     expect(() => explorePaths(again)).toThrow(/comes ahead of/)
   })
   test('what has come by one road is taken from the other, too', () => {
-    breaks(Numbers.prototype, 'ahead', old => {
-      return function (this: Numbers, ...args: Parameters<typeof old>) {
+    breaks(SequenceNumbers.prototype, 'ahead', old => {
+      return function (this: SequenceNumbers, ...args: Parameters<typeof old>) {
         return Math.max(1, old.apply(this, args))
       }
     })
     expect(() => explorePaths(again)).toThrow(/comes twice/)
   })
   test('nothing marks where a path begins', () => {
-    breaks(PathWriter.prototype, 'mark', () => () => {})
+    breaks(PathWriter.prototype, 'barrier', () => () => {})
     expect(() => explorePaths(again)).toThrow(/comes ahead of/)
   })
 })

@@ -4,20 +4,20 @@
 //
 // Claims (core/channels/claims.ts) never leave a process, so frames that carry one are left out.
 import { vi } from 'vitest'
-import { callForms, callNames } from '../../src/core/thread/actor-calls.ts'
+import { callSchemas, callNames } from '../../src/core/thread/actor-calls.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { HANDOFF_WORDS, OFFER } from '../../src/core/frames/move-frame.ts'
-import { Places } from '../../src/core/peers/places.ts'
+import { ThreadIds } from '../../src/core/peers/thread-ids.ts'
 import type { Packed } from '../../src/core/platform.ts'
 import { Sealed } from '../../src/core/values/sealed.ts'
 import { ThreadNumber } from '../../src/core/values/local-numbers.ts'
-import { travelKinds } from '../../src/core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../src/core/thread/travel-kinds.ts'
 import { Codec } from '../../src/runtime/codec/codec.ts'
 import { Hub } from '../../src/runtime/hub/hub.ts'
 import { FRAMES, TABLE } from '../../src/runtime/hub/records.ts'
 import { SharedTable } from '../../src/runtime/codec/shared-table.ts'
-import { PeerTables, ToldTables, wireNames } from '../../src/runtime/codec/wire-tables.ts'
+import { PeerTables, SentTables, wireNames } from '../../src/runtime/codec/wire-tables.ts'
 import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
 import { SimThread } from '../../src/testing/simulation/thread.ts'
 
@@ -37,7 +37,7 @@ export function sortOf(words: Int32Array): string {
 /** What one run has sent: frames of all sorts, some of each, and the sender's tables. */
 export interface Sent {
   readonly frames: Uint8Array[]
-  readonly tables: Pick<ToldTables, 'news'>
+  readonly tables: Pick<SentTables, 'newRecords'>
 }
 
 /** What one node has sent to another in a run of several: of all pairs of them, that with most sorts. */
@@ -60,7 +60,7 @@ export async function sentToNode(run: () => Promise<unknown>, ofEach: number): P
   }
   const all = [...pairs.values()].flatMap(peers => [...peers.values()])
   const { frames, tables } = all.toSorted((a, b) => b.sorts.size - a.sorts.size)[0]!
-  return { frames, tables: { news: () => tables } }
+  return { frames, tables: { newRecords: () => tables } }
 }
 interface Pair {
   readonly tables: Uint8Array[]
@@ -89,15 +89,15 @@ export async function sentBy(run: () => Promise<unknown>, ofEach: number): Promi
   const frames: Uint8Array[] = []
   const counts = new Map<string, number>()
   let codec: Codec | undefined
-  let tables: ToldTables | undefined
+  let tables: SentTables | undefined
   SimThread.prototype.post = function (this: SimThread, to, bytes, length, system, alone, kept) {
     if (codec === undefined) {
       const { protocols, methods } = this
       const places = new SimSymbols()
-      tables = new ToldTables(places, protocols, methods)
-      const names = wireNames(new Places({ id: SENDER, places }), protocols, () => this.now())
+      tables = new SentTables(places, protocols, methods)
+      const names = wireNames(new ThreadIds({ id: SENDER, places }), protocols, () => this.now())
       const shapes = create.mock.results.at(-1)!.value as SharedTable
-      codec = new Codec(new SharedTable(shapes.memory), travelKinds, undefined, names)
+      codec = new Codec(new SharedTable(shapes.memory), systemSerializers, undefined, names)
     }
     const sort = sortOf(new Int32Array(bytes.buffer, bytes.byteOffset, frame.HEADER_WORDS))
     const count = counts.get(sort) ?? 0
@@ -189,7 +189,7 @@ function asReply(value: Uint8Array): Uint8Array {
 /** What is said to other nodes in other words, or not at all: what holds a behavior, or a number of this process's. */
 function isNear(kind: number, op: number): boolean {
   if (kind === frame.HANDOFF) return op === OFFER
-  return kind === frame.CALL && (NEAR.has(callNames[op]!) || callForms[op] === undefined)
+  return kind === frame.CALL && (NEAR.has(callNames[op]!) || callSchemas[op] === undefined)
 }
 const NEAR = new Set(['spawn', 'go', 'knows'])
 function copied({ bytes, start, end }: Packed): Uint8Array {
@@ -218,7 +218,7 @@ export class Receiver {
   readonly protocols = SharedTable.create({ entries: 65_536, units: 2 ** 20 })
   readonly methods = SharedTable.create({ entries: 65_536, units: 2 ** 20 })
   readonly own = {
-    places: new Places({ id: RECEIVER, places: this.places }),
+    places: new ThreadIds({ id: RECEIVER, places: this.places }),
     protocols: this.protocols,
     methods: this.methods,
     lives: () => LIVES,
@@ -229,7 +229,7 @@ export class Receiver {
   /** With kinds that make nothing, as there is no core that it could be for. */
   readonly codec = new Codec(
     SharedTable.create({ entries: 64, units: 1024 }),
-    travelKinds.map(kind => ({ ...kind, unpack: plain => this.#meet(kind.tag, plain) })),
+    systemSerializers.map(kind => ({ ...kind, unpack: plain => this.#meet(kind.tag, plain) })),
     undefined,
     wireNames(this.own.places, this.protocols, () => 0),
   )

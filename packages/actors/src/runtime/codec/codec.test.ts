@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { BehaviorUnavailable, NotSendable } from '../../core/errors.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { codec, travel, type TravelKind } from '../../core/values/copy.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
@@ -246,7 +246,7 @@ describe('kinds', () => {
 
   test.each(['pack', 'packWire'] as const)("a user's codec may decode while a value of %s is made", way => {
     class Opening {}
-    const names = wireNames(new Places({ id: 'a~1', places: roomy() }), roomy(), () => 0)
+    const names = wireNames(new ThreadIds({ id: 'a~1', places: roomy() }), roomy(), () => 0)
     const one = new Codec(roomy(), [], undefined, names)
     const inner = Uint8Array.from(one.encode({ text: 'x'.repeat(100), list: [1] }))
     const unpack = (): Opening => Object.assign(new Opening(), one.decode(inner, 0, inner.length, undefined))

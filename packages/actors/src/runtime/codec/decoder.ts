@@ -1,11 +1,13 @@
-// Reads msgpack of both dialects into a plain tree, which raise.ts makes the value of.
+// Parses msgpack of both dialects into a plain tree, from which decode-tree.ts rebuilds the value.
 //
-// It builds arrays and objects itself, and reads short primitives. msgpackr decodes the other leaves: long strings,
-// strings beyond ASCII, bigints and bytes. msgpackr's own reader of records compiles a function from each shape's keys,
-// and those keys may have come from another node or an HTTP client. Its reader of maps creates each key again.
+// It builds arrays and objects and reads short primitives itself. msgpackr decodes long and non-ASCII strings, bigints
+// and binary data. msgpackr's record reader is avoided because it compiles a function from keys that may come from
+// another node or an HTTP client. Its map reader allocates each key again.
 //
-// Invariants: no code is generated. The tree equals the one that msgpackr reads, so all releases find the same in one
-// log. No user code runs meanwhile. TRUST: the bytes are this process's own, or were scanned (wire-scan.ts).
+// Invariants:
+// - No code is generated, and no user code runs during parsing.
+// - The tree equals the one that msgpackr reads, so all releases read the same values from a log.
+// - TRUST: the bytes come from this process, or were scanned (wire-scan.ts).
 import { Unpackr } from 'msgpackr/pack'
 import { NOT_PRIMITIVE, readPrimitive } from '../../core/values/primitives.ts'
 import { ARRAY_16, FIX_ARRAY, FIX_MAP, FIX_STRING, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
@@ -13,7 +15,7 @@ import { ONE_BYTE_RECORDS, RECORD, WIDE_RECORD } from './format.ts'
 import type { RecordShapes } from './record-shapes.ts'
 
 const CACHED_KEYS = 512
-/** What a value takes in memory beside its bytes, on average: a slot, and the header of a string or an object. */
+/** The average memory overhead of a value in bytes: a slot, and the header of a string or object. */
 const VALUE_BYTES = 24
 /** V8 copies a slice of up to this length. A longer one would keep the whole window alive. */
 const MAX_SLICE_BYTES = 12
@@ -26,23 +28,23 @@ const LEAF_OPTIONS: object = { useRecords: false, moreTypes: false }
 export class Decoder {
   readonly #shapes: RecordShapes | undefined
   readonly #unpackr = new Unpackr(LEAF_OPTIONS)
-  /** Keys that recur. V8 stores a property fastest under a string that has been a key before. */
+  /** A cache of recurring keys. V8 stores a property fastest under a string that has been a key before. */
   readonly #keys: string[] = new Array<string>(CACHED_KEYS).fill('')
   #bytes: Buffer = NO_BYTES
   #at = 0
   #end = 0
   #values = 0
-  /** A part of the bytes as Latin-1. Slicing it is the fastest way to a short string. */
+  /** A section of the input as a Latin-1 string. Slicing it is the fastest way to create a short string. */
   #window = ''
   #windowStart = 0
   #windowEnd = 0
 
-  /** Without `shapes`, it reads the wire dialect. */
+  /** Without `shapes`, the decoder reads the wire dialect. */
   constructor(shapes?: RecordShapes) {
     this.#shapes = shapes
   }
 
-  /** The tree at [0, size) of memory that is not shared. Bytes in the tree are views of that memory. */
+  /** Parses the first `size` bytes of an unshared buffer. Binary data in the tree is a view of that buffer. */
   tree(bytes: Buffer, size: number): unknown {
     this.#bytes = bytes
     this.#at = this.#windowEnd = this.#values = 0
@@ -99,7 +101,7 @@ export class Decoder {
     return this.#window.slice(start - this.#windowStart, end - this.#windowStart)
   }
 
-  /** An array or a map whose count has bytes of its own. */
+  /** Reads an array or map with a 16-bit or 32-bit count. */
   #long(first: number): unknown {
     const is16 = first === ARRAY_16 || first === MAP_16
     const count = (is16 ? uint16 : uint32)(this.#bytes, this.#at + 1)
@@ -149,7 +151,7 @@ export class Decoder {
     return (this.#keys[slot] = this.#newKey())
   }
 
-  /** Our writers put `__proto__` into a mark. In a map, it is renamed as msgpackr does, and reaches no prototype. */
+  /** Reads an uncached key. Like msgpackr, renames `__proto__`, which Troupe's encoders only write inside a mark. */
   #newKey(): string {
     const key = this.#leaf() as string
     return key === '__proto__' ? '__proto_' : key

@@ -1,10 +1,10 @@
-// The properties of a plain object, read into a list before any of them is encoded.
+// Reads the properties of a plain object into a list before any of them is encoded.
 //
-// Invariant: this is the only place where an encoder reads a plain object. So each getter runs once, whichever form the
-// object then takes: a flat record, a record, a map or a mark.
+// Invariant: encoders read plain objects only here. So each getter runs once, whether the object becomes a flat record,
+// a record, a map or a mark.
 import { isPlainText } from '../../core/values/texts.ts'
 
-/** Keys and values in turn. */
+/** The properties of an object, as alternating keys and values. */
 export type Fields = readonly unknown[]
 
 export function fieldsOf(object: object): Fields {
@@ -16,7 +16,7 @@ export function fieldsOf(object: object): Fields {
   return fields
 }
 
-/** The same into the start of a list that is used again. Gives how much of it the fields take. */
+/** Reads an object's keys and values into the start of a reusable list. Returns the number of entries written. */
 export function readFields(object: object, list: unknown[]): number {
   let length = 0
   for (const key in object) {
@@ -28,12 +28,12 @@ export function readFields(object: object, list: unknown[]): number {
   return length
 }
 
-/** Methods that somebody added to Object.prototype are not the value's. */
+/** False for inherited methods, such as those that a library has added to Object.prototype. */
 function belongsTo(object: object, key: string, value: unknown): boolean {
   return typeof value !== 'function' || Object.hasOwn(object, key)
 }
 
-/** Whether a map or a record can carry this key. */
+/** True if a map or record can carry this key. */
 export function isPlainKey(key: string): boolean {
   return key !== '__proto__' && isPlainText(key)
 }

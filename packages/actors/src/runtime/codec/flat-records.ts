@@ -1,10 +1,11 @@
-// Flat records: plain objects that hold nothing but short primitives, which most messages with an object are. They are
-// written straight into a frame and read straight from it, which takes a third of the time of the general way.
+// Flat records are plain objects that hold only short primitives, as most message objects do. They are written directly
+// into a frame and read directly from it, in a third of the time of the general encoding.
 //
-//   [number of the shape, as a msgpack uint 16] [each value, as msgpack, in the order of the keys]
+// Layout: [shape number, as a msgpack uint 16] [each value as msgpack, in the order of the keys].
 //
-// Invariants: only a shape that has a number is written so (record-shapes.ts). Anything else takes the general way, with
-// equal results. What is read holds no ref, so it belongs to nobody yet and need not wait for its turn to be decoded.
+// Invariants:
+// - Only a shape with a number is written this way (record-shapes.ts). The general encoding gives equal results.
+// - A flat record holds no ref, so it needs no owner and can be decoded before its turn.
 import { readPrimitive, skipPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import { type Fields, readFields } from './fields.ts'
 import { uint16 } from './format.ts'
@@ -12,26 +13,28 @@ import type { RecordShapes } from './record-shapes.ts'
 
 const UINT_16 = 0xcd
 const HEAD_BYTES = 3
-/** A list that a dictionary has made longer is not kept. */
+/** The reusable field list is dropped if a large object has made it longer than this. */
 const MAX_SPARE_LENGTH = 64
 
 export class FlatRecords {
   readonly #shapes: RecordShapes
-  /** A list for fields, so that a flat record allocates nothing. It is taken out while in use, as a getter may send. */
+  /** A reusable field list, so that writing allocates nothing. It is unset while in use, because a getter may send. */
   #spare: unknown[] | undefined = undefined
 
   constructor(shapes: RecordShapes) {
     this.#shapes = shapes
   }
 
-  /** Writes `value` at `at`, where there is room enough. Gives the end, or -1 when it is no flat record. */
+  /** Writes `value` at `at`, which must have enough room. Returns the end offset, or -1 if it is not a flat record. */
   write(value: object, target: Uint8Array, at: number): number {
     if (Object.getPrototypeOf(value) !== Object.prototype) return -1
     const result = this.writeOrRead(value, target, at)
     return typeof result === 'number' ? result : -1
   }
 
-  /** The same for a plain object. Where it is no flat record, this gives its fields, so nobody reads it again. */
+  /**
+   * Writes a plain object as a flat record and returns the end offset. Otherwise returns its fields, read only once.
+   */
   writeOrRead(value: object, target: Uint8Array, at: number): number | Fields {
     const list = this.#spare ?? []
     this.#spare = undefined

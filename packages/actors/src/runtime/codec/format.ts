@@ -1,24 +1,24 @@
-// The first bytes of msgpack's values, as far as the codec writes or reads them itself, and the sizes of leaves.
+// The msgpack type bytes that the codec writes or reads itself, and the sizes of leaves.
 //
-// Invariant: records exist in the local dialect only. They take the one-byte forms of the integers from 64 to 127, as
-// msgpackr's own records do.
+// Invariant: records exist only in the local dialect. Like msgpackr's records, they use the one-byte encodings of the
+// integers from 64 to 127.
 
-/** Plus the number of keys or items, up to 15. */
+/** Type bytes of a short map and a short array. Add the number of keys or items, up to 15. */
 export const FIX_MAP = 0x80
 export const FIX_ARRAY = 0x90
-/** Plus the number of bytes, up to 31. */
+/** The type byte of a short string. Add its length in bytes, up to 31. */
 export const FIX_STRING = 0xa0
-/** A count of 16 bits follows. After the next higher byte, one of 32 bits follows. */
+/** Type bytes of an array and a map with a 16-bit count. The next higher byte announces a 32-bit count. */
 export const ARRAY_16 = 0xdc
 export const MAP_16 = 0xde
 
-/** Plus the number of the shape, for the first ONE_BYTE_RECORDS shapes. */
+/** The type byte of a record with one of the first ONE_BYTE_RECORDS shapes. Add the shape's number. */
 export const RECORD = 0x40
 export const ONE_BYTE_RECORDS = 32
-/** For later shapes, counted from ONE_BYTE_RECORDS: plus the low five bits. The next byte has the others. */
+/** The type byte for later shapes. Add the low five bits of (shape - ONE_BYTE_RECORDS); the next byte has the rest. */
 export const WIDE_RECORD = 0x60
 
-/** Where the leaf at `at` ends: a primitive or bytes. Throws for anything else. */
+/** Returns the end offset of the leaf (a primitive or binary data) at `at`. Throws for any other value. */
 export function leafEnd(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!
   if (first < FIX_MAP || first >= 0xe0) return at + 1
@@ -42,7 +42,7 @@ export function leafEnd(bytes: Uint8Array, at: number): number {
     case 0xcf: // bigints
     case 0xd3:
       return at + 9
-    case 0xc4: // bytes and strings, by the size of their length
+    case 0xc4: // binary data and strings, by the width of their length field
     case 0xd9:
       return at + 2 + bytes[at + 1]!
     case 0xc5:

@@ -1,17 +1,19 @@
-// Finds what a value would lose on its way through the codec. The codec refuses what it cannot carry at all, but it
-// carries some things in a simpler form: a getter as its value, an object without a prototype as an ordinary one. That
-// suits a message. It does not suit the state of an actor that the system moves by itself.
+// Finds what a value would lose in the codec. The codec refuses what it cannot encode, but simplifies some things: a
+// getter becomes its value, and an object without a prototype an ordinary object. That is fine for a message, but not
+// for the state of an actor that the system moves automatically.
 //
-// Invariants: the value has been packed, so it is known to be sendable and of bounded size. Classes with a codec are
-// trusted. Long arrays are checked for holes and symbols only, and bytes not for properties: listing their keys would
-// cost many times as much as packing them.
+// Invariants:
+// - The value has already been packed, so it is sendable and of bounded size.
+// - Classes with a codec are trusted.
+// - Long arrays are checked only for holes and symbols, and binary data is not checked for properties. Listing their
+//   keys would cost many times as much as packing them.
 import { types } from 'node:util'
 import { TroupeError } from '../../core/errors.ts'
 import { error as errorNative, keepsClass } from '../../core/values/error-native.ts'
-import { homeOf, nativeOf } from '../../core/values/natives.ts'
-import { describe, kindOf } from '../../core/values/sendable.ts'
+import { localPrototypeOf, nativeOf } from '../../core/values/natives.ts'
+import { describe, serializerOf } from '../../core/values/sendable.ts'
 
-/** Up to this length, each property of an array is checked as those of an object are. */
+/** An array of up to this length has all its properties checked, like an object. */
 const MAX_SHORT_ARRAY_ITEMS = 16
 
 type Range = readonly [start: number, end: number]
@@ -23,12 +25,12 @@ export function findLoss(value: unknown): string | undefined {
 
 class LossSearch {
   readonly #seen = new Set<unknown>()
-  /** The parts of each buffer that the value has views of. */
+  /** The byte ranges of each buffer that views in the value cover. */
   readonly #ranges = new Map<ArrayBufferLike, Range[]>()
 
   run(root: unknown): string | undefined {
     this.#add(root)
-    // The loop also reaches what is added to the set meanwhile.
+    // The loop also visits the values that are added to the set during iteration.
     for (const value of this.#seen) {
       const loss = typeof value === 'object' ? this.#object(value!) : describe(value)
       if (loss !== undefined) return loss
@@ -36,28 +38,28 @@ class LossSearch {
     return [...this.#ranges.values()].some(overlap) ? 'two views of the same bytes' : undefined
   }
 
-  /** Functions and symbols get this far only as parts of an error, which arrives without them. */
+  /** Queues a value for checking. Functions and symbols occur only inside errors, which arrive without them. */
   #add(value: unknown): void {
     const type = typeof value
     if (value !== null && (type === 'object' || type === 'function' || type === 'symbol')) this.#seen.add(value)
   }
 
   #object(value: object): string | undefined {
-    if (types.isProxy(value)) return kindOf(value) === undefined ? 'a proxy' : undefined
-    if (kindOf(value) !== undefined || value instanceof TroupeError) return undefined
+    if (types.isProxy(value)) return serializerOf(value) === undefined ? 'a proxy' : undefined
+    if (serializerOf(value) !== undefined || value instanceof TroupeError) return undefined
     if (!Object.isExtensible(value)) return 'a frozen or sealed object'
     const prototype = Object.getPrototypeOf(value) as object | null
     if (prototype === null) return 'an object without a prototype'
     if (prototype === Object.prototype) return this.#properties(value)
     if (Array.isArray(value)) return this.#array(value)
     const native = nativeOf(value, prototype)
-    if (native === undefined) return homeOf(prototype) === Object.prototype ? this.#properties(value) : describe(value)
+    if (native === undefined) return localPrototypeOf(prototype) === Object.prototype ? this.#properties(value) : describe(value)
     if (native.deep) for (const part of native.parts(value)) this.#add(part)
     if (native === errorNative) return keepsClass(value) ? undefined : describe(value)
     if (types.isRegExp(value)) return value.lastIndex === 0 ? undefined : 'a RegExp with a lastIndex'
     if (ArrayBuffer.isView(value)) return this.#bytes(value.buffer, value.byteOffset, value.byteLength)
     if (types.isArrayBuffer(value)) return this.#bytes(value, 0, value.byteLength)
-    return this.#properties(value, 'constructor') // the dates of fake timers have that one
+    return this.#properties(value, 'constructor') // Dates from fake timers have their own `constructor`.
   }
 
   #properties(object: object, ignored?: string): string | undefined {
@@ -90,7 +92,7 @@ class LossSearch {
   }
 }
 
-/** Views that lie side by side lose nothing. Small Buffers of Node.js are such views of one pool. */
+/** True if two ranges overlap. Adjacent views, such as small Buffers from Node's pool, lose nothing. */
 function overlap(ranges: Range[]): boolean {
   ranges.sort(([a], [b]) => a - b)
   return ranges.some(([start], index) => index > 0 && start < ranges[index - 1]![1])

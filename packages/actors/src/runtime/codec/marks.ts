@@ -1,35 +1,34 @@
-// How a plain tree, which is all that msgpack carries, says what else a value holds. Written by `lower.ts`, read back
-// by `raise.ts`.
+// Marks encode what msgpack's plain trees cannot, such as class instances and cycles. encode-tree.ts writes them, and
+// decode-tree.ts reads them.
 //
-// A mark is an array whose first item is a string that begins with U+0000; the rest of that string says what it means.
-// Invariant: every other array is the user's, item for item, so plain data costs nothing on either side.
+// A mark is an array whose first item is a string that starts with U+0000. The rest of that string is the mark's type.
+//
+// Invariant: every other array is a user's array, item for item, so plain data costs nothing extra.
 
-/** ['\0', …items]: an array of the user's own whose first item looks like a mark. */
+/** ['\0', …items]: a user's array whose first item looks like a mark. */
 export const ESCAPED = '\0'
-/** ['\0!', tree]: at the root and nowhere else. This tree holds marks; without it, nothing needs raising. */
+/** ['\0!', tree]: appears only at the root, and signals that the tree holds marks and needs a `TreeDecoder`. */
 export const MARKED = '\0!'
-/** ['\0&', n]: the n-th object of this value, counted in the order in which they are entered. */
-export const AGAIN = '\0&'
-/**
- * ['\0k', kind, packed]: an instance of a class. Kind is its number in the codec's list, or the name of a user's codec.
- */
+/** ['\0&', n]: a reference to the n-th object of this value, counted in the order in which objects are entered. */
+export const BACK_REFERENCE = '\0&'
+/** ['\0k', kind, packed]: a class instance. `kind` is an index in the codec's list, or the name of a user's codec. */
 export const KIND = '\0k'
-/** ['\0o', key, value, …]: an object with a key that a map cannot carry (`__proto__`, what ODD_STRING is for). */
+/** ['\0o', key, value, …]: an object with a key that a map cannot carry: `__proto__`, or one that needs ODD_STRING. */
 export const ENTRIES = '\0o'
 /**
- * Whether entries are those of an array with named properties: its length stands in front and again at the end, as no
- * object has a key twice. Between them are the items by their indices, then the names.
+ * True if an ENTRIES mark encodes an array with named properties. Such a mark has `length` first and last, which no
+ * object can. Between them are the items by index, then the named properties.
  */
 export function isNamedArray(entries: readonly unknown[]): boolean {
   return entries.length > 3 && entries[1] === 'length' && entries.at(-2) === 'length'
 }
 /** ['\0z']: -0, which msgpackr would write as 0. */
 export const MINUS_ZERO = '\0z'
-/** ['\0u', json]: a string that UTF-8 does not carry as it is (core/values/texts.ts). */
+/** ['\0u', json]: a string that would not survive UTF-8 unchanged (core/values/texts.ts). */
 export const ODD_STRING = '\0u'
-/** ['\0n', hexadecimal]: a bigint past 64 bits. */
+/** ['\0n', hexadecimal]: a bigint of more than 64 bits. */
 export const BIG = '\0n'
-/** ['\0.' + tag, …parts]: a native (core/values/natives.ts). */
+/** ['\0.' + tag, …parts]: an instance of a built-in type, such as a Map or a Date (core/values/natives.ts). */
 export const NATIVE = '\0.'
 
 export function isMark(first: unknown): first is string {

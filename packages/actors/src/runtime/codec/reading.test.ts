@@ -1,13 +1,13 @@
 // What sending a value does to the program around it: each getter runs once, and no code is compiled from its keys.
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { Copier } from '../../core/values/copy.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
 
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
-const names = wireNames(new Places({ id: 'a~1', places: table() }), table(), () => 0)
+const names = wireNames(new ThreadIds({ id: 'a~1', places: table() }), table(), () => 0)
 const codec = new Codec(table(), [], undefined, names)
 const frame = new Uint8Array(4096)
 

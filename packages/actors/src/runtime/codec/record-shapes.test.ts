@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { fieldsOf } from './fields.ts'
-import { MOST_SHAPES, RecordShapes } from './record-shapes.ts'
+import { MAX_SHAPES, RecordShapes } from './record-shapes.ts'
 import { SharedTable } from './shared-table.ts'
 
 function encoder(table: SharedTable): { shapes: RecordShapes; encode: (value: object) => number } {
@@ -37,12 +37,12 @@ describe('the key tree stays bounded', () => {
   })
 
   test('when the last number is given away', () => {
-    const table = SharedTable.create({ entries: MOST_SHAPES, units: 1 << 16 })
-    for (let i = 0; i < MOST_SHAPES; i++) table.intern(JSON.stringify([`taken${i}`]))
+    const table = SharedTable.create({ entries: MAX_SHAPES, units: 1 << 16 })
+    for (let i = 0; i < MAX_SHAPES; i++) table.intern(JSON.stringify([`taken${i}`]))
     const { shapes, encode } = encoder(table)
     for (let i = 0; i < 3; i++) encode({ taken3: 1 })
-    expect(encode({ [`taken${MOST_SHAPES - 1}`]: 1 })).toBe(MOST_SHAPES - 1)
+    expect(encode({ [`taken${MAX_SHAPES - 1}`]: 1 })).toBe(MAX_SHAPES - 1)
     for (let i = 0; i < 30_000; i++) encode({ [`user-${i}`]: 1 })
-    expect(shapes.size).toBeLessThan(10_000 + MOST_SHAPES)
+    expect(shapes.size).toBeLessThan(10_000 + MAX_SHAPES)
   })
 })

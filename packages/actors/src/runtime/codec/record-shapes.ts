@@ -1,46 +1,46 @@
-// Record shapes: the keys of recurring objects are stored once for the whole process, in a table that all threads
-// share, and each frame names them by number. This says which shapes have a number.
+// Assigns numbers to record shapes, which are the key lists of recurring objects. A shape is stored once in a table
+// that all threads share, and frames refer to it by number.
 //
 // Invariants:
-// - A number means one shape, on every thread, for ever: it is the shape's position in the table. No lock, nobody waits.
-// - Whoever reads a frame can read every shape in it: shapes are published before the frame that uses them is.
-// - A shape has only keys that can be assigned, and that a map could carry too (`isPlainKey`).
-// - Keys that users make up (ids, dates) fill neither the table nor memory: a shape must recur before it gets a number,
-//   the more often the fuller the table is, and what is remembered about candidates is bounded and dropped as a whole.
+// - A shape's number is its position in the table, so it is permanent and equal on all threads. No lock is needed.
+// - A shape is published before any frame that uses it.
+// - A shape has only keys that can be assigned, and that a map could also carry (`isPlainKey`).
+// - Generated keys (ids, dates) fill neither the table nor memory. A shape must recur to get a number, more often as
+//   the table fills. The set of candidates is bounded and is dropped as a whole.
 
 import { type Fields, isPlainKey } from './fields.ts'
 import type { SharedTable } from './shared-table.ts'
 
-/** A program with more recurring shapes is better off with maps. */
-export const MOST_SHAPES = 1024
-/** Wider objects are mostly dictionaries, and never worth a shape. */
+/** The maximum number of shapes. A program with more recurring shapes is better off with maps. */
+export const MAX_SHAPES = 1024
+/** Objects with more keys are usually dictionaries, and never get a shape. */
 const MAX_KEYS = 24
-/** Of all keys of a shape, as JSON. */
+/** The maximum length of a shape's key list as JSON. */
 const MAX_SHAPE_CHARS = 512
 const FIRST_RECURRENCE = 4
-/** Each time the table grows by this, shapes must recur twice as often to get in. */
-const DOUBLING = 128
-/** Of all candidates together: each is a node of the key tree, of a hundred bytes or two. */
+/** Each time the table grows by this many shapes, a shape must recur twice as often to get a number. */
+const SHAPES_PER_DOUBLING = 128
+/** The limit on the keys of all candidate shapes together. Each key is a trie node of 100 to 200 bytes. */
 const MAX_CANDIDATE_KEYS = 8192
 
-/** One key on the path to a shape. The child taken last is tried first: most streams have few shapes. */
+/** A node of the trie of keys. The last child used is tried first, because most streams have few shapes. */
 class KeyNode {
   lastKey: string | undefined = undefined
   lastChild: KeyNode | undefined = undefined
   children: Map<string, KeyNode> | undefined = undefined
   /** The number of the shape that ends here, or -1. */
   shape = -1
-  /** How often that shape has come without a number. */
+  /** How often the shape that ends here has occurred without a number. */
   count = 0
 }
 
 export class RecordShapes {
   readonly #table: SharedTable
-  /** By number, as far as this thread has read the table. */
+  /** The keys of each shape by number, as far as this thread has read the table. */
   readonly #keys: (readonly string[])[] = []
   #root = new KeyNode()
   #nodes = 0
-  /** How many of the nodes lead to shapes with a number, at least. */
+  /** A lower bound on the trie nodes that belong to numbered shapes. */
   #numberedNodes = 0
   #isFull = false
 
@@ -48,7 +48,7 @@ export class RecordShapes {
     this.#table = table
   }
 
-  /** How many keys this thread remembers, of shapes and of candidates. */
+  /** The number of keys in this thread's trie, for numbered shapes and candidates. */
   get size(): number {
     return this.#nodes
   }
@@ -58,23 +58,23 @@ export class RecordShapes {
     return this.#keys[shape]!
   }
 
-  /** The number of the shape that these fields have, up to `length`; or -1. */
+  /** Returns the shape number of the first `length` entries of `fields`, or -1 if the shape has none. */
   find(fields: Fields, length = fields.length): number {
     const shape = this.#lookUp(fields, length)
     return shape < 0 && this.#readTable() ? this.#lookUp(fields, length) : shape
   }
 
-  /** The same, but a shape that has recurred often enough gets a number. */
+  /** Like `find`, but assigns a number to a shape that has recurred often enough. */
   assign(fields: Fields): number {
     const shape = this.find(fields)
     if (shape >= 0 || fields.length > 2 * MAX_KEYS || this.#isFull) return shape
     if (this.#nodes - this.#numberedNodes > MAX_CANDIDATE_KEYS) this.#dropCandidates()
     const keys = fields.filter((_, i) => i % 2 === 0) as string[]
     if (keys.some(key => key.length > MAX_SHAPE_CHARS)) return -1
-    if (++this.#insert(keys).count < FIRST_RECURRENCE << (this.#keys.length / DOUBLING)) return -1
+    if (++this.#insert(keys).count < FIRST_RECURRENCE << (this.#keys.length / SHAPES_PER_DOUBLING)) return -1
     const text = JSON.stringify(keys)
     if (text.length > MAX_SHAPE_CHARS || !keys.every(isPlainKey)) return -1
-    this.#isFull = this.#keys.length >= MOST_SHAPES || this.#table.tryIntern(text) < 0
+    this.#isFull = this.#keys.length >= MAX_SHAPES || this.#table.tryIntern(text) < 0
     return this.find(fields)
   }
 
@@ -106,10 +106,10 @@ export class RecordShapes {
     return node
   }
 
-  /** Takes in the shapes that have been published since. Gives whether there were any. */
+  /** Loads the shapes that were published since the last call. Returns true if there were any. */
   #readTable(): boolean {
     const known = this.#keys.length
-    const length = Math.min(this.#table.length, MOST_SHAPES)
+    const length = Math.min(this.#table.length, MAX_SHAPES)
     for (let shape = known; shape < length; shape++) {
       this.#keys.push(JSON.parse(this.#table.text(shape)) as string[])
       this.#number(shape)

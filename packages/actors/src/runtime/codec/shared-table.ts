@@ -1,12 +1,12 @@
-// An append-only table of texts that all threads of a process share: method names, behavior descriptors, record shapes.
-// A text's id is its position, so ids are small and dense, and mean the same on every thread for ever.
+// An append-only string table that all threads of a process share, for method names, behavior descriptors and record
+// shapes. A string's id is its position, so ids are small, dense, permanent and equal on all threads.
+// Layout: [used, entries, units] [one word per entry: its string's offset, or 0] [length and UTF-16 units per string].
 //
-// Memory: [used, entries, units] [one word an entry: where its text lies, or 0] [length and UTF-16 units of each text].
 // Invariants:
-// - An entry is published by one compare-and-swap of its word, after its text is written; words are filled in order.
-// - A thread may end at any instruction: what it had reserved but not published is lost room, nothing else.
-// - Nothing is ever changed or taken back, so each thread keeps what it has read in a Map and an array of its own.
-// - Texts are kept as the units of the JavaScript string, so every string survives exactly, lone surrogates too.
+// - An entry is published by one compare-and-swap, after its string is written. Entries are filled in order.
+// - A thread may end at any instruction. That only wastes the space that it had reserved and not published.
+// - Entries never change, so each thread caches what it has read.
+// - Strings are stored as UTF-16 units, so every string survives exactly, even with lone surrogates.
 
 import { InvalidCall, TroupeError } from '../../core/errors.ts'
 
@@ -14,14 +14,14 @@ const USED = 0
 const ENTRIES = 1
 const UNITS = 2
 const HEADER = 3
-/** A text's length takes two units before it. */
+/** The number of UTF-16 units in front of each string that hold its length. */
 const LENGTH_UNITS = 2
-/** Longer texts are read in pieces: a call takes only so many arguments. */
-const PIECE = 4096
+/** Longer strings are read in pieces of this many units, because a call takes a limited number of arguments. */
+const READ_CHUNK_UNITS = 4096
 
 export interface TableSize {
   readonly entries: number
-  /** Room for all texts together, in UTF-16 units; each text takes two more. */
+  /** The space for all strings together, in UTF-16 units. Each string takes two extra units. */
   readonly units: number
 }
 
@@ -49,7 +49,7 @@ export class SharedTable {
     return new SharedTable(memory)
   }
 
-  /** The table in `memory`, which another thread created. */
+  /** Opens the table in `memory`, which another thread may have created. */
   constructor(memory: SharedArrayBuffer) {
     const header = new Int32Array(memory, 0, HEADER)
     this.memory = memory
@@ -58,7 +58,7 @@ export class SharedTable {
     this.#units = new Uint16Array(memory, (HEADER + this.#entries) * 4, header[UNITS])
   }
 
-  /** How many texts there are by now. */
+  /** The number of strings published so far. */
   get length(): number {
     this.#catchUp()
     return this.#texts.length
@@ -91,13 +91,13 @@ export class SharedTable {
         this.#keep(text)
         return next
       }
-      // Somebody else was first: with another text, then ours comes behind it, or with this very one.
+      // Another thread took this entry. If it wrote the same string, use its id. Otherwise try the next entry.
       const theirs = this.idOf(text)
       if (theirs >= 0) return theirs
     }
   }
 
-  /** The id of `text` if it is there by now, else -1. */
+  /** Returns the id of `text`, or -1 if it is not in the table. */
   idOf(text: string): number {
     const id = this.#ids.get(text)
     if (id !== undefined) return id
@@ -114,7 +114,7 @@ export class SharedTable {
     return text
   }
 
-  /** Reads what other threads have published since. */
+  /** Caches the entries that other threads have published since the last call. */
   #catchUp(): void {
     while (this.#texts.length < this.#entries) {
       const at = Atomics.load(this.#words, HEADER + this.#texts.length)
@@ -128,7 +128,7 @@ export class SharedTable {
     this.#texts.push(text)
   }
 
-  /** Writes `text` where nobody sees it yet: its place plus one, or -1 without room. */
+  /** Writes `text` into unpublished space. Returns its offset plus one, or -1 if there is no room. */
   #write(text: string): number {
     const { length } = text
     const size = LENGTH_UNITS + length
@@ -149,8 +149,8 @@ export class SharedTable {
     const start = at - 1 + LENGTH_UNITS
     const end = start + this.#units[at - 1]! + this.#units[at]! * 0x10000
     let text = ''
-    for (let i = start; i < end; i += PIECE) {
-      text += String.fromCharCode(...this.#units.subarray(i, Math.min(i + PIECE, end)))
+    for (let i = start; i < end; i += READ_CHUNK_UNITS) {
+      text += String.fromCharCode(...this.#units.subarray(i, Math.min(i + READ_CHUNK_UNITS, end)))
     }
     return text
   }

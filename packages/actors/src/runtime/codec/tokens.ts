@@ -1,12 +1,12 @@
-// A value as a flat list of tokens, in the order in which msgpack stores them, and how msgpackr encodes that list.
+// Represents a value as a flat list of tokens in msgpack order, and encodes that list with msgpackr.
 //
-// A token is a leaf (a primitive, a key, bytes), a whole array of leaves, or the header of an array, a map or a record.
-// msgpackr encodes the list in one loop, so nobody builds or walks a second tree. It has no call that writes a header
-// alone. So a header stands in the list as a number that takes as many bytes, and is overwritten afterwards.
+// A token is a leaf (a primitive, a key, bytes), a whole array of leaves, or the header of an array, map or record.
+// msgpackr encodes the list in one loop, so no second tree is built or walked. It cannot write a header alone, so a
+// header is listed as a number of the same encoded size, and overwritten afterwards.
 //
-// Invariant: the result is byte for byte what msgpackr writes for the tree that the tokens describe.
+// Invariant: the result equals, byte for byte, what msgpackr writes for the tree that the tokens describe.
 
-// Not from the package's main entry, which loads streams and a native addon: three times as long, on each thread.
+// The package's main entry loads streams and a native addon, which takes three times as long on each thread.
 import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack'
 import type { Packed } from '../../core/platform.ts'
 import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
@@ -18,7 +18,7 @@ const NEW_BUFFER_BYTES = 8192
 const MAX_KEPT_BYTES = 1024 * 1024
 /** `[MARKED, …` in front of a tree with marks. */
 const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCodeAt(1)]
-/** Room in front of the tokens: for that prefix, and for the byte that names a dialect. */
+/** The bytes reserved in front of the tokens, for MARKED_PREFIX and the byte that identifies the dialect. */
 const PREFIX_BYTES = MARKED_PREFIX.length + 1
 const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFIX_BYTES
 
@@ -27,31 +27,31 @@ export class Tokens {
   readonly list: unknown[] = []
   /** Three numbers for each header: its index in the list, its first byte, and the number that follows that byte. */
   readonly headers: number[] = []
-  /** Whether the tokens hold a mark (marks.ts). */
+  /** True if the tokens include a mark (marks.ts). */
   isMarked = false
 
   leaf(value: unknown): void {
     this.list.push(value)
   }
-  /** An array that holds leaves only, and that nobody changes. */
+  /** Adds an array that holds only leaves. The array must not change until it is encoded. */
   leaves(items: unknown[]): void {
     this.list.push(items)
   }
-  /** The items follow. */
+  /** Adds the header of an array. Its items must follow. */
   array(length: number): void {
     this.#container(FIX_ARRAY, ARRAY_16, length)
   }
-  /** Keys and values follow in turn. */
+  /** Adds the header of a map. Its keys and values must follow, alternating. */
   map(size: number): void {
     this.#container(FIX_MAP, MAP_16, size)
   }
-  /** The values follow, in the order of the shape's keys. */
+  /** Adds the header of a record. Its values must follow, in the order of the shape's keys. */
   record(shape: number): void {
     const wide = shape - ONE_BYTE_RECORDS
     if (wide < 0) this.#header(0, RECORD + shape, 0)
     else this.#header(0xff, WIDE_RECORD + (wide & 31), wide >> 5)
   }
-  /** A mark. Its parts follow. */
+  /** Starts a mark (marks.ts). Its `parts` values must follow. */
   mark(name: string, parts: number): void {
     this.isMarked = true
     this.array(parts + 1)
@@ -76,16 +76,18 @@ export class Tokens {
   }
 }
 
-/** What msgpackr's types leave out. */
+/** The msgpackr methods that its type declarations omit. */
 interface Msgpackr {
   pack(value: unknown, mode: number): Uint8Array & { start: number; end: number }
   useBuffer(buffer: Uint8Array): void
 }
 
-/** What it gives is valid until any encoder of this thread is used again, and has one free byte in front. */
+/**
+ * Encodes with msgpackr. A result is valid until any encoder of this thread runs again, and has a free byte in front.
+ */
 export class Encoder {
   readonly #useRecords: boolean
-  /** Created for the first value that needs it: V8 compiles its 60 KiB of source then, on each thread. */
+  /** Created on first use, because V8 then compiles 60 KiB of source on each thread. */
   #packr: Msgpackr | undefined
   readonly #packed: Packed = { bytes: new Uint8Array(0), start: 0, end: 0, sealed: 0 }
 
@@ -97,13 +99,13 @@ export class Encoder {
   tokens({ list, headers, isMarked }: Tokens): Packed {
     const packed = this.tree(list)
     const { bytes } = packed
-    packed.start += headerBytes(list.length) // the list's own header
+    packed.start += headerBytes(list.length) // Skip the header of the list itself.
     writeHeaders(bytes, packed.start, headers)
     if (isMarked) for (let i = MARKED_PREFIX.length; i > 0; i--) bytes[--packed.start] = MARKED_PREFIX[i - 1]!
     return packed
   }
 
-  /** A tree of plain data, as a decoder makes it. It must hold no object where records are in use. */
+  /** Encodes a tree of plain data, such as a decoder returns. With `useRecords`, the tree must contain no objects. */
   tree(tree: unknown): Packed {
     const packr = (this.#packr ??= createPackr(this.#useRecords))
     const bytes = packr.pack(tree, MODE)

@@ -1,19 +1,18 @@
-// Reads plain msgpack of another process step by step, without making anything of it: what wire-scan.ts stands on.
+// A cursor that validates plain msgpack from another process without building values. The base class of wire-scan.ts.
 //
-// Invariants: `at` never passes `end`, and nothing behind `end` is looked at; every step moves on, so that a scan takes
-// time in proportion to the bytes; `heap` is an estimate of what the values read so far take once they are decoded.
-// Whatever is not as this version writes it throws BadFrame. Nothing is allocated but for names, and strings that are
-// not ASCII.
+// Invariants:
+// - `at` never passes `end`, and no byte beyond `end` is read.
+// - Every step advances, so a scan takes time proportional to the bytes.
+// - `heap` estimates the memory that the values read so far will take once decoded.
+// - Any encoding that this version does not write throws BadFrame.
+// - Only names and non-ASCII strings cause allocations.
 import { TroupeError } from '../../core/errors.ts'
 import { isUtf8 } from 'node:buffer'
 
-/**
- * What is wrong with a frame, or a record, that another process has sent. It ends the link to that process, and nothing
- * else.
- */
+/** The error for an invalid frame or record from another process. It closes only the link to that process. */
 export class BadFrame extends TroupeError {
   readonly what: string
-  /** The byte of the frame, or record, where it was noticed. */
+  /** The byte offset in the frame or record at which the fault was found. */
   readonly at: number
   constructor(what: string, at: number) {
     super('bad-frame', `a frame from another process is invalid at byte ${at}: ${what}`)
@@ -22,7 +21,7 @@ export class BadFrame extends TroupeError {
   }
 }
 
-// An estimate of what a value takes on the heap; what holds it has a slot for it.
+// Estimates of the heap memory that values take. Each value also takes a slot in its container.
 export const SLOT_BYTES = 8
 export const STRING_BYTES = 24
 const DOUBLE_BYTES = 16
@@ -51,11 +50,11 @@ export class WireBytes {
     return new BadFrame(what, this.at)
   }
 
-  /** `bytes` more have to be there. */
+  /** Throws BadFrame unless at least `bytes` bytes remain. */
   protected need(bytes: number): void {
     if (bytes > this.end - this.at) throw this.bad(`a value of ${bytes} bytes or more ends beyond its frame`)
   }
-  /** Goes on behind so many bytes, and gives where they begin. */
+  /** Advances by `bytes` bytes, and returns the offset at which they start. */
   protected skip(bytes: number): number {
     this.need(bytes)
     const { at } = this
@@ -65,13 +64,13 @@ export class WireBytes {
   protected token(): number {
     return this.bytes[this.skip(1)]!
   }
-  /** A length of so many bytes. */
+  /** Reads a length field that is `size` bytes wide. */
   protected length(size: 1 | 2 | 4): number {
     const at = this.skip(size)
     return size === 1 ? this.bytes[at]! : size === 2 ? this.view.getUint16(at) : this.view.getUint32(at)
   }
 
-  /** What has no parts, behind its token; false where it is something else. */
+  /** Skips the primitive that starts with `token`. Returns false if the token starts another kind of value. */
   protected leaf(token: number): boolean {
     if (token < 0x80 || token >= 0xe0) return true
     if (token >= 0xa0 && token < 0xc0) {
@@ -117,7 +116,7 @@ export class WireBytes {
     }
   }
 
-  /** How many items an array has that begins with this token; -1 where it is none. */
+  /** Returns the length of the array that starts with `token`, or -1 if the token starts no array. */
   protected arrayLength(token: number): number {
     if (token >= 0x90 && token < 0xa0) return token & 15
     return token === 0xdc ? this.length(2) : token === 0xdd ? this.length(4) : -1
@@ -125,7 +124,9 @@ export class WireBytes {
 
   // ── strings ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** How long the string at `at` is, which then is at its first byte; -1, and nothing is read, where there is none. */
+  /**
+   * Reads a string's header and returns its length in bytes. Returns -1, and consumes nothing, if there is no string.
+   */
   protected stringLength(): number {
     if (this.at >= this.end) return -1
     const token = this.bytes[this.at]!
@@ -140,7 +141,7 @@ export class WireBytes {
     this.need(length)
     return length
   }
-  /** Goes over a string's bytes, which must be UTF-8. */
+  /** Skips the bytes of a string, which must be valid UTF-8. */
   protected text(length: number): void {
     const start = this.skip(length)
     const { bytes, at } = this
@@ -152,22 +153,22 @@ export class WireBytes {
       throw this.bad('a string that is not UTF-8')
     }
   }
-  /** The same of ASCII. */
+  /** Skips the bytes of a string, which must be ASCII. */
   protected ascii(length: number): void {
     for (let at = this.skip(length); at < this.at; at++) {
       if (this.bytes[at]! > 0x7f) throw this.bad('a short string that is not ASCII')
     }
   }
-  /** Goes over a string. */
+  /** Skips a string with its header. `what` names it in the error if there is none. */
   protected anyString(what: string): void {
     const length = this.stringLength()
     if (length < 0) throw this.bad(`${what} is not a string`)
     this.text(length)
   }
-  /** The string at `at`, which is allowed so many bytes. */
-  protected string(what: string, most: number): string {
+  /** Reads a string of at most `max` bytes. `what` names it in errors. */
+  protected string(what: string, max: number): string {
     const length = this.stringLength()
-    if (length < 0 || length > most) throw this.bad(`${what} is not a string of at most ${most} bytes`)
+    if (length < 0 || length > max) throw this.bad(`${what} is not a string of at most ${max} bytes`)
     const start = this.at
     this.text(length)
     return decoder.decode(this.bytes.subarray(start, this.at))
@@ -175,7 +176,7 @@ export class WireBytes {
 
   // ── numbers ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The number at `at`; a bigint is none. */
+  /** Reads a number. Throws BadFrame for any other value, including a bigint. */
   protected number(): number {
     const { view } = this
     const token = this.token()
@@ -200,10 +201,10 @@ export class WireBytes {
         throw this.bad('a number is missing')
     }
   }
-  /** A whole number within bounds; -0 is none. */
-  protected whole(least: number, most: number): number {
+  /** Reads an integer from `min` to `max`. Refuses -0. */
+  protected integer(min: number, max: number): number {
     const number = this.number()
-    if (Number.isSafeInteger(number) && number >= least && number <= most && !Object.is(number, -0)) return number
-    throw this.bad(`${number} is not a whole number from ${least} to ${most}`)
+    if (Number.isSafeInteger(number) && number >= min && number <= max && !Object.is(number, -0)) return number
+    throw this.bad(`${number} is not a whole number from ${min} to ${max}`)
   }
 }

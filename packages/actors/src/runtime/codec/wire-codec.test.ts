@@ -4,11 +4,11 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { keyOf } from '../../core/frames/channel-frame.ts'
 import { NotSendable, TroupeError } from '../../core/errors.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import type { Packed } from '../../core/platform.ts'
-import { Sealed, sealedTravel } from '../../core/values/sealed.ts'
-import { travel, type TravelKind } from '../../core/values/sendable.ts'
-import { Moment, momentTravel, ThreadNumber, threadNumberTravel } from '../../core/values/local-numbers.ts'
+import { Sealed, sealedSerializer } from '../../core/values/sealed.ts'
+import { serializerKey, type Serializer } from '../../core/values/sendable.ts'
+import { Moment, momentSerializer, ThreadNumber, threadNumberSerializer } from '../../core/values/local-numbers.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
@@ -22,7 +22,7 @@ class Mixed {
   }
 }
 let raised = 0
-const mixedTravel: TravelKind<Mixed> = {
+const mixedTravel: Serializer<Mixed> = {
   tag: 'mixed',
   wire: ['protocol', 'channel', 'place', 'place or none', 'moment', { least: 0, most: 9 }, { oneOf: ['a', 'b'] }],
   pack: ({ items }) => items,
@@ -31,8 +31,8 @@ const mixedTravel: TravelKind<Mixed> = {
     return new Mixed(plain as unknown[])
   },
 }
-Object.defineProperty(Mixed.prototype, travel, { value: mixedTravel })
-const kinds = [mixedTravel, threadNumberTravel, momentTravel, sealedTravel] as unknown as TravelKind<unknown>[]
+Object.defineProperty(Mixed.prototype, serializerKey, { value: mixedTravel })
+const kinds = [mixedTravel, threadNumberSerializer, momentSerializer, sealedSerializer] as unknown as Serializer<unknown>[]
 
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 function node(id: string, now: number) {
@@ -41,7 +41,7 @@ function node(id: string, now: number) {
     shapes,
     kinds,
     undefined,
-    wireNames(new Places({ id, places }), protocols, () => now),
+    wireNames(new ThreadIds({ id, places }), protocols, () => now),
   )
   return { codec, protocols, places }
 }

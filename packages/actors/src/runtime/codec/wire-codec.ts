@@ -1,85 +1,86 @@
-// Values for other processes: the wire dialect. 0xc1, which msgpack never uses, then the lowered tree with its marks
-// (marks.ts) as plain msgpack: no records, no extension but undefined, and what only this process knows by number in
-// words (core/values/wire-form.ts). So a frame's values refer to nothing, and any node may keep them, or pass them on.
+// Encodes values for other processes, in the wire dialect: the byte 0xc1, which msgpack never uses, then the encoded
+// tree (marks.ts) as plain msgpack. It has no records and no extension but undefined, and process-local ids are written
+// as strings (core/values/wire-form.ts). So a value is self-contained, and any node may store or forward it.
 //
-// Invariants: what is packed passes the scan that other processes make of it (wire-scan.ts), as it is refused here
-// otherwise; transcoding works on the tree and raises nothing, as an end of a channel that is raised greets its home.
+// Invariants:
+// - A packed value passes the receiver's scan (wire-scan.ts). A value that would fail it is refused here.
+// - Transcoding works on the tree and creates no instances, because decoding a channel end registers it with its home.
 import { NotSendable } from '../../core/errors.ts'
 import type { Packed } from '../../core/platform.ts'
-import { MOST_SEALED } from '../../core/values/sealed.ts'
-import type { TravelKind } from '../../core/values/sendable.ts'
+import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
+import type { Serializer } from '../../core/values/sendable.ts'
 import { toWire, type WireNames } from '../../core/values/wire-form.ts'
 import { BadFrame } from './wire-bytes.ts'
-import { Lowering } from './lower.ts'
+import { TreeEncoder } from './encode-tree.ts'
 import { isMark, KIND } from './marks.ts'
-import { hasMarks } from './raise.ts'
+import { hasMarks } from './decode-tree.ts'
 import { Encoder } from './tokens.ts'
 import { type Admission, WIRE, WireScan } from './wire-scan.ts'
 
 /**
- * So short a body passes the scan, unless it is delicate: by the scan's estimate no byte takes more than 80 of memory
- * (an empty object in a Set), and 96 are allowed at this length.
+ * A body of up to this size passes the scan unless `needsScan` is set. By the scan's estimate, a byte takes at most 80
+ * bytes of memory (an empty object in a Set), and 96 are allowed at this size.
  */
-const SURE_BYTES = 64 * 1024
+const MAX_UNSCANNED_BYTES = 64 * 1024
 
-type Kinds = readonly TravelKind<unknown>[]
+type Kinds = readonly Serializer<unknown>[]
 
-/** What this process says, it knows. */
-const own: Admission = { place: () => true, protocol: () => true }
+/** Admits every name, because this process knows all names in its own values. */
+const ADMIT_ALL: Admission = { place: () => true, protocol: () => true }
 
 export class WireCodec {
   readonly #kinds: Kinds
   readonly #names: WireNames
-  readonly #lowering: Lowering
+  readonly #treeEncoder: TreeEncoder
   readonly #scan: WireScan
   readonly #encoder = new Encoder(false)
 
   constructor(kinds: Kinds, from: unknown, names: WireNames) {
     this.#kinds = kinds
     this.#names = names
-    this.#lowering = new Lowering(kinds, from, { names })
+    this.#treeEncoder = new TreeEncoder(kinds, from, { names })
     this.#scan = new WireScan(kinds)
   }
 
-  /** Valid until the next call. Throws NotSendable. */
+  /** Encodes a value in the wire dialect. The result is valid until the next call. Throws NotSendable. */
   pack(value: unknown): Packed {
-    const tokens = this.#lowering.lower(value)
-    const { sealed, delicate } = this.#lowering
-    return this.#finish(this.#encoder.tokens(tokens), delicate || sealed > MOST_SEALED, sealed)
+    const tokens = this.#treeEncoder.encodeTree(value)
+    const { sealed, needsScan } = this.#treeEncoder
+    return this.#finish(this.#encoder.tokens(tokens), needsScan || sealed > MAX_SEALED_DEPTH, sealed)
   }
 
-  /** The same of a tree that was packed for the threads of this process, and is this call's own. */
+  /** Encodes a tree from the local dialect in the wire dialect. Modifies the tree, so the caller must not share it. */
   transcode(tree: unknown): Packed {
     const marked = hasMarks(tree)
     if (marked) this.#translate(tree[1])
-    return this.#finish(this.#encoder.tree(tree), marked, MOST_SEALED)
+    return this.#finish(this.#encoder.tree(tree), marked, MAX_SEALED_DEPTH)
   }
 
-  #finish(packed: Packed, delicate: boolean, sealed: number): Packed {
+  #finish(packed: Packed, needsScan: boolean, sealed: number): Packed {
     const { bytes, end } = packed
     const start = --packed.start
     bytes[start] = WIRE
     packed.sealed = sealed
-    if (delicate || end - start > SURE_BYTES) this.#check(bytes, start, end)
+    if (needsScan || end - start > MAX_UNSCANNED_BYTES) this.#check(bytes, start, end)
     return packed
   }
   #check(bytes: Uint8Array, start: number, end: number): void {
     try {
-      this.#scan.body(bytes, start, end, own)
+      this.#scan.body(bytes, start, end, ADMIT_ALL)
     } catch (error) {
       if (error instanceof BadFrame) throw new NotSendable('', `too much for another node to take: ${error.what}`)
       throw error
     }
   }
 
-  /** Says in words, in the marks of a tree, what is numbers of this process. */
+  /** Replaces the process-local ids in a tree's marks by their string forms. */
   #translate(node: unknown): void {
     if (typeof node !== 'object' || node === null || ArrayBuffer.isView(node)) return
     if (!Array.isArray(node)) {
       for (const key in node) this.#translate((node as Record<string, unknown>)[key])
       return
     }
-    // an item of another mark that looks like one of a kind is not: the first item of a mark is a string, and escaped
+    // User data cannot be mistaken for a KIND mark, because an array that starts like a mark is escaped.
     const wire = isMark(node[0]) && node[0] === KIND ? this.#kinds[node[1] as number]?.wire : undefined
     if (wire === undefined) for (const item of node) this.#translate(item)
     else node[2] = toWire(wire, node[2], this.#names)

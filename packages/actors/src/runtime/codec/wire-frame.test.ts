@@ -6,17 +6,17 @@ import * as channel from '../../core/frames/channel-frame.ts'
 import { packError, TroupeError } from '../../core/errors.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { FENCE } from '../../core/frames/move-frame.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { threadCalls } from '../../core/thread/thread-calls.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { SharedTable } from './shared-table.ts'
-import { FrameGate, leave } from './wire-frame.ts'
+import { FrameValidator, makeDeadlineRelative } from './wire-frame.ts'
 import { PeerTables } from './wire-tables.ts'
 
 const { pack } = new Packr({ useRecords: false })
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 const record = (...data: unknown[]): Uint8Array => new TextEncoder().encode(JSON.stringify(data))
-const places = new Places({ id: 'b~1', places: table() })
+const places = new ThreadIds({ id: 'b~1', places: table() })
 const [protocols, methods] = [table(), table()]
 for (const name of ['x', 'y', 'add']) methods.intern(name)
 protocols.intern('"other"')
@@ -24,7 +24,7 @@ const peer = new PeerTables({ places, protocols, methods, lives: () => 3 }, 'a~1
 peer.take(record('methods', 0, ['add', 'get']))
 peer.take(record('protocols', 0, ['{"name":"p","version":1,"methods":["add"]}']))
 peer.take(record('places', 0, ['b~1/2', 'c~1/0']))
-const gate = new FrameGate([], [threadCalls.find.form, threadCalls.downHeard.form, threadCalls.drain.form])
+const gate = new FrameValidator([], [threadCalls.find.schema, threadCalls.downHeard.schema, threadCalls.drain.schema])
 
 const FAR = 4096
 const number = (text: string): number => places.number(text)
@@ -176,11 +176,11 @@ describe('a frame that cannot be right is refused', () => {
 test('a deadline leaves as what is left, and comes as that much from now on', () => {
   const flags = frame.ROUTED | frame.DEADLINE
   const ask = made({ kind: frame.ASK, flags }, both(0, 1), 7, 0, 1, 0, 0, (2 ** 33 + 5000) | 0)
-  leave(ask.words, ask.base, 2 ** 33 + 4000.5)
+  makeDeadlineRelative(ask.words, ask.base, 2 ** 33 + 4000.5)
   expect(ask.words[ask.base + 8]).toBe(1000)
   expect(frame.deadlineOf(ask.enter(70)[6]!, 70)).toBe(1070)
   const without = tell(...target)
   const before = [...without.words]
-  leave(without.words, without.base, 4000)
+  makeDeadlineRelative(without.words, without.base, 4000)
   expect([...without.words]).toEqual(before)
 })

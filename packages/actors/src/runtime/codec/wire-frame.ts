@@ -1,19 +1,19 @@
-// What a frame goes through between two processes. Where it leaves, its deadline becomes what is left until then; where
-// it comes, every word is checked, numbers of the sender's process become this one's, in place, and the arguments are
-// scanned.
+// Translates frames between processes. On the way out, a deadline becomes the remaining time. On the way in, every word
+// is validated, the sender's ids are replaced in place by local ids, and the arguments are scanned.
 //
-// Invariants: what passes, `Inbound` reads without looking beyond the frame, or finding a number that this process does
-// not know, and its core without looking at the types of what it decodes; whatever else comes throws BadFrame, which
-// ends the link. A frame that is refused may be half translated. Nothing is allocated for a message that passes, or a
-// reply.
-import { FIRST_FAR } from '../../core/platform.ts'
-import { snapshotForm, errorForm, type Form, knowersForm } from '../../core/thread/call-forms.ts'
+// Invariants:
+// - `Inbound` can read an accepted frame without going beyond its end or meeting an unknown id, and the core need not
+//   check the types of what it decodes.
+// - Any other frame throws BadFrame, which closes the link. A refused frame may be partly translated.
+// - Accepting a message or a reply allocates nothing.
+import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
+import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-forms.ts'
 import * as channel from '../../core/frames/channel-frame.ts'
 import * as frame from '../../core/frames/frame.ts'
 import * as handoff from '../../core/frames/move-frame.ts'
-import type { TravelKind } from '../../core/values/sendable.ts'
+import type { Serializer } from '../../core/values/sendable.ts'
 import { BadFrame } from './wire-bytes.ts'
-import { WireForms } from './wire-forms.ts'
+import { SchemaValidator } from './wire-schemas.ts'
 import { WireScan } from './wire-scan.ts'
 import type { PeerTables } from './wire-tables.ts'
 
@@ -22,8 +22,8 @@ const ASK_FLAGS = MESSAGE_FLAGS | frame.DEADLINE | frame.CHAIN
 const LAST_OPERATION = handoff.FORWARDED
 const CHANNEL_SERIAL_HIGH = 15
 
-/** A frame on its way to another process: the clocks of two have nothing in common. */
-export function leave(words: Int32Array, base: number, now: number): void {
+/** Subtracts `now` from a frame's deadline, if it has one, because the clocks of two processes are unrelated. */
+export function makeDeadlineRelative(words: Int32Array, base: number, now: number): void {
   if (!hasDeadline(words, base)) return
   const at = base + deadlineAt(words[base + 1]! >>> 8)
   words[at] = words[at]! - Math.floor(now)
@@ -38,36 +38,36 @@ function deadlineAt(flags: number): number {
   return frame.HEADER_WORDS + routed + ((flags & frame.SENDER) === 0 ? 0 : frame.SENDER_WORDS)
 }
 
-/** What of arguments a frame may have. */
+/** The kinds of arguments that a frame may be required to have. */
 type Arguments = 'none' | 'some' | 'one' | 'list' | 'object' | 'packed'
-/** By operation of a move, and of those that fail. */
-const HANDOFF_FORMS: Readonly<Record<number, Form>> = {
-  [handoff.OFFER]: snapshotForm,
-  [handoff.COMMIT]: knowersForm,
-  [handoff.REFUSED]: errorForm,
+/** The schema of the arguments for each handoff operation that has some. */
+const HANDOFF_SCHEMAS: Readonly<Record<number, Schema>> = {
+  [handoff.OFFER]: snapshotSchema,
+  [handoff.COMMIT]: subscribersSchema,
+  [handoff.REFUSED]: errorSchema,
 }
 
-export class FrameGate {
+export class FrameValidator {
   readonly #scan: WireScan
-  readonly #forms: WireForms
-  /** Of what each call has for arguments, by its number; undefined where other nodes may not make it. */
-  readonly #calls: readonly (Form | undefined)[]
+  readonly #schemas: SchemaValidator
+  /** The argument schema of each call, by call number. Undefined for calls that other nodes may not make. */
+  readonly #calls: readonly (Schema | undefined)[]
   #bytes: Uint8Array = new Uint8Array(0)
   #words: Int32Array = new Int32Array(0)
   #base = 0
-  /** Where in `#words` the frame ends, and where its arguments do in `#bytes`. */
+  /** The end of the frame in `#words`, and the end of its arguments in `#bytes`. */
   #last = 0
   #end = 0
   #peer!: PeerTables
 
-  /** The kinds are those of the codec; `calls`: what their arguments hold (core/thread/actor-calls.ts). */
-  constructor(kinds: readonly TravelKind<unknown>[], calls: readonly (Form | undefined)[]) {
+  /** `kinds` must be the codec's list. `calls` holds the argument schema of each call (core/thread/actor-calls.ts). */
+  constructor(kinds: readonly Serializer<unknown>[], calls: readonly (Schema | undefined)[]) {
     this.#scan = new WireScan(kinds)
-    this.#forms = new WireForms(kinds)
+    this.#schemas = new SchemaValidator(kinds)
     this.#calls = calls
   }
 
-  /** Takes in the frame of `length` bytes at word `base`; gives its kind. Throws BadFrame. */
+  /** Validates and translates the frame of `length` bytes at word `base`, and returns its kind. Throws BadFrame. */
   enter(bytes: Uint8Array, words: Int32Array, base: number, length: number, peer: PeerTables, now: number): number {
     this.#bytes = bytes
     this.#words = words
@@ -110,7 +110,7 @@ export class FrameGate {
     const flags = this.#flags(head, asked ? ASK_FLAGS : MESSAGE_FLAGS)
     const words = this.#words
     const number = words[this.#base + 5]!
-    // an ask that had ended when its message was sent on has no number either
+    // An ask that had already ended when its message was forwarded has the number -1, like a tell.
     if (asked ? number < -1 : number !== -1) this.#bad('number of an ask', 5)
     this.#target(head)
     const method = this.#peer.method(words[this.#base + 4]! & 0xffff)
@@ -135,7 +135,7 @@ export class FrameGate {
     const target = words[base + 2]! | words[base + 3]! | words[base + 4]! | frame.targetHigh(head)
     if (target !== 0) this.#bad('target of an answer', 2)
     if (words[base + 5]! < -1) this.#bad('number of an ask', 5)
-    this.#arguments(head, frame.HEADER_WORDS, failed ? 'object' : 'one', failed ? errorForm : undefined)
+    this.#arguments(head, frame.HEADER_WORDS, failed ? 'object' : 'one', failed ? errorSchema : undefined)
   }
 
   #call(head: number): void {
@@ -143,25 +143,25 @@ export class FrameGate {
     const words = this.#words
     if ((flags & frame.ADDRESSED) !== 0) this.#target(head)
     else this.#noTarget(head)
-    const form = this.#calls[words[this.#base + 4]! & 0xffff]
-    if (form === undefined) this.#bad('operation', 4)
+    const schema = this.#calls[words[this.#base + 4]! & 0xffff]
+    if (schema === undefined) this.#bad('operation', 4)
     if (words[this.#base + 5]! < -1) this.#bad('number of an ask', 5)
-    this.#arguments(head, frame.HEADER_WORDS + this.#routed(flags), 'packed', form)
+    this.#arguments(head, frame.HEADER_WORDS + this.#routed(flags), 'packed', schema)
   }
 
   /**
-   * A claim of a select (core/channels/claims.ts) is a word of its own process's memory: none comes in the name of a
-   * thread of this one.
+   * Validates a channel frame. A select's claim (core/channels/claims.ts) refers to the memory of its own process, so a
+   * remote frame must not carry a claim for a local thread.
    */
   #channel(head: number): void {
     const claims = (this.#flags(head, channel.ENDS | channel.CLAIM) & channel.CLAIM) !== 0
     const words = this.#words
     const base = this.#base
     this.#need(channel.CHANNEL_WORDS)
-    const said = words[base + 4]!
-    const op = said >>> 24
-    if (frame.targetHigh(head) !== 0 || (said & 0xffff) !== 0) this.#bad('channel', 4)
-    const high = (said >>> 16) & 255
+    const operationWord = words[base + 4]!
+    const op = operationWord >>> 24
+    if (frame.targetHigh(head) !== 0 || (operationWord & 0xffff) !== 0) this.#bad('channel', 4)
+    const high = (operationWord >>> 16) & 255
     if (high > CHANNEL_SERIAL_HIGH || (high === 0 && words[base + 3] === 0)) this.#bad('channel', 3)
     const place = words[base + 2]!
     const origin = this.#thread(place & 0xffff, 2)
@@ -169,7 +169,7 @@ export class FrameGate {
     if (op === channel.GREET || op === channel.MOVED) words[base + 7] = this.#thread(words[base + 7]!, 7)
     if (op === channel.BROKEN) words[base + 5] = this.#thread(words[base + 5]!, 5)
     const waits = op === channel.SEND || op === channel.RECEIVE
-    if (claims && !(waits && origin >= FIRST_FAR && words[base + 8]! >= 0)) this.#bad('claim', 8)
+    if (claims && !(waits && origin >= FIRST_REMOTE_THREAD && words[base + 8]! >= 0)) this.#bad('claim', 8)
     this.#arguments(head, channel.CHANNEL_WORDS + (claims ? channel.CLAIM_WORDS : 0), this.#valueOf(op))
   }
   #valueOf(op: number): Arguments {
@@ -198,10 +198,10 @@ export class FrameGate {
       head,
       at,
       op === handoff.REFUSED ? 'object' : op === handoff.OFFER || op === handoff.COMMIT ? 'list' : 'none',
-      HANDOFF_FORMS[op],
+      HANDOFF_SCHEMAS[op],
     )
   }
-  /** The state of an actor, which stands before all else. */
+  /** Scans the actor state that precedes an offer's arguments. Returns the byte offset after it. */
   #state(at: number, size: number): number {
     const start = this.#base * 4 + at
     if (size < 1 || size > this.#end - start) this.#bad('size of a state', 8)
@@ -209,7 +209,7 @@ export class FrameGate {
     return at + size
   }
 
-  // ── parts of them ───────────────────────────────────────────────────────────────────────────────────────────
+  // ── frame sections ──────────────────────────────────────────────────────────────────────────────────────────
 
   #flags(head: number, allowed: number): number {
     const flags = (head >>> 8) & 255
@@ -219,42 +219,42 @@ export class FrameGate {
     if (this.#base + words > this.#last) this.#bad('length, as its sections are longer', 0)
   }
   #thread(number: number, word: number): number {
-    const own = number >>> 16 === 0 ? this.#peer.thread(number) : -1
-    return own >= 0 ? own : this.#bad('thread', word)
+    const localId = number >>> 16 === 0 ? this.#peer.thread(number) : -1
+    return localId >= 0 ? localId : this.#bad('thread', word)
   }
   #protocol(word: number, at: number): number {
-    const own = this.#peer.protocolNumber(word)
-    return own >= 0 ? own : this.#bad('protocol', at)
+    const localId = this.#peer.protocolNumber(word)
+    return localId >= 0 ? localId : this.#bad('protocol', at)
   }
 
   #target(head: number): void {
     const words = this.#words
     const base = this.#base
     if (words[base + 3] === 0 && frame.targetHigh(head) === 0) this.#bad('target', 3)
-    this.#place(2)
+    this.#threadPair(2)
     words[base + 4] = (this.#protocol(words[base + 4]! >>> 16, 4) << 16) | (words[base + 4]! & 0xffff)
   }
   #noTarget(head: number): void {
     const { [this.#base + 2]: place, [this.#base + 3]: low, [this.#base + 4]: method } = this.#words
     if (place !== 0 || low !== 0 || method! >>> 16 !== 0 || frame.targetHigh(head) !== 0) this.#bad('target', 2)
   }
-  /** A word with home and birth. */
-  #place(at: number): void {
+  /** Translates the word that holds the ids of an actor's home thread and spawning thread. */
+  #threadPair(at: number): void {
     const place = this.#words[this.#base + at]!
     this.#words[this.#base + at] = (this.#thread(place >>> 16, at) << 16) | this.#thread(place & 0xffff, at)
   }
-  /** The three words of an actor at `at`; gives what comes behind. */
+  /** Translates the three words of an actor address at word `at`. Returns the index after them. */
   #actor(at: number): number {
     this.#need(at + frame.SENDER_WORDS)
     const words = this.#words
     const last = this.#base + at + 2
-    this.#place(at)
+    this.#threadPair(at)
     const high = frame.highOf(words[last]!)
     if (high > 255 || (high === 0 && words[last - 1] === 0)) this.#bad('actor', at)
     words[last] = (high << 16) | this.#protocol(frame.protocolOf(words[last]!), at + 2)
     return at + frame.SENDER_WORDS
   }
-  /** How many words. */
+  /** Translates the routing section, if present, and returns its size in words. */
   #routed(flags: number): number {
     if ((flags & frame.ROUTED) === 0) return 0
     this.#need(frame.HEADER_WORDS + frame.ROUTED_WORDS)
@@ -271,7 +271,7 @@ export class FrameGate {
     this.#need(at + 1)
     const words = this.#words
     const count = words[this.#base + at]!
-    if (count < 1 || count > frame.LONGEST_CHAIN) this.#bad('call chain', at)
+    if (count < 1 || count > frame.MAX_CHAIN_ENTRIES) this.#bad('call chain', at)
     const end = at + 1 + count * frame.CHAIN_WORDS
     this.#need(end)
     for (let entry = at + 1; entry < end; entry += frame.CHAIN_WORDS) {
@@ -283,20 +283,20 @@ export class FrameGate {
     return end
   }
 
-  #arguments(head: number, at: number, allowed: Arguments, form?: Form): void {
+  #arguments(head: number, at: number, allowed: Arguments, schema?: Schema): void {
     this.#need(at)
-    this.#body(head, at * 4, allowed, form)
+    this.#body(head, at * 4, allowed, schema)
   }
-  /** From byte `at` of the frame on. */
-  #body(head: number, at: number, allowed: Arguments, form?: Form): void {
+  /** Validates the arguments, which start at byte `at` of the frame. */
+  #body(head: number, at: number, allowed: Arguments, schema?: Schema): void {
     const start = this.#base * 4 + at
     const count = (head >>> 2) & 63
     if (start > this.#end) this.#bad('length, as its sections are longer', 0)
     if ((head & 3) === frame.PRIMITIVES) {
-      const most = allowed === 'one' ? 1 : allowed === 'some' || allowed === 'list' ? 63 : 0
-      if (count > most || allowed === 'object' || allowed === 'packed') this.#bad('arguments', 1)
-      // only a list of nobody is written like that
-      if (form !== undefined && (form !== knowersForm || count > 0)) this.#bad('arguments', 1)
+      const max = allowed === 'one' ? 1 : allowed === 'some' || allowed === 'list' ? 63 : 0
+      if (count > max || allowed === 'object' || allowed === 'packed') this.#bad('arguments', 1)
+      // The only value with a schema that is encoded as primitives is an empty list of subscribers.
+      if (schema !== undefined && (schema !== subscribersSchema || count > 0)) this.#bad('arguments', 1)
       return this.#scan.primitives(this.#bytes, start, this.#end, count)
     }
     if ((head & 3) !== frame.PACKED || allowed === 'none') this.#bad('arguments', 1)
@@ -305,7 +305,7 @@ export class FrameGate {
     const shape = this.#scan.body(this.#bytes, start, this.#end, this.#peer)
     if (allowed === 'object' ? shape !== 'object' : (several || allowed === 'list') && shape !== 'array')
       this.#bad('arguments', 1)
-    if (form !== undefined) this.#forms.check(form, this.#bytes, start, this.#end, this.#peer, at)
+    if (schema !== undefined) this.#schemas.check(schema, this.#bytes, start, this.#end, this.#peer, at)
   }
 
   #bad(what: string, word: number): never {

@@ -1,45 +1,46 @@
-// Checks the marks (marks.ts) in a body of another process: known ones, with as many parts and of such types as
-// raise.ts, and JavaScript's own kinds (core/values/natives.ts), take for granted.
+// Validates the marks (marks.ts) in a body from another process. Each must be known, and have the number and types of
+// parts that decode-tree.ts and the built-in types (core/values/natives.ts) assume.
 //
-// Invariants: `made` counts objects as raise.ts does, each before what it holds; `#pending` has the numbers of those
-// that are made only when their parts are, in rising order, to which no mark may refer yet. Of what costs more than its
-// bytes say there is a number in a body: property classes in patterns, each of which searches Unicode's tables (up to 4
-// ms), and bigints as keys, as those that end alike have one hash.
-import { AGAIN, BIG, ENTRIES, ESCAPED, KIND, MARKED, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
+// Invariants:
+// - `objectCount` counts objects as decode-tree.ts does, each before its contents.
+// - `#pending` lists, in ascending order, the objects that exist only after their parts. No mark may refer to them yet.
+// - Items that cost more than their size suggests are limited per body: Unicode property classes in patterns (up to 4
+//   ms each), and large bigints as keys (those with equal low bits have the same hash).
+import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, KIND, MARKED, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
 import { SLOT_BYTES, STRING_BYTES, WireBytes } from './wire-bytes.ts'
 
 const INSTANCE_BYTES = 200
-/** One has a trace of the stack, until it gets its own. */
+/** The estimated memory of an error, which captures a stack trace before it is given the sender's. */
 const ERROR_BYTES = 512
-/** Of all patterns of a body together: bytes, and property classes. */
-const MOST_PATTERN = 64 * 1024
-const MOST_CLASSES = 64
-const MOST_BIG_KEYS = 4096
-const LONGEST_FLAGS = 16
+/** The limits on all RegExp patterns of one body together: bytes, and Unicode property classes. */
+const MAX_PATTERN_BYTES = 64 * 1024
+const MAX_PROPERTY_CLASSES = 64
+const MAX_BIGINT_KEYS = 4096
+const MAX_FLAGS_BYTES = 16
 const KINDS_OF_ERROR = 8
 /** The mark of a Uint8Array. */
 const OCTETS = `${NATIVE}u8`
 const PARTS_OF_TROUPE_ERROR = 9
 const KINDS_OF_TROUPE_ERROR = ['troupe', 'refusal', 'not-sendable', 'move-failed']
 
-/** Marks of two characters, by the second. */
+/** The marks of two characters, by the code of their second character. */
 const SHORT = new Map(
-  [MARKED, AGAIN, KIND, ENTRIES, MINUS_ZERO, ODD_STRING, BIG].map(mark => [mark.charCodeAt(1), mark]),
+  [MARKED, BACK_REFERENCE, KIND, ENTRIES, MINUS_ZERO, ODD_STRING, BIG].map(mark => [mark.charCodeAt(1), mark]),
 )
-/** How many bytes one element takes, of the natives that are bytes. */
+/** The element size in bytes of each binary type, by its tag. */
 const ELEMENTS = new Map<string, number>()
 for (const tag of ['ab', 'b', 'dv', 'i8', 'u8', 'uc']) ELEMENTS.set(tag, 1)
 for (const tag of ['i16', 'u16', 'f16']) ELEMENTS.set(tag, 2)
 for (const tag of ['i32', 'u32', 'f32']) ELEMENTS.set(tag, 4)
 for (const tag of ['f64', 'i64', 'u64']) ELEMENTS.set(tag, 8)
 
-/** What a body is as a whole: an array of the user's, a plain object, or anything else. */
-export type Shape = 'array' | 'object' | 'other'
+/** The top-level type of a body: a user's array, a plain object, or anything else. */
+export type BodyShape = 'array' | 'object' | 'other'
 
 export abstract class WireMarks extends WireBytes {
   protected marked = false
-  protected made = 0
-  /** The mark read last. */
+  protected objectCount = 0
+  /** The mark that was read last. */
   #mark = ''
   readonly #pending: number[] = []
   #bigs = 0
@@ -48,18 +49,19 @@ export abstract class WireMarks extends WireBytes {
   #classes = 0
 
   /** Reads any value. */
-  protected abstract value(): Shape
+  protected abstract value(): BodyShape
   /** Reads the two parts of an instance of a class. */
   protected abstract instance(): void
 
   protected override begin(bytes: Uint8Array, start: number, end: number): void {
     super.begin(bytes, start, end)
     this.marked = false
-    this.made = this.#bigs = this.#bigKeys = this.#pattern = this.#classes = 0
-    if (this.#pending.length > 0) this.#pending.length = 0 // setting it is a call into V8, for each frame
+    this.objectCount = this.#bigs = this.#bigKeys = this.#pattern = this.#classes = 0
+    // Setting the length is a call into V8, too slow for every frame.
+    if (this.#pending.length > 0) this.#pending.length = 0
   }
 
-  /** Whether a mark stands where the first item of an array does; then it is read. */
+  /** Reads a mark in the position of an array's first item. Returns false, and consumes nothing, if there is none. */
   protected isMark(): boolean {
     const { at, bytes } = this
     const length = this.stringLength()
@@ -69,39 +71,39 @@ export abstract class WireMarks extends WireBytes {
     }
     const start = this.skip(length)
     const short = length === 1 ? ESCAPED : length === 2 ? SHORT.get(bytes[start + 1]!) : undefined
-    // the longest is a native's, of three letters
+    // The longest mark is that of a built-in type with a three-letter tag.
     if (short === undefined && (length < 3 || length > 5)) throw this.bad('an invalid mark')
     this.#mark = short ?? String.fromCharCode(...bytes.subarray(start, this.at))
     this.heap += SLOT_BYTES + STRING_BYTES
     return true
   }
-  /** The one at the root. */
+  /** Reads a mark, and returns true if it is the MARKED mark of a tree's root. */
   protected isRootMark(): boolean {
     return this.isMark() && this.#mark === MARKED
   }
 
-  /** The array behind the mark that was read, of so many parts. */
-  protected parts(count: number): Shape {
+  /** Validates the `count` parts that follow the mark just read. */
+  protected parts(count: number): BodyShape {
     const mark = this.#mark
     switch (mark) {
       case ESCAPED:
-        this.made++
+        this.objectCount++
         for (let left = count; left > 0; left--) this.value()
         return 'array'
-      case AGAIN:
+      case BACK_REFERENCE:
         this.#expect(count === 1)
-        this.#again()
+        this.#backReference()
         return 'other'
       case KIND:
         this.#expect(count === 2)
-        this.#pending.push(this.made++)
+        this.#pending.push(this.objectCount++)
         this.heap += INSTANCE_BYTES
         this.instance()
         this.#pending.pop()
         return 'other'
       case ENTRIES:
         this.#expect(count % 2 === 0)
-        this.made++
+        this.objectCount++
         this.#entries(count)
         return 'object'
       case MINUS_ZERO:
@@ -120,13 +122,13 @@ export abstract class WireMarks extends WireBytes {
     this.#native(mark.slice(NATIVE.length), count)
     return 'other'
   }
-  #expect(right: boolean): void {
-    if (!right) throw this.bad(`a mark ${JSON.stringify(this.#mark)} with too many parts, or too few`)
+  #expect(isValid: boolean): void {
+    if (!isValid) throw this.bad(`a mark ${JSON.stringify(this.#mark)} with too many parts, or too few`)
   }
 
-  #again(): void {
-    const number = this.whole(0, Number.MAX_SAFE_INTEGER)
-    if (number >= this.made || this.#isPending(number)) throw this.bad(`a reference to object ${number}, not there yet`)
+  #backReference(): void {
+    const number = this.integer(0, Number.MAX_SAFE_INTEGER)
+    if (number >= this.objectCount || this.#isPending(number)) throw this.bad(`a reference to object ${number}, not there yet`)
   }
   #isPending(number: number): boolean {
     let low = 0
@@ -145,7 +147,7 @@ export abstract class WireMarks extends WireBytes {
       this.value()
     }
   }
-  /** A string, or what stands for one with a lone surrogate. */
+  /** Reads a string, or the ODD_STRING mark that encodes a string with a lone surrogate. */
   #anyText(): void {
     const length = this.stringLength()
     if (length >= 0) return this.text(length)
@@ -160,7 +162,7 @@ export abstract class WireMarks extends WireBytes {
     try {
       value = json.startsWith('"') ? JSON.parse(json) : undefined
     } catch {
-      // said below
+      // The check below throws.
     }
     if (typeof value !== 'string') throw this.bad('an invalid string in JSON')
   }
@@ -168,20 +170,20 @@ export abstract class WireMarks extends WireBytes {
     const length = this.stringLength()
     const start = this.skip(Math.max(length, 1))
     const digits = this.bytes[start] === 0x2d ? start + 1 : start
-    let right = length > 0 && digits < this.at
-    for (let at = digits; right && at < this.at; at++) {
+    let isValid = length > 0 && digits < this.at
+    for (let at = digits; isValid && at < this.at; at++) {
       const unit = this.bytes[at]!
-      right = (unit >= 0x30 && unit <= 0x39) || (unit >= 0x61 && unit <= 0x66)
+      isValid = (unit >= 0x30 && unit <= 0x39) || (unit >= 0x61 && unit <= 0x66)
     }
-    if (!right) throw this.bad('an invalid bigint')
+    if (!isValid) throw this.bad('an invalid bigint')
     this.heap += STRING_BYTES + 2 * length
     this.#bigs++
   }
 
-  // ── JavaScript's own kinds ──────────────────────────────────────────────────────────────────────────────────
+  // ── built-in types ──────────────────────────────────────────────────────────────────────────────────────────
 
   #native(tag: string, count: number): void {
-    const number = this.made++
+    const number = this.objectCount++
     this.heap += INSTANCE_BYTES
     switch (tag) {
       case 'd':
@@ -198,7 +200,7 @@ export abstract class WireMarks extends WireBytes {
       case 'e':
         this.#expect(count % 2 === 1)
         this.heap += ERROR_BYTES
-        this.whole(0, KINDS_OF_ERROR - 1)
+        this.integer(0, KINDS_OF_ERROR - 1)
         return this.#entries(count - 1)
       case 't':
         this.#expect(count === PARTS_OF_TROUPE_ERROR)
@@ -225,19 +227,19 @@ export abstract class WireMarks extends WireBytes {
       }
     }
     this.heap += count * SLOT_BYTES
-    if (this.#bigKeys > MOST_BIG_KEYS) throw this.bad(`more than ${MOST_BIG_KEYS} large bigints as keys, or in Sets`)
+    if (this.#bigKeys > MAX_BIGINT_KEYS) throw this.bad(`more than ${MAX_BIGINT_KEYS} large bigints as keys, or in Sets`)
   }
 
-  /** Bytes that are an object of their own; where they begin, `at` being where they end. */
+  /** Reads a Uint8Array. Returns the offset of its bytes, and leaves `at` at their end. */
   protected octets(): number {
     if (this.arrayLength(this.token()) !== 2 || !this.isMark() || this.#mark !== OCTETS) {
       throw this.bad('bytes are missing')
     }
-    this.made++
+    this.objectCount++
     this.heap += INSTANCE_BYTES
     return this.#binary(1)
   }
-  /** Gives where the bytes begin. */
+  /** Reads binary data with elements of `size` bytes, and returns its start offset. */
   #binary(size: number): number {
     const token = this.token()
     const length =
@@ -248,12 +250,12 @@ export abstract class WireMarks extends WireBytes {
   }
 
   #regExp(): void {
-    const source = this.string('a pattern', MOST_PATTERN)
-    const flags = this.string("a pattern's flags", LONGEST_FLAGS)
+    const source = this.string('a pattern', MAX_PATTERN_BYTES)
+    const flags = this.string("a pattern's flags", MAX_FLAGS_BYTES)
     this.#pattern += source.length
     this.#classes += source.match(/\\p/gi)?.length ?? 0
-    if (this.#pattern > MOST_PATTERN || this.#classes > MOST_CLASSES) {
-      throw this.bad(`patterns of more than ${MOST_PATTERN} bytes, or of more than ${MOST_CLASSES} property classes`)
+    if (this.#pattern > MAX_PATTERN_BYTES || this.#classes > MAX_PROPERTY_CLASSES) {
+      throw this.bad(`patterns of more than ${MAX_PATTERN_BYTES} bytes, or of more than ${MAX_PROPERTY_CLASSES} property classes`)
     }
     try {
       void new RegExp(source, flags)
@@ -262,7 +264,7 @@ export abstract class WireMarks extends WireBytes {
     }
   }
 
-  /** kind, code, message, actor, method, ran, data, cause, stack */
+  /** Reads the parts of a TroupeError: kind, code, message, actor, method, ran, data, cause, stack. */
   #troupeError(): void {
     const kind = this.string('a kind of error', this.end)
     if (!KINDS_OF_TROUPE_ERROR.includes(kind)) throw this.bad('an unknown kind of error')
@@ -275,7 +277,7 @@ export abstract class WireMarks extends WireBytes {
   }
   #twoTexts(): void {
     if (this.arrayLength(this.token()) !== 2) throw this.bad('an invalid reason why a value cannot be sent')
-    this.made++
+    this.objectCount++
     this.#anyText()
     this.#anyText()
   }

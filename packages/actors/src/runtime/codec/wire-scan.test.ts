@@ -2,11 +2,11 @@
 // cost. That what is written passes is proved in test/values.conformance.test.ts; chance is in
 // test/nodes/wire-fuzz.test.ts.
 import { describe, expect, test } from 'vitest'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/travel-kinds.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { type Admission, WireScan } from './wire-scan.ts'
 
-const scan = new WireScan(travelKinds)
+const scan = new WireScan(systemSerializers)
 const known: Admission = { place: text => text.startsWith('a~'), protocol: text => text.startsWith('{') }
 
 const ascii = (text: string): number[] => Array.from(text, char => char.charCodeAt(0))

@@ -1,54 +1,55 @@
-// Looks through an argument body of another process before anything of it is decoded. What passes, `Codec.decode` makes
-// a value of without a fault but one of a user's codec, in time and memory bounded by the bytes.
+// Validates an argument body from another process before it is decoded. `Codec.decode` can decode an accepted body in
+// time and memory bounded by its size, and only a user's codec can then fail.
 //
-// Invariants: one step for each value of the body, and for each byte of a string. By estimate the value takes at most 4
-// MiB and 32 times the bytes: four megabytes of empty maps would take 64 times as much. It is as deep as a value of
-// this process may be, no deeper. A system's own kind has exactly the items that its form names
-// (core/values/wire-form.ts), and names that are admitted.
-import { HOT_STRING } from '../../core/values/primitives.ts'
+// Invariants:
+// - The scan takes one step for each value, and one for each byte of a string.
+// - The value's estimated memory is at most 4 MiB plus 32 times its bytes. Empty maps would take 64 times their bytes.
+// - The value is nested no deeper than a local value may be.
+// - A system kind has exactly the items of its wire schema (core/values/wire-form.ts), and only admitted names.
+import { MAX_SHORT_STRING_LENGTH } from '../../core/values/primitives.ts'
 import { assertNever } from '../../core/platform.ts'
-import { MOST_SEALED } from '../../core/values/sealed.ts'
-import type { TravelKind } from '../../core/values/sendable.ts'
+import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
+import type { Serializer } from '../../core/values/sendable.ts'
 import { MAX_DEPTH } from '../../core/values/walk.ts'
 import { isList, itemsOf, type WireField } from '../../core/values/wire-form.ts'
 import { SLOT_BYTES } from './wire-bytes.ts'
-import { type Shape, WireMarks } from './wire-marks.ts'
+import { type BodyShape, WireMarks } from './wire-marks.ts'
 
 /** The first byte of an argument body in the wire dialect. */
 export const WIRE = 0xc1
 
-/** Levels of marks beyond those of the value: that at the root, and one that is a leaf. */
-const DEEPEST = MAX_DEPTH + 3
+/** The deepest nesting allowed: that of a value, plus the levels of the root mark and of a mark as a leaf. */
+const MAX_SCAN_DEPTH = MAX_DEPTH + 3
 const ARRAY_BYTES = 40
 const OBJECT_BYTES = 64
-const FREE_HEAP = 4 * 1024 * 1024
+const BASE_HEAP_BYTES = 4 * 1024 * 1024
 const HEAP_FACTOR = 32
-/** Bytes of a name that a system's kind holds. */
-const LONGEST_NAME = 64 * 1024
+/** The maximum size in bytes of a name inside one of the system's kinds. */
+const MAX_NAME_BYTES = 64 * 1024
 
-/** Whether a name is known here, or may be from now on: a process is allowed only so many. */
+/** Registers a peer's thread and protocol names. Each method returns false if a name is invalid or over the quota. */
 export interface Admission {
   place(text: string): boolean
   protocol(text: string): boolean
 }
 
 export class WireScan extends WireMarks {
-  readonly #kinds: readonly TravelKind<unknown>[]
+  readonly #kinds: readonly Serializer<unknown>[]
   #names: Admission | undefined = undefined
   #depth = 0
-  /** For what is sealed in a body. */
+  /** The scanner for sealed values nested in a body. */
   #within: WireScan | undefined = undefined
-  /** In how many sealed values its bodies are. */
+  /** The number of sealed values that enclose the bodies of this scanner. */
   readonly #level: number
 
-  constructor(kinds: readonly TravelKind<unknown>[], level = 0) {
+  constructor(kinds: readonly Serializer<unknown>[], level = 0) {
     super()
     this.#kinds = kinds
     this.#level = level
   }
 
-  /** Arguments that are PACKED, all of [start, end). What they are. Throws BadFrame. */
-  body(bytes: Uint8Array, start: number, end: number, names: Admission): Shape {
+  /** Validates PACKED arguments that fill [start, end), and returns their top-level type. Throws BadFrame. */
+  body(bytes: Uint8Array, start: number, end: number, names: Admission): BodyShape {
     this.begin(bytes, start, end)
     this.#names = names
     this.#depth = 0
@@ -58,26 +59,26 @@ export class WireScan extends WireMarks {
     }
     const shape = this.#root()
     this.#ended()
-    if (this.heap > FREE_HEAP + HEAP_FACTOR * (end - start)) {
+    if (this.heap > BASE_HEAP_BYTES + HEAP_FACTOR * (end - start)) {
       throw this.bad(`${end - start} bytes of so many small parts that they would take ${this.heap} of memory`)
     }
     return shape
   }
 
-  /** Arguments that are PRIMITIVES: so many, and nothing else in [start, end). Throws BadFrame. */
+  /** Validates that [start, end) holds exactly `count` PRIMITIVES arguments. Throws BadFrame. */
   primitives(bytes: Uint8Array, start: number, end: number, count: number): void {
     this.begin(bytes, start, end)
     for (let left = count; left > 0; left--) this.#primitive()
     this.#ended()
   }
-  /** As core/values/primitives.ts reads it: a string is short there, and ASCII. */
+  /** Validates one primitive as core/values/primitives.ts reads it, so a string must be short and ASCII. */
   #primitive(): void {
     const token = this.token()
     if (token < 0x40 || token >= 0xe0) return
     if (token >= 0xa0 && token < 0xc0) return this.ascii(token & 31)
     if (token === 0xd9) {
       const length = this.length(1)
-      if (length > HOT_STRING) throw this.bad(`a string of ${length} bytes among short primitives`)
+      if (length > MAX_SHORT_STRING_LENGTH) throw this.bad(`a string of ${length} bytes among short primitives`)
       return this.ascii(length)
     }
     const isLarge = token < 0xa0 || token === 0xcf || token === 0xd3 || token === 0xda || token === 0xdb
@@ -87,8 +88,8 @@ export class WireScan extends WireMarks {
     if (this.at !== this.end) throw this.bad(`${this.end - this.at} bytes more than the arguments take`)
   }
 
-  /** A tree with marks says so at its root. */
-  #root(): Shape {
+  /** Reads the root value. A tree that contains marks has the MARKED mark at its root. */
+  #root(): BodyShape {
     const start = this.at
     const items = this.arrayLength(this.token())
     if (items < 1 || !this.isRootMark()) {
@@ -101,7 +102,7 @@ export class WireScan extends WireMarks {
     return this.value()
   }
 
-  protected override value(): Shape {
+  protected override value(): BodyShape {
     this.heap += SLOT_BYTES
     const token = this.token()
     if (this.leaf(token)) return 'other'
@@ -112,13 +113,13 @@ export class WireScan extends WireMarks {
     this.#map(keys)
     return 'object'
   }
-  #array(count: number): Shape {
+  #array(count: number): BodyShape {
     this.#enter(count)
     this.heap += ARRAY_BYTES
-    let shape: Shape = 'array'
+    let shape: BodyShape = 'array'
     if (this.marked && count > 0 && this.isMark()) shape = this.parts(count - 1)
     else {
-      this.made++
+      this.objectCount++
       for (let left = count; left > 0; left--) this.value()
     }
     this.#depth--
@@ -127,16 +128,16 @@ export class WireScan extends WireMarks {
   #map(count: number): void {
     this.#enter(2 * count)
     this.heap += OBJECT_BYTES
-    this.made++
+    this.objectCount++
     for (let left = count; left > 0; left--) {
       this.anyString('a key')
       this.value()
     }
     this.#depth--
   }
-  /** One level down, to so many values. */
+  /** Descends into a container of `count` values, and checks the depth and the remaining bytes. */
   #enter(count: number): void {
-    if (++this.#depth > DEEPEST) throw this.bad(`values nested more than ${DEEPEST} levels deep`)
+    if (++this.#depth > MAX_SCAN_DEPTH) throw this.bad(`values nested more than ${MAX_SCAN_DEPTH} levels deep`)
     this.need(count)
   }
 
@@ -145,33 +146,33 @@ export class WireScan extends WireMarks {
   protected override instance(): void {
     const named = this.stringLength()
     if (named >= 0) {
-      this.text(named) // a codec of a user's
+      this.text(named) // The name of a user's codec.
       return void this.value()
     }
-    const form = this.#kinds[this.whole(0, this.#kinds.length - 1)]!.wire
-    if (form === undefined) throw this.bad('an instance that does not leave its process')
-    if (!isList(form)) return this.#field(form)
-    if (this.arrayLength(this.token()) !== itemsOf(form)) throw this.bad('no array of so many items as its kind has')
-    this.made++
-    for (const field of form) this.#field(field)
+    const schema = this.#kinds[this.integer(0, this.#kinds.length - 1)]!.wire
+    if (schema === undefined) throw this.bad('an instance that does not leave its process')
+    if (!isList(schema)) return this.#field(schema)
+    if (this.arrayLength(this.token()) !== itemsOf(schema)) throw this.bad('no array of so many items as its kind has')
+    this.objectCount++
+    for (const field of schema) this.#field(field)
   }
   #field(field: WireField): void {
     if (typeof field === 'object') {
-      if ('least' in field) return void this.whole(field.least, field.most)
-      if (!field.oneOf.includes(this.string('a choice', LONGEST_NAME))) throw this.bad('an unknown choice')
+      if ('least' in field) return void this.integer(field.least, field.most)
+      if (!field.oneOf.includes(this.string('a choice', MAX_NAME_BYTES))) throw this.bad('an unknown choice')
       return
     }
     switch (field) {
       case 'protocol':
-        return this.#admit(this.#names!.protocol(this.string('a protocol', LONGEST_NAME)))
+        return this.#admit(this.#names!.protocol(this.string('a protocol', MAX_NAME_BYTES)))
       case 'place or none':
         if (this.at < this.end && this.bytes[this.at] === 0xc0) return void this.at++
-        return this.#place()
+        return this.#threadName()
       case 'channel':
-        this.#place()
-        return void this.whole(1, 2 ** 36 - 1)
+        this.#threadName()
+        return void this.integer(1, 2 ** 36 - 1)
       case 'place':
-        return this.#place()
+        return this.#threadName()
       case 'moment':
         return void this.number()
       case 'body':
@@ -182,18 +183,18 @@ export class WireScan extends WireMarks {
     return assertNever(field)
   }
   /**
-   * A body within this one, which may be as deep as a value is: an actor's state on its way, and what that has kept
-   * sealed.
+   * Validates a sealed value, such as a moving actor's state. It is a nested body with its own depth limit, and may
+   * contain further sealed values.
    */
   #sealed(): void {
-    if (this.#level === MOST_SEALED) throw this.bad(`a value that is sealed more than ${MOST_SEALED} times`)
+    if (this.#level === MAX_SEALED_DEPTH) throw this.bad(`a value that is sealed more than ${MAX_SEALED_DEPTH} times`)
     const start = this.octets()
     const within = (this.#within ??= new WireScan(this.#kinds, this.#level + 1))
     within.body(this.bytes, start, this.at, this.#names!)
     this.heap += within.heap
   }
-  #place(): void {
-    this.#admit(this.#names!.place(this.string('a thread', LONGEST_NAME)))
+  #threadName(): void {
+    this.#admit(this.#names!.place(this.string('a thread', MAX_NAME_BYTES)))
   }
   #admit(allowed: boolean): void {
     if (!allowed) throw this.bad('an invalid name, or more names than a process may have')

@@ -1,18 +1,18 @@
 // The numbers of another process: what it has told of means the same here, and what it may tell of has limits.
 import { describe, expect, test } from 'vitest'
 import * as frame from '../../core/frames/frame.ts'
-import { FIRST_FAR } from '../../core/platform.ts'
-import { Places } from '../../core/peers/places.ts'
+import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { SharedTable } from './shared-table.ts'
-import { MOST, PeerTables, ToldTables } from './wire-tables.ts'
+import { MAX_NAMES, PeerTables, SentTables } from './wire-tables.ts'
 
 const table = (entries = 65_536): SharedTable => SharedTable.create({ entries, units: 1 << 21 })
 const protocol = (name: string, ...methods: string[]): string => JSON.stringify({ name, version: 1, methods })
 const record = (...data: unknown[]): Uint8Array => new TextEncoder().encode(JSON.stringify(data))
 
 function receiver(entries?: number) {
-  const own = { places: new Places({ id: 'b~1', places: table(entries) }), protocols: table(), methods: table() }
+  const own = { places: new ThreadIds({ id: 'b~1', places: table(entries) }), protocols: table(), methods: table() }
   own.methods.intern('mine')
   const peer = new PeerTables({ ...own, lives: () => 3 }, 'a~1')
   return { ...own, peer }
@@ -21,44 +21,44 @@ function receiver(entries?: number) {
 describe('tables of a peer', () => {
   test('what a process has, and gets later, is known to the other by the same numbers', () => {
     const [places, protocols, methods] = [table(), table(), table()]
-    const told = new ToldTables(places, protocols, methods)
+    const told = new SentTables(places, protocols, methods)
     const { peer, ...own } = receiver()
     places.intern('c~1/4')
     places.intern('b~1/2')
     protocols.intern(protocol('p', 'add', 'lone \ud800'))
     for (const name of ['add', 'lone \ud800', 'x'.repeat(4000)]) methods.intern(name)
-    for (const one of told.news()) peer.take(one)
-    expect(told.news()).toEqual([])
+    for (const one of told.newRecords()) peer.take(one)
+    expect(told.newRecords()).toEqual([])
     for (let i = 0; i < 10_000; i++) methods.intern(`method ${i} ${'x'.repeat(30)}`)
-    const records = told.news()
+    const records = told.newRecords()
     expect(records.length).toBeGreaterThan(3)
     for (const one of records) peer.take(one)
     for (const number of [0, 1, 2, 3, 5000, methods.length - 1]) {
       expect(own.methods.text(peer.method(number))).toBe(methods.text(number))
     }
     expect(own.protocols.text(peer.protocolNumber(0))).toBe(protocols.text(0))
-    expect(own.places.text(peer.thread(FIRST_FAR))).toBe('c~1/4')
-    expect(peer.thread(FIRST_FAR + 1)).toBe(2)
+    expect(own.places.text(peer.thread(FIRST_REMOTE_THREAD))).toBe('c~1/4')
+    expect(peer.thread(FIRST_REMOTE_THREAD + 1)).toBe(2)
     expect(own.places.text(peer.thread(7))).toBe('a~1/7')
-    expect([peer.method(methods.length), peer.protocolNumber(1), peer.thread(FIRST_FAR + 2)]).toEqual([-1, -1, -1])
+    expect([peer.method(methods.length), peer.protocolNumber(1), peer.thread(FIRST_REMOTE_THREAD + 2)]).toEqual([-1, -1, -1])
     expect(peer.thread(4095)).toBe(-1)
   })
 
   test('who takes gaps is told only of threads that a frame mentions, and once', () => {
     const [places, protocols, methods] = [table(), table(), table()]
     for (let i = 0; i < 5_000; i++) places.intern(`c~${i.toString(36)}/1`)
-    const told = new ToldTables(places, protocols, methods)
-    told.tellUsedOnly()
+    const told = new SentTables(places, protocols, methods)
+    told.sendUsedOnly()
     const { peer, ...own } = receiver()
-    const [home, birth, sender] = [4_000, 17, 4_999].map(at => FIRST_FAR + at) as [number, number, number]
+    const [home, birth, sender] = [4_000, 17, 4_999].map(at => FIRST_REMOTE_THREAD + at) as [number, number, number]
     const head = frame.headWord(0, frame.TELL, 0, frame.SENDER, 0, 0)
     const words = new Int32Array([0, 36, head, (home << 16) | birth, 1, 0, -1, (sender << 16) | 3, 1, 0])
-    const records = told.newsFor(words, 1)
+    const records = told.recordsFor(words, 1)
     for (const one of records) peer.take(one)
     expect([records.length, own.places.of('c~0').length]).toEqual([3, 0])
     for (const thread of [home, birth, sender])
-      expect(own.places.text(peer.thread(thread))).toBe(places.text(thread - FIRST_FAR))
-    expect([peer.thread(FIRST_FAR), told.newsFor(words, 1)]).toEqual([-1, []])
+      expect(own.places.text(peer.thread(thread))).toBe(places.text(thread - FIRST_REMOTE_THREAD))
+    expect([peer.thread(FIRST_REMOTE_THREAD), told.recordsFor(words, 1)]).toEqual([-1, []])
     expect(() => peer.take(record('places', 17, ['d~1/1']))).toThrow(BadFrame)
   })
 
@@ -75,7 +75,7 @@ describe('tables of a peer', () => {
       record(
         'methods',
         0,
-        Array.from({ length: MOST.methods + 1 }, (_, i) => `${i}`),
+        Array.from({ length: MAX_NAMES.methods + 1 }, (_, i) => `${i}`),
       ),
     ],
     ['with a place without a thread', record('places', 0, ['a~1'])],
@@ -100,7 +100,7 @@ describe('tables of a peer', () => {
       false,
       false,
     ])
-    for (let i = 0; i < MOST.places - 2; i++) expect(peer.place(`c~${i.toString(36)}/0`)).toBe(true)
+    for (let i = 0; i < MAX_NAMES.places - 2; i++) expect(peer.place(`c~${i.toString(36)}/0`)).toBe(true)
     expect(peer.place('d~1/0')).toBe(false)
     expect(peer.place('c~1/1')).toBe(true)
   })
@@ -114,12 +114,12 @@ describe('tables of a peer', () => {
 
   test('a process with more than a peer takes says so, and tells of the others', () => {
     const [places, protocols, methods] = [table(), table(), table()]
-    const told = new ToldTables(places, protocols, methods)
-    for (let i = 0; i < MOST.methods; i++) methods.intern(`${i}`)
+    const told = new SentTables(places, protocols, methods)
+    for (let i = 0; i < MAX_NAMES.methods; i++) methods.intern(`${i}`)
     expect(told.full).toBe(false)
     methods.intern('one more')
     const { peer } = receiver()
-    for (const one of told.news()) peer.take(one)
-    expect([told.full, peer.method(MOST.methods - 1) >= 0, peer.method(MOST.methods)]).toEqual([true, true, -1])
+    for (const one of told.newRecords()) peer.take(one)
+    expect([told.full, peer.method(MAX_NAMES.methods - 1) >= 0, peer.method(MAX_NAMES.methods)]).toEqual([true, true, -1])
   })
 })

@@ -1,70 +1,71 @@
-// What the numbers in another process's frames mean: its threads, and the threads, protocols and methods that it has
-// told of in TABLE records, each as this process numbers them. A record is JSON: ["places", first, [text, …]].
+// Translates the thread, protocol and method ids in a peer's frames to local ids. The peer announces its ids in TABLE
+// records, which are JSON: ["places", first, [text, …]]. On the wire, "places" means remote threads.
 //
-// Invariants: both sides' tables only grow, and no number is told of twice; so it means one text for ever. Of methods and
-// protocols a peer is told all, in order. Of threads it is told when a frame for it mentions them: otherwise each node
-// would tell each other one of all others, also of those that were gone before that one came. Only a peer of an earlier
-// release is told of all, as it takes no gaps. All that a peer names, here and in arguments, is checked, counted against
-// its share, and put into this process's own tables by the one thread that reads from it, methods of protocols too: no
-// other thread comes to a table without room by a peer's doing.
-import { HUB, MOST_FAR, type Places } from '../../core/peers/places.ts'
-import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
-import { protocolIn } from '../../core/behaviors/protocol.ts'
+// Invariants:
+// - The tables of both sides only grow, so an id always means the same string.
+// - A peer is sent all methods and protocols, in order. After `sendUsedOnly`, it is sent a thread only when a frame
+//   mentions it. Otherwise each node would list all nodes, even long-dead ones, to every other.
+// - Each name from a peer, in a table or in arguments, is validated, counted against the peer's quota, and interned by
+//   the one thread that reads from that peer. This includes a protocol's methods. So a peer cannot make another thread
+//   hit a full table.
+import { HUB, MAX_REMOTE_THREADS, type ThreadIds } from '../../core/peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD, type Symbols } from '../../core/platform.ts'
+import { parseProtocol } from '../../core/behaviors/protocol.ts'
 import { BadFrame } from './wire-bytes.ts'
 import type { Admission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'
 import type { WireNames } from '../../core/values/wire-form.ts'
 
-/** Texts of a kind that one peer may bring, or be told of. Of places that is all that a process has room for. */
-export const MOST = { places: MOST_FAR, protocols: 16_384, methods: 16_384 } as const
-/** Bytes of a record. */
-const LONGEST_RECORD = 1024 * 1024
-/** UTF-16 units after which a record is full, and another one begun. */
-const FULL_RECORD = 64 * 1024
-const LONGEST = { places: 128, protocols: 64 * 1024, methods: 4096 } as const
-const PLACE = /^[^~/\s\p{C}]{1,64}~[0-9a-z]{1,16}\/(0|[1-9][0-9]{0,3})$/u
+/** How many names of each kind a peer may register or be sent. For threads, that is a process's whole capacity. */
+export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, methods: 16_384 } as const
+/** The maximum size of a TABLE record in bytes. */
+const MAX_RECORD_BYTES = 1024 * 1024
+/** A new TABLE record is started after this many UTF-16 units. */
+const RECORD_SPLIT_UNITS = 64 * 1024
+const MAX_NAME_LENGTH = { places: 128, protocols: 64 * 1024, methods: 4096 } as const
+const THREAD_NAME = /^[^~/\s\p{C}]{1,64}~[0-9a-z]{1,16}\/(0|[1-9][0-9]{0,3})$/u
 const KINDS = ['places', 'protocols', 'methods'] as const
 type Kind = (typeof KINDS)[number]
 
 /** This process's own tables. */
-export interface OwnTables {
-  readonly places: Places
+export interface LocalTables {
+  readonly places: ThreadIds
   readonly protocols: Symbols
   readonly methods: Symbols
-  /** How many threads this process has had. */
+  /** Returns the number of thread ids that this process has assigned. */
   lives(): number
 }
 
-/** All that a peer has brought: text → own number. */
-export type Brought = Readonly<Record<Kind, Map<string, number>>>
-export const nothingBrought = (): Brought => ({ places: new Map(), protocols: new Map(), methods: new Map() })
+/** The names that a peer has registered, each mapped to its local id. */
+export type RegisteredNames = Readonly<Record<Kind, Map<string, number>>>
+export const noRegisteredNames = (): RegisteredNames => ({ places: new Map(), protocols: new Map(), methods: new Map() })
 
 export class PeerTables implements Admission {
-  readonly #own: OwnTables
-  /** `name~incarnation` */
+  readonly #local: LocalTables
+  /** The peer's node id, in the form `name~incarnation`. */
   readonly #peer: string
-  readonly #lives: number[] = []
-  /** Peer's number → own number. */
+  readonly #peerThreads: number[] = []
+  /** Maps from the peer's ids to local ids. */
   readonly #places: number[] = []
   readonly #protocols: number[] = []
   readonly #methods: number[] = []
-  readonly #brought: Brought
+  readonly #registered: RegisteredNames
 
-  /** `brought`: what the same peer has brought by other ways, which counts. */
-  constructor(own: OwnTables, peer: string, brought = nothingBrought()) {
-    this.#own = own
+  /** `registered` holds the names that this peer has registered on other connections, which count against its quota. */
+  constructor(local: LocalTables, peer: string, registered = noRegisteredNames()) {
+    this.#local = local
     this.#peer = peer
-    this.#brought = brought
+    this.#registered = registered
   }
 
-  /** A thread's number here; -1 where the peer has none of that number. */
+  /** Translates a peer's thread id to the local id. Returns -1 if the peer has no such id. */
   thread(number: number): number {
-    if (number >= FIRST_FAR) return this.#places[number - FIRST_FAR] ?? -1
-    return this.#lives[number] ?? this.#meet(number)
+    if (number >= FIRST_REMOTE_THREAD) return this.#places[number - FIRST_REMOTE_THREAD] ?? -1
+    return this.#peerThreads[number] ?? this.#registerPeerThread(number)
   }
-  #meet(life: number): number {
-    const number = life >= HUB ? undefined : this.#bring('places', `${this.#peer}/${life}`)
-    return number === undefined ? -1 : (this.#lives[life] = number)
+  #registerPeerThread(incarnation: number): number {
+    const number = incarnation >= HUB ? undefined : this.#register('places', `${this.#peer}/${incarnation}`)
+    return number === undefined ? -1 : (this.#peerThreads[incarnation] = number)
   }
   protocolNumber(number: number): number {
     return this.#protocols[number] ?? -1
@@ -73,128 +74,128 @@ export class PeerTables implements Admission {
     return this.#methods[number] ?? -1
   }
 
-  /** Of names that stand in arguments. */
+  /** Admits a thread name that appears in arguments. */
   place(text: string): boolean {
-    return this.#bring('places', text) !== undefined
+    return this.#register('places', text) !== undefined
   }
   protocol(text: string): boolean {
-    return this.#bring('protocols', text) !== undefined
+    return this.#register('protocols', text) !== undefined
   }
 
-  /** A TABLE record. Throws BadFrame. */
+  /** Applies a TABLE record from the peer. Throws BadFrame. */
   take(record: Uint8Array): void {
-    const [kind, first, texts] = parsed(record)
+    const [kind, first, texts] = parseRecord(record)
     const into = kind === 'places' ? this.#places : kind === 'protocols' ? this.#protocols : this.#methods
     const isNext = kind === 'places' ? first >= 0 : first === into.length
     if (!isNext) throw new BadFrame(`${kind} from number ${first} on, after ${into.length} of them`, 0)
-    if (first + texts.length > MOST[kind]) throw new BadFrame(`more than ${MOST[kind]} ${kind}`, 0)
+    if (first + texts.length > MAX_NAMES[kind]) throw new BadFrame(`more than ${MAX_NAMES[kind]} ${kind}`, 0)
     for (const [at, text] of texts.entries()) {
-      const number = this.#bring(kind, text)
+      const number = this.#register(kind, text)
       if (number === undefined) throw new BadFrame(`${kind} with ${JSON.stringify(text.slice(0, 80))} among them`, 0)
       if ((into[first + at] ?? number) !== number) throw new BadFrame(`two ${kind} of number ${first + at}`, 0)
       into[first + at] = number
     }
   }
 
-  /** The number here of a text; undefined where it is none of its kind, or one too many. */
-  #bring(kind: Kind, text: string): number | undefined {
-    const brought = this.#brought[kind]
-    const known = brought.get(text)
+  /** Interns a name from the peer and returns its local id. Returns undefined if it is invalid or over the quota. */
+  #register(kind: Kind, text: string): number | undefined {
+    const registered = this.#registered[kind]
+    const known = registered.get(text)
     if (known !== undefined) return known
-    if (brought.size >= MOST[kind] || text.length > LONGEST[kind] || !this.#isRight(kind, text)) return undefined
+    if (registered.size >= MAX_NAMES[kind] || text.length > MAX_NAME_LENGTH[kind] || !this.#isValid(kind, text)) return undefined
     try {
-      const { places, [kind]: table } = this.#own
+      const { places, [kind]: table } = this.#local
       const number = kind === 'places' ? places.number(text) : (table as Symbols).intern(text)
-      brought.set(text, number)
+      registered.set(text, number)
       return number
     } catch {
-      return undefined // there is no room
+      return undefined // The local table is full.
     }
   }
-  #isRight(kind: Kind, text: string): boolean {
+  #isValid(kind: Kind, text: string): boolean {
     switch (kind) {
       case 'methods':
         return true
       case 'places':
-        return this.#isPlace(text)
+        return this.#isThreadName(text)
       case 'protocols':
-        return protocolIn(text)?.methods.every(method => this.#bring('methods', method) !== undefined) ?? false
+        return parseProtocol(text)?.methods.every(method => this.#register('methods', method) !== undefined) ?? false
     }
   }
-  #isPlace(text: string): boolean {
-    if (!PLACE.test(text)) return false
+  #isThreadName(text: string): boolean {
+    if (!THREAD_NAME.test(text)) return false
     const at = text.lastIndexOf('/')
-    const life = Number(text.slice(at + 1))
-    return life < (text.slice(0, at) === this.#own.places.self ? this.#own.lives() : HUB)
+    const incarnation = Number(text.slice(at + 1))
+    return incarnation < (text.slice(0, at) === this.#local.places.self ? this.#local.lives() : HUB)
   }
 }
 
-function parsed(record: Uint8Array): [kind: Kind, first: number, texts: string[]] {
+function parseRecord(record: Uint8Array): [kind: Kind, first: number, texts: string[]] {
   let data: unknown
   try {
-    if (record.length <= LONGEST_RECORD) data = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(record))
+    if (record.length <= MAX_RECORD_BYTES) data = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(record))
   } catch {
-    // said below
+    // The check below throws.
   }
   const [kind, first, texts] = Array.isArray(data) ? (data as unknown[]) : []
-  const right = KINDS.includes(kind as Kind) && Number.isInteger(first) && Array.isArray(texts)
-  if (!right || !texts.every(text => typeof text === 'string')) throw new BadFrame('an invalid TABLE record', 0)
+  const isValid = KINDS.includes(kind as Kind) && Number.isInteger(first) && Array.isArray(texts)
+  if (!isValid || !texts.every(text => typeof text === 'string')) throw new BadFrame('an invalid TABLE record', 0)
   return data as [Kind, number, string[]]
 }
 
-/** What a peer has been told of this process's tables. */
-export class ToldTables {
+/** Tracks which entries of this process's tables a peer has been sent, and builds TABLE records for the rest. */
+export class SentTables {
   readonly #tables: Readonly<Record<Kind, Symbols>>
-  readonly #told = { places: 0, protocols: 0, methods: 0 }
-  /** Of which threads it has been told, where it need not know of all. */
+  readonly #sent = { places: 0, protocols: 0, methods: 0 }
+  /** The remote threads that the peer has been sent. Undefined if the peer is sent all threads. */
   #used: Set<number> | undefined
-  /** Those that the frame mentions which is about to be sent. */
+  /** The threads that the next frame mentions and that the peer has not been sent yet. */
   readonly #new: number[] = []
 
   constructor(places: Symbols, protocols: Symbols, methods: Symbols) {
     this.#tables = { places, protocols, methods }
   }
 
-  /** The peer's release takes gaps. To be called before it is told anything. */
-  tellUsedOnly(): void {
+  /** Sends the peer only the threads that frames mention. Must be called before any record is sent. */
+  sendUsedOnly(): void {
     this.#used ??= new Set()
   }
-  /** Records to be sent ahead of the frame at word `base`; mostly none. */
-  newsFor(words: Int32Array, base: number): readonly Uint8Array[] {
-    const news = this.news()
-    if (this.#used === undefined) return news
+  /** Returns the TABLE records to send before the frame at word `base`. Usually there are none. */
+  recordsFor(words: Int32Array, base: number): readonly Uint8Array[] {
+    const records = this.newRecords()
+    if (this.#used === undefined) return records
     eachThread(words, base, this.#see)
-    return this.#new.length === 0 ? news : [...news, ...this.#new.splice(0).map(at => this.#record('places', at, 1))]
+    return this.#new.length === 0 ? records : [...records, ...this.#new.splice(0).map(at => this.#record('places', at, 1))]
   }
   readonly #see = (thread: number): void => {
-    if (thread < FIRST_FAR || this.#used!.has(thread)) return
+    if (thread < FIRST_REMOTE_THREAD || this.#used!.has(thread)) return
     this.#used!.add(thread)
-    this.#new.push(thread - FIRST_FAR)
+    this.#new.push(thread - FIRST_REMOTE_THREAD)
   }
 
-  /** Whether there are more than a peer takes: what has later numbers it does not know. */
+  /** True if a table has more entries than a peer accepts. The peer does not learn the later ids. */
   get full(): boolean {
-    return KINDS.some(kind => this.#tables[kind].length > MOST[kind])
+    return KINDS.some(kind => this.#tables[kind].length > MAX_NAMES[kind])
   }
 
-  /** Records to be sent ahead of whatever is sent next; mostly none. */
-  news(): readonly Uint8Array[] {
+  /** Returns the TABLE records for new entries, to send before anything else. Usually there are none. */
+  newRecords(): readonly Uint8Array[] {
     const { places, protocols, methods } = this.#tables
-    const told = this.#told
-    const knowsPlaces = this.#used !== undefined || places.length === told.places
-    if (knowsPlaces && protocols.length === told.protocols && methods.length === told.methods) return NONE
-    return KINDS.flatMap(kind => (kind === 'places' && knowsPlaces ? [] : this.#newsOf(kind)))
+    const sent = this.#sent
+    const knowsPlaces = this.#used !== undefined || places.length === sent.places
+    if (knowsPlaces && protocols.length === sent.protocols && methods.length === sent.methods) return NONE
+    return KINDS.flatMap(kind => (kind === 'places' && knowsPlaces ? [] : this.#newRecordsOf(kind)))
   }
-  #newsOf(kind: Kind): Uint8Array[] {
+  #newRecordsOf(kind: Kind): Uint8Array[] {
     const table = this.#tables[kind]
-    const length = Math.min(table.length, MOST[kind])
+    const length = Math.min(table.length, MAX_NAMES[kind])
     const records: Uint8Array[] = []
-    while (this.#told[kind] < length) {
-      const first = this.#told[kind]
+    while (this.#sent[kind] < length) {
+      const first = this.#sent[kind]
       let count = 0
-      for (let units = 0; first + count < length && units < FULL_RECORD; count++)
+      for (let units = 0; first + count < length && units < RECORD_SPLIT_UNITS; count++)
         units += table.text(first + count).length
-      this.#told[kind] += count
+      this.#sent[kind] += count
       records.push(this.#record(kind, first, count))
     }
     return records
@@ -206,12 +207,11 @@ export class ToldTables {
 }
 const NONE: readonly Uint8Array[] = []
 
-// ── numbers in arguments ─────────────────────────────────────────────────────────────────────────────────────
-// How this process's numbers are called in arguments that leave it: threads by their places, protocols by their texts.
+// ── ids in arguments ─────────────────────────────────────────────────────────────────────────────────────────
+// Converts between local thread and protocol ids and the strings that stand for them in the wire dialect.
 //
-// Invariant: what is asked of the tables is in them, or may be added: names from another process have been admitted
-// before (wire-tables.ts).
-export function wireNames(places: Places, protocols: Symbols, now: () => number): WireNames {
+// Invariant: every lookup succeeds, because names from another process have already been admitted (`PeerTables`).
+export function wireNames(places: ThreadIds, protocols: Symbols, now: () => number): WireNames {
   return {
     place: thread => places.text(thread),
     thread: place => places.number(place),

@@ -1,17 +1,16 @@
-// Frames that wait in the producer's own memory because a lane is full: first in, first out, one behind the other in
-// large chunks, so that overload costs a copy for each frame and no object.
+// A FIFO queue, in the producer's own memory, for frames that wait because a lane is full. Frames are packed into large
+// chunks, so overload costs one copy for each frame and no object.
 //
 // Invariants:
-// - `messages` and `bytes` count exactly what has been pushed and not yet shifted; `bytes` counts frames at their
-//   padded size, which is what they take.
-// - The front frame stays whole until `shift`, also while its fragments are being sent (`sent` of its bytes are out).
-// - A frame starts 8-aligned in its chunk and its first word is its length, as in the ring.
+// - `messages` and `bytes` count exactly the frames that were pushed and not yet shifted, at their padded size.
+// - The front frame stays whole until `shift`, even while its fragments are being sent (`sent` counts their bytes).
+// - As in the ring, a frame starts 8-aligned and its first word is its length.
 
 const CHUNK_BYTES = 64 * 1024
-/** Below this a loop over words beats the fixed cost of making a view for `set` (measured: 256 bytes). */
+/** Up to this many bytes, a loop over words is faster than creating a view for `set` (measured). */
 const LOOP_BYTES = 256
 
-/** Copies a frame between 4-aligned byte offsets, in whole words: up to three bytes behind it are copied along. */
+/** Copies a frame between 4-aligned byte offsets. It copies whole words, so up to three extra bytes. */
 export function copyFrame(
   fromWords: Int32Array,
   fromBytes: Uint8Array,
@@ -28,7 +27,7 @@ export function copyFrame(
   for (let i = 0; i < count; i++) toWords[target + i] = fromWords[source + i] as number
 }
 
-/** What a frame of this length takes in a ring or a chunk. */
+/** Returns the bytes that a frame of this length takes in a ring or chunk. */
 export function padded(length: number): number {
   return (length + 7) & ~7
 }
@@ -48,11 +47,11 @@ class Chunk {
 export class Backlog {
   messages = 0
   bytes = 0
-  /** Bytes of the front frame that have left already as fragments. */
+  /** The bytes of the front frame that have already been sent as fragments. */
   sent = 0
   #first: Chunk = EMPTY
   #last: Chunk = EMPTY
-  /** One chunk kept for reuse: a backlog that stands at its limit takes no new memory. */
+  /** One chunk kept for reuse, so that a backlog that stays at its limit allocates nothing. */
   #spare: Chunk | undefined
 
   push(words: Int32Array, bytes: Uint8Array, length: number): void {
@@ -66,7 +65,7 @@ export class Backlog {
     this.bytes += size
   }
 
-  /** The chunk that holds the front frame, and where it starts in it. Only while there are messages. */
+  /** The chunk that holds the front frame, as words. All `front…` getters require a nonempty backlog. */
   get frontWords(): Int32Array {
     return this.#first.words
   }
@@ -80,7 +79,7 @@ export class Backlog {
     return this.#first.words[this.#first.read >> 2] as number
   }
 
-  /** Takes the front frame out. */
+  /** Removes the front frame. */
   shift(): void {
     const chunk = this.#first
     const size = padded(this.frontLength)
@@ -106,5 +105,5 @@ export class Backlog {
   }
 }
 
-/** Stands for no chunk, so that a backlog that was never used holds no memory. Nothing fits in it. */
+/** The placeholder for no chunk, so that an unused backlog holds no memory. No frame fits into it. */
 const EMPTY = new Chunk(0)

@@ -1,9 +1,10 @@
-// What becomes of frames that a gone thread has not read: somebody reads them in its place, once.
+// Takes out the frames that a dead (ended or lost) thread has not read, so that each is reported once.
 //
-// Invariants: a survivor clears its own lanes towards the gone thread; those of senders that are gone too, one survivor
-// alone. The claim word of a lane names who does it and for which life of the consumer; a claimer that is gone as well
-// has stored how far it came, so the next one goes on from there. A lane that is cleared says so for that life of its
-// consumer, and only then is its slot free for another (`SharedMemory.vacate`).
+// Invariants:
+// - Each survivor clears its own lane to the dead thread. Exactly one survivor clears the lane of a dead sender.
+// - A lane's claim word names the clearing thread and the consumer's incarnation. If the clearing thread dies too, the
+//   next one continues at the position that it stored.
+// - A cleared lane records the consumer's incarnation. Only then can the slot be reused (`SharedMemory.vacate`).
 
 import { CLAIM } from './lane.ts'
 import type { Receive } from './lane.ts'
@@ -12,13 +13,13 @@ import { CLEARED } from './shared-memory.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 const EVERYTHING = 0x3fff_ffff
-/** A claim word is (life of the consumer, plus one; thread that reads in its place, plus one). */
+/** A claim word holds the consumer's id plus one, and in these low bits the clearing thread's id plus one. */
 const CLAIMER_BITS = 13
 const CLAIMER_MASK = (1 << CLAIMER_BITS) - 1
 
 /**
- * Reads what `from` had sent to the gone thread, on behalf of thread `self`. Gives how many large frames had been read
- * in part; undefined when it has been done already, or somebody else is at it.
+ * Lets thread `self` read the frames that `from` sent to the dead thread. Returns the reader that it used, or undefined
+ * if the lane is already cleared or another thread is clearing it.
  */
 export function clearLane(
   memory: SharedMemory,
@@ -27,32 +28,32 @@ export function clearLane(
   gone: number,
   report: Receive,
 ): LaneReader | undefined {
-  const { board } = memory
-  const { header } = memory.lane(board.slotOf(from), board.slotOf(gone))
-  const life = gone + 1
-  if (Atomics.load(header, CLEARED) === life) return undefined
+  const { threadTable } = memory
+  const { header } = memory.lane(threadTable.slotOf(from), threadTable.slotOf(gone))
+  const incarnation = gone + 1
+  if (Atomics.load(header, CLEARED) === incarnation) return undefined
   const claim = Atomics.load(header, CLAIM)
   const claimer = (claim & CLAIMER_MASK) - 1
-  if (claim >>> CLAIMER_BITS === life && claimer !== self && !board.gone(claimer)) return undefined
-  if (Atomics.compareExchange(header, CLAIM, claim, (life << CLAIMER_BITS) | (self + 1)) !== claim) return undefined
+  if (claim >>> CLAIMER_BITS === incarnation && claimer !== self && !threadTable.gone(claimer)) return undefined
+  if (Atomics.compareExchange(header, CLAIM, claim, (incarnation << CLAIMER_BITS) | (self + 1)) !== claim) return undefined
   const reader = new LaneReader(memory, from, gone)
   while (!reader.read(report, EVERYTHING));
-  Atomics.store(header, CLEARED, life)
+  Atomics.store(header, CLEARED, incarnation)
   return reader
 }
 
 /**
- * The same for all lanes between the gone thread and others that are gone, in both directions: so it must be called for
- * each of them. Any survivor may; one alone gets the frames. Gives how many large frames can not be put together.
+ * Clears the lanes between a dead thread and all other dead threads, in both directions. Call it for each dead thread.
+ * Any survivor may call it, and only one gets the frames. Returns the number of broken large frames.
  */
 export function salvage(memory: SharedMemory, self: number, gone: number, report: Receive): number {
-  const { board } = memory
+  const { threadTable } = memory
   let broken = 0
   for (let slot = 0; slot < memory.slots; slot++) {
-    const other = board.lifeIn(slot)
-    if (board.slotOf(other) !== slot || other === gone || !board.gone(other)) continue
+    const other = threadTable.incarnationIn(slot)
+    if (threadTable.slotOf(other) !== slot || other === gone || !threadTable.gone(other)) continue
     const pairs =
-      board.stateIn(slot) === 'empty'
+      threadTable.stateIn(slot) === 'empty'
         ? [[other, gone]]
         : [
             [other, gone],

@@ -6,7 +6,7 @@ import type { Numbered } from '../../../test/numbered-frames.ts'
 import { TAIL } from './lane.ts'
 import { Lanes } from './lanes.ts'
 import { SharedMemory } from './shared-memory.ts'
-import { NOBODY } from './thread-board.ts'
+import { NO_REPLACEMENT } from './thread-table.ts'
 
 const LIMITS = { bytes: 64 * 1024, messages: 40 }
 const BIG = 10_000
@@ -118,8 +118,8 @@ describe('a thread that is gone', () => {
     b.lanes.onGone = (thread, how) => told.push(`${thread} ${how} after ${b.received.length}`)
     a.post(1)
     a.lanes.flush()
-    Atomics.store(memory.board.words, memory.board.dirtyAt(1), 0)
-    memory.board.declareLost(0)
+    Atomics.store(memory.threadTable.words, memory.threadTable.dirtyAt(1), 0)
+    memory.threadTable.declareLost(0)
     expect(b.lanes.hasWork()).toBe(true)
     b.poll()
     b.poll()
@@ -132,7 +132,7 @@ describe('a thread that is gone', () => {
     const [a, b] = all as [Thread, Thread]
     b.post(0)
     b.lanes.flush()
-    memory.board.declareLost(0)
+    memory.threadTable.declareLost(0)
     a.post(1)
     a.lanes.flush()
     expect(a.poll()).toBe(false)
@@ -148,12 +148,12 @@ describe('a thread that is gone', () => {
         a.postUntilRefused(1, length)
         a.lanes.flush()
         if (taken > 0) b.poll(taken)
-        memory.board.declareLost(1)
+        memory.threadTable.declareLost(1)
         const back: number[] = []
         const report = numbered(({ number }) => back.push(number))
-        expect(a.lanes.forsake(1, report)).toBe(0)
+        expect(a.lanes.reclaim(1, report)).toBe(0)
         expect([...b.numbers(), ...back], `${taken} of ${length} bytes`).toEqual(upTo(a.sent))
-        expect(a.lanes.forsake(1, report)).toBe(0)
+        expect(a.lanes.reclaim(1, report)).toBe(0)
         expect(a.post(1)).toBe(false)
         expect(a.lanes.stalled).toBe(false)
       }
@@ -169,10 +169,10 @@ describe('a thread that is gone', () => {
     const { header, words } = memory.lane(0, 1)
     // As if thread 1 had ended after its first fragment.
     header[33] = -(words[0] as number)
-    memory.board.declareLost(1)
+    memory.threadTable.declareLost(1)
     const back: number[] = []
     expect(
-      a.lanes.forsake(
+      a.lanes.reclaim(
         1,
         numbered(({ number }) => back.push(number)),
       ),
@@ -188,12 +188,12 @@ describe('a thread that is gone', () => {
     a.lanes.flush()
     b.poll()
     expect(b.received).toEqual([])
-    memory.board.declareLost(0)
+    memory.threadTable.declareLost(0)
     b.poll()
     expect(b.lanes.broken).toBe(1)
-    b.lanes.forsake(0, b.take)
+    b.lanes.reclaim(0, b.take)
     expect(memory.vacate(0)).toBe(true)
-    const next = new Thread(memory, memory.board.seat(0)!)
+    const next = new Thread(memory, memory.threadTable.assignSlot(0)!)
     next.post(1, 20_000)
     next.lanes.flush()
     while (b.lanes.hasWork() || next.lanes.hasWork()) {
@@ -212,8 +212,8 @@ describe('a thread that is gone', () => {
     c.post(1)
     c.lanes.flush()
     b.poll(2)
-    memory.board.declareLost(0)
-    memory.board.end(1)
+    memory.threadTable.declareLost(0)
+    memory.threadTable.end(1)
     const found: string[] = []
     for (const survivor of [c, d]) {
       survivor.lanes.salvage(
@@ -230,8 +230,8 @@ describe('a thread that is gone', () => {
     const [a, , c, d] = all as [Thread, Thread, Thread, Thread]
     for (let i = 0; i < 5; i++) a.post(1)
     a.lanes.flush()
-    memory.board.declareLost(0)
-    memory.board.declareLost(1)
+    memory.threadTable.declareLost(0)
+    memory.threadTable.declareLost(1)
     const found: number[] = []
     const cutOff = numbered(({ number }) => {
       if (number === 2) throw new Error('cut off')
@@ -240,7 +240,7 @@ describe('a thread that is gone', () => {
     expect(() => c.lanes.salvage(1, cutOff)).toThrow('cut off')
     d.lanes.salvage(1, cutOff)
     expect(found).toEqual([0, 1])
-    memory.board.declareLost(2)
+    memory.threadTable.declareLost(2)
     d.lanes.salvage(1, cutOff)
     expect(found).toEqual([0, 1, 3, 4])
   })
@@ -251,16 +251,16 @@ describe('a thread that is gone', () => {
     a.post(1)
     a.lanes.flush()
     c.post(1)
-    memory.board.declareLost(1)
+    memory.threadTable.declareLost(1)
     const back: number[] = []
     const report = numbered(({ from }) => back.push(from))
-    a.lanes.forsake(1, report)
+    a.lanes.reclaim(1, report)
     expect(memory.vacate(1)).toBe(false)
-    c.lanes.forsake(1, report)
+    c.lanes.reclaim(1, report)
     expect(back).toEqual([0, 2])
     expect(memory.vacate(1)).toBe(true)
     a.poll()
-    const next = new Thread(memory, memory.board.seat(1)!)
+    const next = new Thread(memory, memory.threadTable.assignSlot(1)!)
     expect([next.lanes.self, next.lanes.slot]).toEqual([3, 1])
     expect([a.post(1), a.post(3)]).toEqual([false, true])
     a.lanes.flush()
@@ -277,19 +277,19 @@ describe('a thread that is gone', () => {
     const { memory, all } = threads(3)
     const [a, b, c] = all as [Thread, Thread, Thread]
     const report = numbered(() => {})
-    for (const survivor of [a, c]) survivor.lanes.onGone = gone => survivor.lanes.forsake(gone, report)
+    for (const survivor of [a, c]) survivor.lanes.onGone = gone => survivor.lanes.reclaim(gone, report)
     b.post(0, 32)
-    memory.board.declareLost(1)
+    memory.threadTable.declareLost(1)
     for (const survivor of [a, c]) survivor.poll()
     // More than it keeps to itself: but for the fence it would be shown. And as if it had been shown a moment before.
     for (let i = 0; i < 400; i++) b.post(0, 32)
     memory.lane(1, 0).header[TAIL] = 320
-    memory.board.signal(0, 1)
+    memory.threadTable.signal(0, 1)
     expect(a.lanes.hasWork()).toBe(true)
     a.poll()
     expect([a.received, a.lanes.hasWork()]).toEqual([[], false])
     expect(memory.vacate(1)).toBe(true)
-    const next = new Thread(memory, memory.board.seat(1)!)
+    const next = new Thread(memory, memory.threadTable.assignSlot(1)!)
     next.sent = 1000
     next.post(0)
     next.lanes.flush()
@@ -304,7 +304,7 @@ describe('a thread that is gone', () => {
     d.lanes.flush()
     b.post(0)
     b.lanes.flush()
-    Atomics.store(memory.board.words, memory.board.dirtyAt(0), 1 << 3)
+    Atomics.store(memory.threadTable.words, memory.threadTable.dirtyAt(0), 1 << 3)
     const told: string[] = []
     a.lanes.onGone = thread => told.push(`${thread} after ${a.received.length}`)
     // While this thread reads from d: b is lost, c hears of that and sends something.
@@ -313,7 +313,7 @@ describe('a thread that is gone', () => {
       a.received.push(frame)
       if (!once) return
       once = false
-      memory.board.declareLost(1)
+      memory.threadTable.declareLost(1)
       c.lanes.poll(c.take)
       c.post(0)
       c.lanes.flush()
@@ -328,19 +328,19 @@ describe('a thread that is gone', () => {
 
   test('a thread that comes later is told of all that are gone, and of who follows them', () => {
     const { memory, all } = threads(3, 2)
-    const { board } = memory
+    const { threadTable: board } = memory
     const [a] = all as [Thread]
-    const [first, second] = [board.seat(3)!, board.seat(4)!]
+    const [first, second] = [board.assignSlot(3)!, board.assignSlot(4)!]
     board.declareLost(1)
-    board.follow(1, first)
+    board.setReplacement(1, first)
     new Thread(memory, first)
     board.confirm(1)
     board.declareLost(2)
-    board.follow(2, NOBODY)
+    board.setReplacement(2, NO_REPLACEMENT)
     for (const lanes of [a.lanes, new Lanes(memory, second)]) {
       const told: string[] = []
       lanes.onGone = thread => told.push(`${thread} gone`)
-      lanes.onHeir = (lost, heir) => told.push(`${lost}: ${heir}`)
+      lanes.onReplacement = (lost, heir) => told.push(`${lost}: ${heir}`)
       lanes.onChange = () => told.push('told')
       for (let polls = 0; polls < 2; polls++) lanes.poll(a.take)
       expect(told).toEqual(['1 gone', '1: 3', '2 gone', '2: -1', 'told'])
@@ -350,18 +350,18 @@ describe('a thread that is gone', () => {
   test('twenty lives in a row need no more than two slots', () => {
     const { memory, all } = threads(2, 2)
     const [a] = all as [Thread]
-    a.lanes.onGone = gone => a.lanes.forsake(gone, () => {})
+    a.lanes.onGone = gone => a.lanes.reclaim(gone, () => {})
     const slots: number[] = []
     for (let life = 1; life <= 20; life++) {
       a.post(life)
-      memory.board.declareLost(life)
+      memory.threadTable.declareLost(life)
       // the worker of the last one takes a moment to exit
       const slot = memory.findSlot(thread => thread !== life)!
       slots.push(slot)
       a.poll()
-      const next = new Thread(memory, memory.board.seat(slot)!)
+      const next = new Thread(memory, memory.threadTable.assignSlot(slot)!)
       expect(next.lanes.self).toBe(life + 1)
-      next.lanes.onGone = gone => next.lanes.forsake(gone, () => {})
+      next.lanes.onGone = gone => next.lanes.reclaim(gone, () => {})
       next.poll()
     }
     expect(new Set(slots)).toEqual(new Set([1, 2]))
@@ -375,13 +375,13 @@ describe('a thread that is gone', () => {
     const back: number[] = []
     const report = numbered(({ from }) => back.push(from))
     a.lanes.onGone = gone => {
-      a.lanes.forsake(gone, report)
+      a.lanes.reclaim(gone, report)
       a.lanes.salvage(gone, report)
     }
-    memory.board.declareLost(1)
+    memory.threadTable.declareLost(1)
     a.poll()
     expect([memory.vacate(1), back]).toEqual([false, []])
-    memory.board.declareLost(2)
+    memory.threadTable.declareLost(2)
     a.poll()
     expect([memory.vacate(1), memory.vacate(2), back]).toEqual([true, true, [2]])
     expect(b.received).toEqual([])
@@ -389,7 +389,7 @@ describe('a thread that is gone', () => {
 
   test('a thread that lives cannot be forsaken', () => {
     const [a] = threads(2).all as [Thread]
-    expect(() => a.lanes.forsake(1, a.take)).toThrow('thread 1 is running, not gone')
+    expect(() => a.lanes.reclaim(1, a.take)).toThrow('thread 1 is running, not gone')
     expect(() => a.lanes.salvage(1, a.take)).toThrow('thread 1 is running, not gone')
   })
 })

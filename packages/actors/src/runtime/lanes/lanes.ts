@@ -1,13 +1,15 @@
-// All lanes of one thread: posts frames to other threads, flushes them, and polls what others have sent. Threads are
-// known by their numbers here. The board and the ends of the lanes know the slots. Invariants:
-// - Whoever needs a lane first opens it, at either end, without asking.
-// - `poll` clears a dirty bit before it reads the lane, and remembers the bit of a lane that it did not empty. So each
-//   published frame has a bit that somebody will look at.
-// - Frames of a thread that has ended come before anything that was sent by somebody who knew of its end (`#serve`).
-// - No frame is handed on twice, and none of a thread after its end was reported. What such a thread has not read stays
-//   in the lanes to it: each survivor takes back its own (`forsake`), and one of them the rest (`salvage`).
+// All lanes of one thread: posts and flushes frames to other threads, and polls for theirs. Its API uses thread ids.
+//
+// Invariants:
+// - Each end opens a lane on first use, without coordination.
+// - `poll` clears a dirty bit before it reads the lane, and remembers lanes that it did not empty. So no published
+//   frame is overlooked.
+// - An ended thread's frames are delivered before any frame whose sender knew of that end (`#serve`).
+// - No frame is delivered twice, or after its sender's end was reported.
+// - Frames that a dead (ended or lost) thread has not read stay in its lanes. Each survivor takes back its own
+//   (`reclaim`), and one survivor takes the rest (`salvage`).
 
-import { HUB } from '../../core/peers/places.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
 import type { Receive } from './lane.ts'
 import { clearLane, salvage } from './clearing.ts'
 import { LaneReader } from './reader.ts'
@@ -16,61 +18,61 @@ import type { LaneLimits } from './writer.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 const DEFAULT_LIMITS: LaneLimits = { bytes: 16 * 1024 * 1024, messages: 65_536 }
-/** Frames taken from one lane before the next lane's turn comes. */
-const BUDGET = 512
+/** The number of frames read from one lane before the next lane is served. */
+const FRAMES_PER_READ = 512
 const EVERYTHING = 0x3fff_ffff
 
 export class Lanes {
   readonly memory: SharedMemory
   readonly self: number
   readonly slot: number
-  /** A refused thread's backlog is half empty again: senders may go on. */
+  /** Called when a backlog that refused a frame is half empty again, so that senders may resume. */
   onRoom: ((to: number) => void) | undefined
-  /** Another thread ended or was lost; all that it sent has been handed on. The place to call `forsake`. */
+  /** Called when another thread has ended or is lost, after all its frames were delivered. Call `reclaim` from here. */
   onGone: ((thread: number, how: 'ended' | 'lost') => void) | undefined
-  /** Who takes over from a thread of which `onGone` has told; NOBODY: nobody will. */
-  onHeir: ((lost: number, heir: number) => void) | undefined
-  /** Threads have come, gone or been followed; all that there is to tell has been told. */
+  /** Called after `onGone` with the thread's replacement, or with NO_REPLACEMENT if there will be none. */
+  onReplacement: ((lost: number, replacement: number) => void) | undefined
+  /** Called when the thread table has changed, after all `onGone` and `onReplacement` calls. */
   onChange: (() => void) | undefined
   readonly #limits: LaneLimits
   readonly #words: Int32Array
   readonly #dirtyAt: number
   readonly #dirtyWords: number
-  /** By number; and by slot. */
+  /** Writers are indexed by thread id, readers by slot. */
   readonly #writers: (LaneWriter | undefined)[]
   readonly #readers: (LaneReader | undefined)[]
-  /** Bits that were cleared in shared memory and whose lanes are not empty yet. */
+  /** Dirty bits that were cleared in shared memory although their lanes are not empty yet. */
   readonly #pending: Int32Array
   readonly #touched: LaneWriter[] = []
-  /** The scratch buffer posted from last, and its words: so a frame makes no view. */
+  /** The last scratch buffer and its word view, cached so that posting a frame allocates no view. */
   #scratch: Uint8Array = new Uint8Array(0)
   #scratchWords: Int32Array = new Int32Array(0)
-  /** The board's count of changes as last noticed; whose end, and whose heir, has been told. */
+  /** The thread table's change counter as last seen. */
   #changes: number
   #broken = 0
-  readonly #toldGone: boolean[] = []
-  readonly #toldHeir: boolean[] = []
+  readonly #reportedGone: boolean[] = []
+  readonly #reportedReplacement: boolean[] = []
 
   constructor(memory: SharedMemory, self: number, limits: LaneLimits = DEFAULT_LIMITS) {
     this.memory = memory
     this.self = self
-    this.slot = memory.board.enter(self)
+    this.slot = memory.threadTable.enter(self)
     this.#limits = limits
-    this.#words = memory.board.words
-    this.#dirtyAt = memory.board.dirtyAt(this.slot)
+    this.#words = memory.threadTable.words
+    this.#dirtyAt = memory.threadTable.dirtyAt(this.slot)
     this.#dirtyWords = (memory.slots + 31) >> 5
     this.#writers = new Array<LaneWriter | undefined>(HUB + 1).fill(undefined)
     this.#readers = new Array<LaneReader | undefined>(memory.slots).fill(undefined)
     this.#pending = new Int32Array(this.#dirtyWords)
-    // a thread that comes later has to be told of those that are gone
-    this.#changes = memory.board.allGone().length > 0 ? -1 : memory.board.changes(this.slot)
+    // A thread that starts later must still be notified of the threads that are already dead.
+    this.#changes = memory.threadTable.allGone().length > 0 ? -1 : memory.threadTable.changes(this.slot)
   }
 
   /**
-   * Sends the first `length` bytes of a scratch buffer, whose first word is that length, and which must be 4-aligned.
-   * False when the frame was refused: too much waits for that thread, or it is gone (`memory.board.gone`).
+   * Posts the first `length` bytes of a 4-aligned scratch buffer, whose first word is that length. Returns false if the
+   * frame is refused: the backlog for that thread is full, or the thread is dead.
    */
-  post(to: number, frame: Uint8Array, length: number, system: boolean, kept = false): boolean {
+  post(to: number, frame: Uint8Array, length: number, system: boolean, mustDeliver = false): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (writer === undefined) return false
     if (frame !== this.#scratch) this.#adopt(frame)
@@ -78,10 +80,10 @@ export class Lanes {
       writer.touched = true
       this.#touched.push(writer)
     }
-    return writer.post(this.#scratchWords, frame, length, system, kept)
+    return writer.post(this.#scratchWords, frame, length, system, mustDeliver)
   }
 
-  /** The same, shown at once, with what was posted to that thread before. */
+  /** Posts a frame and at once flushes the lane, including the frames posted earlier. */
   send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (writer === undefined || this.fenced) return false
@@ -90,25 +92,23 @@ export class Lanes {
     writer.flush()
     return posted
   }
-  /**
-   * What is posted to that thread from now on comes behind all that was posted before, also where it would go ahead.
-   */
+  /** Makes all later frames to thread `to`, including system frames, arrive after all frames posted so far. */
   barrier(to: number): void {
     if (this.stalledTo(to)) this.#writers[to]!.barrier()
   }
-  /** How many numbers threads have had: all below; and whether one of them is gone. */
+  /** The number of thread ids assigned so far. All ids are below it. */
   get lives(): number {
-    return this.memory.board.lives
+    return this.memory.threadTable.incarnations
   }
   gone(thread: number): boolean {
-    return this.memory.board.gone(thread)
+    return this.memory.threadTable.gone(thread)
   }
-  /** Whether something for that thread waits for room. */
+  /** True if frames for thread `to` wait for room in its lane. */
   stalledTo(to: number): boolean {
     return this.#writers[to]?.stalled === true
   }
 
-  /** Shows others what was posted since the last flush, and wakes those who sleep. */
+  /** Publishes the frames posted since the last flush, and wakes sleeping receivers. */
   flush(): void {
     if (this.#touched.length === 0 || this.fenced) return
     for (const writer of this.#touched) {
@@ -119,8 +119,8 @@ export class Lanes {
     this.#touched.length = 0
   }
 
-  /** Hands on what others sent, up to `budget` frames of each; true when there is more. */
-  poll(receive: Receive, budget = BUDGET): boolean {
+  /** Delivers incoming frames, up to `budget` from each thread. Returns true if more remain. */
+  poll(receive: Receive, budget = FRAMES_PER_READ): boolean {
     if (this.fenced) return false
     let more = false
     for (let word = 0; word < this.#dirtyWords; word++) {
@@ -133,140 +133,138 @@ export class Lanes {
         else more = true
       }
     }
-    if (this.memory.board.changes(this.slot) !== this.#changes) this.#notice(receive)
+    if (this.memory.threadTable.changes(this.slot) !== this.#changes) this.#handleTableChange(receive)
     return more
   }
 
-  /** Whether a poll would find anything: one load for up to 32 threads. */
+  /** True if `poll` would find work. Costs one load for every 32 threads. */
   hasWork(): boolean {
     for (let word = 0; word < this.#dirtyWords; word++) {
       if (this.#pending[word] !== 0 || Atomics.load(this.#words, this.#dirtyAt + word) !== 0) return true
     }
-    return this.memory.board.changes(this.slot) !== this.#changes
+    return this.memory.threadTable.changes(this.slot) !== this.#changes
   }
 
-  /** What waits for a thread because its lane is full. */
+  /** Returns the size of the backlog that waits for thread `to` because its lane is full. */
   backlog(to: number): { messages: number; bytes: number } {
     const writer = this.#writers[to]
     return { messages: writer?.messages ?? 0, bytes: writer?.backlogBytes ?? 0 }
   }
 
-  /** How far a thread has read what was sent to it from here, where it has yet to take something. */
+  /** Returns thread `to`'s read position in the lane from this thread, or undefined if it has read everything. */
   unread(to: number): number | undefined {
     return this.#writers[to]?.unread
   }
 
-  /** Whether anything waits for any thread. */
+  /** True if frames for any thread wait for room. */
   get stalled(): boolean {
     return this.#writers.some(writer => writer?.stalled === true)
   }
 
-  /** Large frames from others that can never be put together, because their sender or an earlier reader is gone. */
+  /** The number of incoming large frames that cannot be reassembled, because their sender or an earlier reader died. */
   get broken(): number {
     return this.#readers.reduce((sum, reader) => sum + (reader?.broken ?? 0), this.#broken)
   }
 
-  /** Whether this thread was declared lost, or has ended: it must stop, for its place may be taken. */
+  /** True if this thread has ended or was declared lost. It must stop, because a replacement may be running. */
   get fenced(): boolean {
-    return this.memory.board.fenced(this.slot, this.self)
+    return this.memory.threadTable.fenced(this.slot, this.self)
   }
 
-  /** Own state, from one to the other; false when it was not `from` any more. */
-  turn(from: number, to: number): boolean {
-    return this.memory.board.turn(this.slot, this.self, from, to)
+  /** Changes this thread's state in the thread table. Returns false if the state was no longer `from`. */
+  setState(from: number, to: number): boolean {
+    return this.memory.threadTable.setState(this.slot, this.self, from, to)
   }
 
-  /** Nothing more is read or sent from here: what still lies in the lanes towards this thread is for the others. */
+  /** Flushes, and marks this thread as ended. Other threads reclaim the frames that it has not read. */
   end(): void {
     this.flush()
-    if (!this.fenced) this.memory.board.end(this.self)
+    if (!this.fenced) this.memory.threadTable.end(this.self)
   }
 
-  // --- Threads that are gone
+  // --- Dead threads
 
   /**
-   * Takes out what this thread had sent and the gone one had not read: out of the lane, then out of the backlog. Later
-   * posts to it are refused. Returns how many large frames had been read in part.
+   * Takes back the frames that this thread sent and the dead thread did not read: first from the lane, then from the
+   * backlog. Later posts to it are refused. Returns the number of partly read large frames.
    */
-  forsake(gone: number, report: Receive): number {
+  reclaim(gone: number, report: Receive): number {
     this.#assertGone(gone)
     const writer = this.#writers[gone]
     this.#writers[gone] = undefined
     writer?.publish()
-    const broken = this.#sits(gone) ? (clearLane(this.memory, this.self, this.self, gone, report)?.broken ?? 0) : 0
+    const broken = this.#occupiesSlot(gone) ? (clearLane(this.memory, this.self, this.self, gone, report)?.broken ?? 0) : 0
     writer?.abandon(report)
     return broken
   }
 
-  /**
-   * The same for what threads that are gone too had sent to it, or it to them: any survivor may, one gets the frames.
-   */
+  /** Takes out the unread frames between a dead thread and other dead threads. Only one calling survivor gets them. */
   salvage(gone: number, report: Receive): number {
     this.#assertGone(gone)
-    return this.#sits(gone) ? salvage(this.memory, this.self, gone, report) : 0
+    return this.#occupiesSlot(gone) ? salvage(this.memory, this.self, gone, report) : 0
   }
 
   #assertGone(thread: number): void {
-    if (!this.memory.board.gone(thread))
-      throw new Error(`thread ${thread} is ${this.memory.board.state(thread)}, not gone`)
+    if (!this.memory.threadTable.gone(thread))
+      throw new Error(`thread ${thread} is ${this.memory.threadTable.state(thread)}, not gone`)
   }
 
-  /** Whether the slot of a gone thread is still its own: if not, all of this has been done before. */
-  #sits(gone: number): boolean {
-    const { board } = this.memory
-    const slot = board.slotOf(gone)
-    return board.lifeIn(slot) === gone && board.stateIn(slot) !== 'empty'
+  /** True if a dead thread still occupies its slot. If not, its lanes have already been cleared. */
+  #occupiesSlot(gone: number): boolean {
+    const { threadTable } = this.memory
+    const slot = threadTable.slotOf(gone)
+    return threadTable.incarnationIn(slot) === gone && threadTable.stateIn(slot) !== 'empty'
   }
 
-  /** Finds who is gone or followed since the last look; hands on what they published, also without having set a bit. */
-  #notice(receive: Receive): void {
-    const { board } = this.memory
-    this.#changes = board.changes(this.slot)
-    for (let thread = 0; thread < board.lives; thread++) {
-      if (thread === this.self || !board.gone(thread)) continue
-      if (this.#toldGone[thread] !== true) this.#tellGone(thread, receive)
-      const heir = this.#toldHeir[thread] === true ? 0 : board.heir(thread)
-      if (heir === 0) continue
-      this.#toldHeir[thread] = true
-      this.onHeir?.(thread, heir)
+  /** Reports newly dead or replaced threads. First delivers their published frames, even if no dirty bit is set. */
+  #handleTableChange(receive: Receive): void {
+    const { threadTable } = this.memory
+    this.#changes = threadTable.changes(this.slot)
+    for (let thread = 0; thread < threadTable.incarnations; thread++) {
+      if (thread === this.self || !threadTable.gone(thread)) continue
+      if (this.#reportedGone[thread] !== true) this.#reportGone(thread, receive)
+      const replacement = this.#reportedReplacement[thread] === true ? 0 : threadTable.replacementOf(thread)
+      if (replacement === 0) continue
+      this.#reportedReplacement[thread] = true
+      this.onReplacement?.(thread, replacement)
     }
     this.onChange?.()
   }
 
-  #tellGone(thread: number, receive: Receive): void {
-    const { board } = this.memory
-    const slot = board.slotOf(thread)
-    if (this.#sits(thread)) {
+  #reportGone(thread: number, receive: Receive): void {
+    const { threadTable } = this.memory
+    const slot = threadTable.slotOf(thread)
+    if (this.#occupiesSlot(thread)) {
       const reader = (this.#readers[slot] ??= new LaneReader(this.memory, thread, this.self))
       while (!reader.read(receive, EVERYTHING));
       reader.dropParts()
       this.#broken += reader.broken
       this.#readers[slot] = undefined
     }
-    this.#toldGone[thread] = true
-    this.onGone?.(thread, board.state(thread) === 'ended' ? 'ended' : 'lost')
+    this.#reportedGone[thread] = true
+    this.onGone?.(thread, threadTable.state(thread) === 'ended' ? 'ended' : 'lost')
   }
 
   // --- One lane
 
-  /** Dirty bits of one word: those kept, and those set since; cleared before their lanes are read. */
+  /** Returns one word of dirty bits, remembered and new, and clears it in shared memory before the lanes are read. */
   #collect(word: number): number {
-    const kept = this.#pending[word] as number
-    if (Atomics.load(this.#words, this.#dirtyAt + word) === 0) return kept
-    return (this.#pending[word] = kept | Atomics.exchange(this.#words, this.#dirtyAt + word, 0))
+    const remembered = this.#pending[word] as number
+    if (Atomics.load(this.#words, this.#dirtyAt + word) === 0) return remembered
+    return (this.#pending[word] = remembered | Atomics.exchange(this.#words, this.#dirtyAt + word, 0))
   }
 
   /**
-   * Reads from one slot, and goes on sending there if that had stopped for want of room; true when it is all read.
-   * First it sees how far to read, and then who is gone: so whatever a sender published after it knew of a thread's end
-   * is read only when that one's last frames have been.
+   * Reads the lane from one slot, and resumes a stalled writer to that slot. Returns true if the lane is drained. It
+   * loads the lane's tail before it checks for dead threads. So a frame whose sender knew of a thread's end is read
+   * only after that thread's last frames.
    */
   #serve(slot: number, receive: Receive, budget: number): boolean {
     const reader = this.#readers[slot] ?? this.#reader(slot)
     if (reader === undefined) return true
-    const published = reader.look()
-    if (this.memory.board.changes(this.slot) !== this.#changes) {
-      this.#notice(receive)
+    const published = reader.loadTail()
+    if (this.memory.threadTable.changes(this.slot) !== this.#changes) {
+      this.#handleTableChange(receive)
       if (this.#readers[slot] !== reader) return true
     }
     const writer = this.#writers[reader.from]
@@ -277,19 +275,19 @@ export class Lanes {
     return reader.read(receive, budget, published)
   }
 
-  /** Undefined where nobody sits who may still be heard: a thread may go on writing after it was declared lost. */
+  /** Opens the reader for a slot. Returns undefined if the slot is empty or its thread was reported dead. */
   #reader(slot: number): LaneReader | undefined {
-    const { board } = this.memory
-    const life = board.lifeIn(slot)
-    if (board.stateIn(slot) === 'empty' || this.#toldGone[life] === true) return undefined
-    return (this.#readers[slot] = new LaneReader(this.memory, life, this.self))
+    const { threadTable } = this.memory
+    const incarnation = threadTable.incarnationIn(slot)
+    if (threadTable.stateIn(slot) === 'empty' || this.#reportedGone[incarnation] === true) return undefined
+    return (this.#readers[slot] = new LaneReader(this.memory, incarnation, this.self))
   }
 
   #open(to: number): LaneWriter | undefined {
-    const { board } = this.memory
-    if (to === this.self || !((to >= 0 && to < board.lives) || to === HUB))
+    const { threadTable } = this.memory
+    if (to === this.self || !((to >= 0 && to < threadTable.incarnations) || to === HUB))
       throw new Error(`no lane from thread ${this.self} to ${to}`)
-    if (board.gone(to)) return undefined
+    if (threadTable.gone(to)) return undefined
     return (this.#writers[to] = new LaneWriter(this.memory, this.self, to, this.#limits))
   }
 

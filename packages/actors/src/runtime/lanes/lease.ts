@@ -1,24 +1,26 @@
-// Until when this node counts: written by the hub, which hears the others, and read by all threads of the process.
+// The expiry time of this node's membership lease. The hub writes it, and all threads of the process read it.
 //
-// Invariant: the word is a time of the common clock in whole ms, its low 32 bits, rounded down: it never says more than
-// is so. It is always near: the hub writes it anew at least as often as it looks at the time.
+// Invariants:
+// - The word holds the low 32 bits of a time on the shared clock, in ms, rounded down. So it never overstates the
+//   lease.
+// - The stored time stays close to the present, because the hub rewrites it at least as often as it checks the time.
 export class Lease {
   readonly #word: Int32Array
   constructor(memory: SharedArrayBuffer) {
     this.#word = new Int32Array(memory)
   }
 
-  /** `until`: what is past by `now` is over. */
+  /** Sets the expiry time. An `until` in the past is stored as just before `now`, so that it cannot wrap around. */
   renew(until: number, now: number): void {
     Atomics.store(this.#word, 0, Math.floor(Math.max(until, now - 1)) | 0)
   }
-  runs(now: number): boolean {
+  isValid(now: number): boolean {
     return ((Atomics.load(this.#word, 0) - Math.ceil(now)) | 0) > 0
   }
 }
 
-/** Whether it runs, for a thread that has that clock. */
+/** Returns a function that checks, against the clock `now`, whether the lease is still valid. */
 export function leaseOf(memory: SharedArrayBuffer, now: () => number): () => boolean {
   const lease = new Lease(memory)
-  return () => lease.runs(now())
+  return () => lease.isValid(now())
 }

@@ -1,19 +1,19 @@
-// The consumer's end of a lane: hands frames on in place, and puts frames that came as fragments together again.
+// The consumer's end of a lane: delivers frames without copying, and reassembles fragmented frames.
 //
 // Invariants:
-// - A record's room is given back (HEAD) only after its frame was handed on; where the reader stands (TAKEN) is stored
-//   before. So a handler that throws, or a thread that ends, costs at most the frame in hand.
-// - Room is given back at least each quarter of the ring, so that the producer goes on while the consumer reads.
-// - A frame whose first part was taken by a predecessor, or whose rest never came, is not handed on but counted:
+// - The read position (TAKEN) is stored before a frame is delivered, and its space (HEAD) is released afterwards. So a
+//   handler that throws, or a thread that ends, loses at most the current frame.
+// - Space is released at least every quarter of the ring, so that the producer can continue meanwhile.
+// - A frame whose first fragment went to an earlier reader, or whose rest never came, is dropped and counted in
 //   `broken`.
 
 import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, TAKEN, WANT } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
-import type { ThreadBoard } from './thread-board.ts'
+import type { ThreadTable } from './thread-table.ts'
 
-/** A frame of which some fragments are here. */
-interface Partial {
+/** A large frame whose fragments have partly arrived. */
+interface PartialFrame {
   readonly bytes: Uint8Array
   readonly words: Int32Array
   filled: number
@@ -21,11 +21,11 @@ interface Partial {
 
 export class LaneReader {
   readonly from: number
-  /** Frames that can no longer be put together. */
+  /** The number of fragmented frames that can no longer be reassembled. */
   broken = 0
   readonly #fromSlot: number
   readonly #slot: number
-  readonly #board: ThreadBoard
+  readonly #threadTable: ThreadTable
   readonly #header: Int32Array
   readonly #words: Int32Array
   readonly #bytes: Uint8Array
@@ -33,16 +33,16 @@ export class LaneReader {
   readonly #quarter: number
   #at: number
   #released: number
-  #user: Partial | undefined
-  #system: Partial | undefined
+  #user: PartialFrame | undefined
+  #system: PartialFrame | undefined
 
-  /** Of the lane from one thread to another, by their numbers. */
+  /** Opens the lane between two threads, given by their ids. */
   constructor(memory: SharedMemory, from: number, to: number) {
-    const { board } = memory
+    const { threadTable } = memory
     this.from = from
-    this.#fromSlot = board.slotOf(from)
-    this.#slot = board.slotOf(to)
-    this.#board = board
+    this.#fromSlot = threadTable.slotOf(from)
+    this.#slot = threadTable.slotOf(to)
+    this.#threadTable = threadTable
     const { header, words, bytes } = memory.lane(this.#fromSlot, this.#slot)
     this.#header = header
     this.#words = words
@@ -53,13 +53,13 @@ export class LaneReader {
     this.#at = Atomics.load(header, TAKEN)
   }
 
-  /** How far the producer has come. */
-  look(): number {
+  /** Returns the position up to which the producer has published frames. */
+  loadTail(): number {
     return Atomics.load(this.#header, TAIL)
   }
 
-  /** Hands on up to `budget` frames of those published by the last look; true when none of these is left. */
-  read(receive: Receive, budget: number, tail = this.look()): boolean {
+  /** Delivers up to `budget` frames before position `tail`. Returns true if none of those is left. */
+  read(receive: Receive, budget: number, tail = this.loadTail()): boolean {
     const words = this.#words
     let left = budget
     while (this.#at !== tail && left > 0) {
@@ -73,7 +73,7 @@ export class LaneReader {
         this.#take(this.#mask + 1 - at)
       } else {
         this.#take((7 - length) & ~7)
-        if (this.#join(at, -length, receive)) left--
+        if (this.#addFragment(at, -length, receive)) left--
       }
       if (((this.#at - this.#released) | 0) >= this.#quarter) this.#release(tail)
     }
@@ -81,7 +81,7 @@ export class LaneReader {
     return this.#at === tail
   }
 
-  /** What came of frames that will not be completed: their sender is gone. They are counted as broken. */
+  /** Discards incomplete frames because their sender is dead, and counts them as broken. */
   dropParts(): void {
     if (this.#user !== undefined) this.broken++
     if (this.#system !== undefined) this.broken++
@@ -97,15 +97,14 @@ export class LaneReader {
     Atomics.store(this.#header, HEAD, this.#at)
     this.#released = this.#at
     if (Atomics.load(this.#header, WANT) === 0) return
-    // Not for every quarter: the producer should find room for a good many frames when it comes. An empty ring is told
-    // in any case.
+    // Wake the producer only when at least half of the ring is free, so that it finds room for many frames.
     if (((tail - this.#at) | 0) > this.#quarter * 2) return
     Atomics.store(this.#header, WANT, 0)
-    this.#board.signal(this.#fromSlot, this.#slot)
+    this.#threadTable.signal(this.#fromSlot, this.#slot)
   }
 
-  /** Adds the fragment at `at`; true when it was the last and the frame has been handed on. */
-  #join(at: number, length: number, receive: Receive): boolean {
+  /** Adds the fragment at `at` to its frame. Returns true if that completed and delivered the frame. */
+  #addFragment(at: number, length: number, receive: Receive): boolean {
     const flags = this.#words[(at >> 2) + 1] as number
     const total = this.#words[(at >> 2) + 2] as number
     const system = (flags & SYSTEM) !== 0
@@ -127,7 +126,7 @@ export class LaneReader {
     if (!last || part === undefined) return false
     if (part.filled !== total)
       throw new Error(
-        `lane ${this.from}→${this.#board.lifeIn(this.#slot)}: ${part.filled} bytes of a frame of ${total}`,
+        `lane ${this.from}→${this.#threadTable.incarnationIn(this.#slot)}: ${part.filled} bytes of a frame of ${total}`,
       )
     receive(part.bytes, part.words, 0, total, this.from)
     return true

@@ -1,29 +1,28 @@
-// All memory that the threads of one system share, made at once by the first thread and handed to each as plain data.
+// The shared memory for a system's lanes and thread table. The first thread allocates it once and passes it on.
 //
-// `control` holds the words of the thread board (thread-board.ts); `rings` holds a fixed place for the lane of every
-// pair of slots (lane.ts), first all headers, then all rings. So opening a lane needs nobody, not even its other end,
-// and pages that are never touched cost nothing.
+// `control` holds the thread table (thread-table.ts). `rings` holds the lane of each pair of slots at a fixed offset
+// (lane.ts): all headers, then all rings. So opening a lane needs no coordination, and untouched pages cost nothing.
 //
 // Invariants:
-// - What lanes may ever take is reserved here and stated (`memoryTotal`); nothing is added later.
-// - No locks: a thread may end between any two instructions and leave nothing held.
-// - A slot that is empty has nothing in any lane to it or from it, and nobody who would still write there.
+// - All memory for lanes is reserved here (`memoryTotal`). None is added later.
+// - There are no locks, so a thread may end between any two instructions.
+// - An empty slot has no frames in its lanes, and no thread still writes to them.
 
 import { InvalidCall } from '../../core/errors.ts'
 import { HEAD, TAIL, TAKEN, WANT } from './lane.ts'
-import { MOST_SLOTS, ThreadBoard } from './thread-board.ts'
+import { MAX_SLOTS, ThreadTable } from './thread-table.ts'
 
 const MAX_THREADS = 1024
-/** Header words of a lane: two pairs of cache lines, what the producer writes and what the consumer writes. */
+/** The size of a lane's header: one pair of cache lines for the producer, and one for the consumer. */
 export const LANE_HEADER_BYTES = 256
-/** Header word: the number (plus one) of the gone reader whose unread frames have been taken out. */
+/** The header word that holds the id, plus one, of the dead reader whose unread frames have been taken out. */
 export const CLEARED = 49
-const LARGEST_LANE = 256 * 1024
-const SMALLEST_LANE = 16 * 1024
-const DEFAULT_TOTAL = 256 * 1024 * 1024
+const MAX_LANE_BYTES = 256 * 1024
+const MIN_LANE_BYTES = 16 * 1024
+const DEFAULT_TOTAL_BYTES = 256 * 1024 * 1024
 
-/** Plain data that names the memory: goes to every thread in its workerData. */
-export interface SharedParts {
+/** The buffers and sizes of the shared memory, as plain data for each thread's workerData. */
+export interface SharedBuffers {
   readonly slots: number
   readonly laneBytes: number
   readonly control: SharedArrayBuffer
@@ -31,23 +30,23 @@ export interface SharedParts {
 }
 
 export interface SharedMemoryOptions {
-  /** Cores that threads may keep busy by spinning. */
+  /** The number of cores that threads may keep busy by spinning. */
   readonly cores: number
   /**
-   * Bytes that the lanes of as many threads as there are at a time may take; a lane is never under 16 KiB, so more than
-   * 127 threads take more.
+   * The memory budget in bytes for the lanes of all concurrent threads. A lane has at least 16 KiB, so more than 127
+   * threads exceed the default.
    */
   readonly total?: number | undefined
   /**
-   * Slots for successors while their predecessors are still in the way; 0. Address space alone, until one is used, and
-   * fewer where there is not that much.
+   * Extra slots for replacements whose predecessors still occupy theirs. Default: 0. An unused slot takes only address
+   * space, and fewer are reserved if that is scarce.
    */
   readonly spare?: number | undefined
-  /** Whether there is a hub, which has the last slot. */
+  /** True if the system has a hub, which takes the last slot. */
   readonly hub?: boolean | undefined
 }
 
-/** The views of one lane: its header's words, and the ring behind it both ways. */
+/** The views of one lane: its header, and its ring as words and as bytes. */
 export interface LaneMemory {
   readonly header: Int32Array<SharedArrayBuffer>
   readonly words: Int32Array<SharedArrayBuffer>
@@ -55,38 +54,38 @@ export interface LaneMemory {
 }
 
 export class SharedMemory {
-  readonly parts: SharedParts
+  readonly buffers: SharedBuffers
   readonly slots: number
-  readonly board: ThreadBoard
+  readonly threadTable: ThreadTable
 
-  constructor(parts: SharedParts) {
-    this.parts = parts
-    this.slots = parts.slots
-    this.board = new ThreadBoard(parts.control, parts.slots)
+  constructor(buffers: SharedBuffers) {
+    this.buffers = buffers
+    this.slots = buffers.slots
+    this.threadTable = new ThreadTable(buffers.control, buffers.slots)
   }
 
-  /** Lays out memory, and seats threads 0 to `threads` - 1: they are about to start. */
+  /** Allocates the memory, and assigns slots to threads 0 to `threads` - 1, which are about to start. */
   static create(threads: number, options: SharedMemoryOptions): SharedMemory {
     if (!Number.isInteger(threads) || threads < 1 || threads > MAX_THREADS)
       throw new InvalidCall(`threads is ${threads}: it must be a whole number from 1 to ${MAX_THREADS}`)
-    const laneBytes = laneBytesFor(threads * (threads - 1), options.total ?? DEFAULT_TOTAL)
+    const laneBytes = laneBytesFor(threads * (threads - 1), options.total ?? DEFAULT_TOTAL_BYTES)
     const hub = options.hub === true ? 1 : 0
-    const { slots, rings } = reserve(threads + hub, Math.min(options.spare ?? 0, MOST_SLOTS - threads - hub), laneBytes)
-    const control = ThreadBoard.reserve(slots, options.cores)
+    const { slots, rings } = reserve(threads + hub, Math.min(options.spare ?? 0, MAX_SLOTS - threads - hub), laneBytes)
+    const control = ThreadTable.reserve(slots, options.cores)
     const memory = new SharedMemory({ slots, laneBytes, control, rings })
-    for (let slot = 0; slot < threads; slot++) memory.board.seat(slot)
-    if (hub > 0) memory.board.seatHub(slots - 1)
+    for (let slot = 0; slot < threads; slot++) memory.threadTable.assignSlot(slot)
+    if (hub > 0) memory.threadTable.assignHubSlot(slots - 1)
     return memory
   }
 
-  /** Bytes reserved for good: the bound on what lanes ever take. Resident is only what has been touched. */
+  /** The total bytes reserved, which bounds what lanes ever take. Only touched pages are resident. */
   get memoryTotal(): number {
-    return this.parts.control.byteLength + this.parts.rings.byteLength
+    return this.buffers.control.byteLength + this.buffers.rings.byteLength
   }
 
   /** The lane from one slot to another. */
   lane(from: number, to: number): LaneMemory {
-    const { laneBytes, rings } = this.parts
+    const { laneBytes, rings } = this.buffers
     const ring = this.#lanes * LANE_HEADER_BYTES + this.#index(from, to) * laneBytes
     return {
       header: this.#header(from, to),
@@ -96,41 +95,40 @@ export class SharedMemory {
   }
 
   /**
-   * A slot for the next life; undefined when none is free at the moment. One that was used before is taken first, so
-   * that no more memory is touched. `free`: whether a life has left for good, and nothing of it is needed.
+   * Returns a free slot for a new incarnation, or undefined. Prefers a slot that was used before, so that no new pages
+   * are touched. `free` must return true only for a thread that has exited and whose data is no longer needed.
    */
   findSlot(free: (thread: number) => boolean): number | undefined {
-    const { board } = this
+    const { threadTable } = this
     let empty: number | undefined
     for (let slot = 1; slot < this.slots; slot++) {
-      const life = board.lifeIn(slot)
-      if (board.stateIn(slot) === 'empty') {
-        if (life !== 0) return slot
+      const incarnation = threadTable.incarnationIn(slot)
+      if (threadTable.stateIn(slot) === 'empty') {
+        if (incarnation !== 0) return slot
         empty ??= slot
-      } else if (board.gone(life) && free(life) && this.vacate(slot)) return slot
+      } else if (threadTable.gone(incarnation) && free(incarnation) && this.vacate(slot)) return slot
     }
     return empty
   }
 
   /**
-   * Empties the slot of a thread that ended or was lost. False while another thread has yet to clear its lane towards
-   * it (`Lanes.forsake`). Only for a thread that has exited: one that was given up on while it still ran would write
-   * into its successor's lanes.
+   * Empties the slot of a dead thread. Returns false while another thread has yet to clear its lane to that slot
+   * (`Lanes.reclaim`). The thread must have exited, or it could write into the lanes of its replacement.
    */
   vacate(slot: number): boolean {
-    const { board } = this
+    const { threadTable } = this
     const others = [...Array(this.slots).keys()].filter(other => other !== slot)
     const isCleared = (other: number): boolean =>
-      board.stateIn(other) === 'empty' || Atomics.load(this.#header(other, slot), CLEARED) === board.lifeIn(slot) + 1
+      threadTable.stateIn(other) === 'empty' || Atomics.load(this.#header(other, slot), CLEARED) === threadTable.incarnationIn(slot) + 1
     if (!others.every(isCleared)) return false
-    // What it wrote after its loss had been noticed is read by nobody.
+    // Discard the frames that the thread wrote after its loss was noticed.
     for (const other of others) {
       const header = this.#header(slot, other)
       const tail = Atomics.load(header, TAIL)
       for (const word of [HEAD, TAKEN]) Atomics.store(header, word, tail)
       Atomics.store(header, WANT, 0)
     }
-    board.vacate(slot)
+    threadTable.vacate(slot)
     return true
   }
 
@@ -143,18 +141,18 @@ export class SharedMemory {
   }
 
   #header(from: number, to: number): Int32Array<SharedArrayBuffer> {
-    return new Int32Array(this.parts.rings, this.#index(from, to) * LANE_HEADER_BYTES, LANE_HEADER_BYTES >> 2)
+    return new Int32Array(this.buffers.rings, this.#index(from, to) * LANE_HEADER_BYTES, LANE_HEADER_BYTES >> 2)
   }
 }
 
-/** The largest power of two with which all lanes stay within the total. */
+/** Returns the largest lane size, a power of two, with which all lanes fit into `total` bytes. */
 function laneBytesFor(lanes: number, total: number): number {
-  let bytes = LARGEST_LANE
-  while (bytes > SMALLEST_LANE && lanes * (bytes + LANE_HEADER_BYTES) > total) bytes >>= 1
+  let bytes = MAX_LANE_BYTES
+  while (bytes > MIN_LANE_BYTES && lanes * (bytes + LANE_HEADER_BYTES) > total) bytes >>= 1
   return bytes
 }
 
-/** Rings for so many threads; with fewer spare slots where the machine does not grant that much address space. */
+/** Allocates the rings of all lanes. Reserves fewer spare slots if the machine refuses the address space. */
 function reserve(threads: number, spare: number, laneBytes: number): { slots: number; rings: SharedArrayBuffer } {
   const slots = threads + spare
   const bytes = slots * (slots - 1) * (laneBytes + LANE_HEADER_BYTES)

@@ -1,27 +1,26 @@
-// What must survive a thread's heap: records in memory that one thread writes, without locks, and that another one
-// reads once the writer is lost. The layout comes first, then how it is read, then the writer.
+// A vault holds the records that must survive the loss of a thread. That thread writes them to shared memory without
+// locks, and another thread reads them after the loss. This file has the layout, the reader and the writer.
 //
 // Invariants:
-// - Records lie one behind the other from HEADER to USED, each with its size: so they can be walked at any moment.
-// - What is new is written where nobody looks yet (behind USED, in a free record, in the half that does not count), and
-//   then shown by one atomic store. So a writer that ends between any two instructions leaves each record as it was, or
-//   as it was to be.
-// - A record that has outgrown its place is written anew and names the old one in REPLACES until that is free: where
-//   both are there, the old one does not count.
-import { birthOf, highOf, homeOf, placeWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
+// - Records are contiguous from HEADER to USED and each holds its size, so they can be walked at any time.
+// - New data is written where no reader looks (beyond USED, in a free record, or in the inactive half), and published
+//   by one atomic store. So a writer that dies at any point leaves each record in its old or its new state.
+// - A record that outgrows its block is rewritten elsewhere, and names the old record in REPLACES until that is freed.
+//   If both exist, the old record is ignored.
+import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
 import type { ActorNumbers, RecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
-/** Words of the header. WRITER: the thread whose records these are; 0 while it is nobody's. */
+/** Indices of the header words. WRITER holds the id of the thread that owns the records, or 0. */
 export const USED = 0
 export const WRITER = 1
 export const HEADER = 64
 
-// The words of a record, behind which come its bytes: one half, or two that take turns.
-export const SIZE = 0 // in bytes, a multiple of 8, all included; DOUBLE where it has two halves
-export const STATE = 1 // FREE, or the kind and which half counts
-export const ACTOR = 2 // three words, as of a sender in a frame
-export const LENGTH = 5 // of the first half's bytes, and behind it of the second's
-export const REPLACES = 7 // the record that this one stands for, if that is still there
+// The header words of a record. Its data follows, in one half, or in two halves that are written alternately.
+export const SIZE = 0 // Total bytes, a multiple of 8, plus DOUBLE if the record has two halves.
+export const STATE = 1 // FREE, or the record's kind and its active half.
+export const ACTOR = 2 // Three words that identify the actor, like a sender in a frame.
+export const LENGTH = 5 // Two words: the data lengths of the first and the second half.
+export const REPLACES = 7 // The offset of the record that this one supersedes, until that is freed.
 export const RECORD_BYTES = 32
 
 export const DOUBLE = 1
@@ -30,42 +29,40 @@ const HALF_BITS = 2
 const HALF_MASK = 3
 
 const KINDS: readonly RecordKind[] = ['source', 'birth', 'state']
-/** `half`: 1 or 2. */
+/** Builds a record's STATE word. `half` is the active half, 1 or 2. */
 export function stateWord(kind: RecordKind, half: number): number {
   return ((KINDS.indexOf(kind) + 1) << HALF_BITS) | half
 }
 export function halfOf(state: number): number {
   return state & HALF_MASK
 }
-/** Bytes that one of its halves has room for. */
+/** Returns the capacity in bytes of one half of a record, given its SIZE word. */
 export function roomOf(size: number): number {
   const room = (size & ~7) - RECORD_BYTES
   return (size & DOUBLE) === 0 ? room : (room >> 4) << 3
 }
 
-/** More than that cannot be counted in the words used. */
-const MOST_BYTES = 2 ** 31 - 65_536
-/** What a vault takes before anything is in it. */
-const FIRST_BYTES = 65_536
-const FEWEST_BYTES = 2 ** 20
+/** The largest vault whose offsets fit into 32-bit words. */
+const MAX_VAULT_BYTES = 2 ** 31 - 65_536
+/** The size in bytes of an empty vault. */
+const INITIAL_BYTES = 65_536
+const MIN_RESERVED_BYTES = 2 ** 20
 
 /**
- * A vault that may grow to `most` bytes: so much address space, and memory as it is used. Less where the machine has
- * not that much.
+ * Creates a vault that can grow to `max` bytes, or less if the machine lacks the address space. Physical memory is
+ * taken only as the vault is used.
  */
-export function reserveVault(most: number): SharedArrayBuffer {
-  for (let bytes = Math.max(FIRST_BYTES, Math.min(MOST_BYTES, most)); ; bytes /= 2) {
+export function reserveVault(max: number): SharedArrayBuffer {
+  for (let bytes = Math.max(INITIAL_BYTES, Math.min(MAX_VAULT_BYTES, max)); ; bytes /= 2) {
     try {
-      return new SharedArrayBuffer(FIRST_BYTES, { maxByteLength: Math.floor(bytes) })
+      return new SharedArrayBuffer(INITIAL_BYTES, { maxByteLength: Math.floor(bytes) })
     } catch (error) {
-      if (bytes <= FEWEST_BYTES) throw error
+      if (bytes <= MIN_RESERVED_BYTES) throw error
     }
   }
 }
 
-/**
- * What a thread has left behind, oldest place first; nothing where the vault is another's by now. Only once it is lost.
- */
+/** Yields the records of a lost thread in order of offset. Yields nothing if the vault has another owner by now. */
 export function* recordsIn(memory: SharedArrayBuffer, thread: number): Iterable<VaultRecord> {
   const words = new Int32Array(memory, 0, memory.byteLength >> 2)
   if (Atomics.load(words, WRITER) !== thread) return
@@ -75,7 +72,7 @@ export function* recordsIn(memory: SharedArrayBuffer, thread: number): Iterable<
   for (const at of records) if (isLive(words, at) && !replaced.has(at)) yield readRecord(memory, words, at)
 }
 
-/** Where the records are, free ones too. */
+/** Yields the offsets of all records, including free ones. */
 export function* walk(words: Int32Array): Iterable<number> {
   const used = Atomics.load(words, USED)
   for (let at = HEADER; at < used;) {
@@ -108,48 +105,49 @@ function readRecord(memory: SharedArrayBuffer, words: Int32Array, at: number): V
   }
 }
 
-/** Whether what is here is a thread's: that writes here, or did, and has left it for others. */
+/** True if the vault belongs to `thread`, which either still writes to it or has left its records there. */
 export function isVaultOf(memory: SharedArrayBuffer, thread: number): boolean {
   return Atomics.load(new Int32Array(memory, 0, HEADER >> 2), WRITER) === thread
 }
 
-/** Forgets what a lost thread has left: from then on another one may write here. */
+/** Discards the records of a lost thread, so that another thread may use the vault. */
 export function emptyVault(memory: SharedArrayBuffer, thread: number): void {
   const words = new Int32Array(memory, 0, HEADER >> 2)
   if (Atomics.compareExchange(words, WRITER, thread, 0) === thread) Atomics.store(words, USED, HEADER)
 }
 
-// ── the writing end ──────────────────────────────────────────────────────────────────────────────────────────
-// Which record takes which place, and how it gets there.
+// ── the writer ───────────────────────────────────────────────────────────────────────────────────────────────
+// Allocates a block for each record, and writes the record into it.
 //
-// Invariants: what is needed to find free places is in this thread's heap only; a reader needs none of it. A write
-// copies the bytes once and shows them by one atomic store, two where the record moves to another place. Places come in
-// sizes of four steps a doubling; a free one is used again for its size, and, once the vault cannot grow, cut for
-// smaller ones or merged with its neighbours for larger ones.
-const SMALLEST = RECORD_BYTES + 8
-/** A vault grows by doubling up to this, then by so much at a time. */
-const STEP = 16 * 1024 * 1024
-/** Up to so many bytes are copied one by one, which beats a call to copy them. */
-const BY_HAND = 64
-/** A record that has outgrown its place gets so many times its room, so that a growing one moves seldom. */
-const SLACK = 1.5
-/** One that needs less than this part of a place of some size moves to a smaller one. */
-const SPARSE = 8
-const LARGE = 4096
-/** What part of a vault must have been freed before neighbours are merged again. */
-const WORTH = 1 / 64
+// Invariants:
+// - The free lists live only in this thread's heap. A reader does not need them.
+// - A write copies the bytes once and publishes them by one atomic store, or two if the record moves to another block.
+// - There are four block sizes for each power of two. A free block is reused for its size. Once the vault cannot grow,
+//   free blocks are split or merged with their neighbours.
+const MIN_BLOCK_BYTES = RECORD_BYTES + 8
+/** A vault doubles up to this many bytes, and then grows in steps of this size. */
+const GROWTH_STEP_BYTES = 16 * 1024 * 1024
+/** Up to this many bytes, a copy loop is faster than a call of `set`. */
+const MAX_LOOP_COPY_BYTES = 64
+/** A record that outgrows its block gets this multiple of its capacity, so that a growing record rarely moves. */
+const GROWTH_FACTOR = 1.5
+/** A record moves to a smaller block if its block has LARGE_BLOCK_BYTES or more and is this many times too large. */
+const SHRINK_FACTOR = 8
+const LARGE_BLOCK_BYTES = 4096
+/** The fraction of a vault that must have been freed before free blocks are merged again. */
+const MERGE_THRESHOLD = 1 / 64
 
 export class VaultWriter implements Vault {
   readonly #memory: SharedArrayBuffer
-  // Of fixed length, made anew when the memory has grown: views that follow its length cost ten times as much.
+  // Fixed-length views, recreated when the memory grows. Length-tracking views are ten times as slow.
   #bytes!: Uint8Array
   #words!: Int32Array
   #used = HEADER
-  /** Free places by class of size. */
+  /** The offsets of the free blocks, by size class. */
   readonly #free: number[][] = []
-  /** Bytes in them. */
+  /** The total size of the free blocks. */
   #freeBytes = 0
-  /** How many have been freed since neighbours were merged. */
+  /** The bytes freed since free blocks were last merged. */
   #freed = 0
 
   constructor(memory: SharedArrayBuffer, thread: number) {
@@ -159,7 +157,7 @@ export class VaultWriter implements Vault {
     Atomics.store(this.#words, WRITER, thread)
   }
 
-  /** Bytes that its records take, free ones too, and those that are free. */
+  /** The bytes that all records take, including free ones. */
   get used(): number {
     return this.#used
   }
@@ -173,11 +171,11 @@ export class VaultWriter implements Vault {
     const size = this.#words[(record >> 2) + SIZE]!
     const room = roomOf(size)
     const fits = length <= room
-    if (fits && (size & DOUBLE) !== 0 && (room < LARGE || length * SPARSE > room)) {
+    if (fits && (size & DOUBLE) !== 0 && (room < LARGE_BLOCK_BYTES || length * SHRINK_FACTOR > room)) {
       this.#rewrite(record, kind, room, bytes, start, end)
       return record
     }
-    const wanted = fits ? length : Math.max(length, Math.ceil(room * SLACK))
+    const wanted = fits ? length : Math.max(length, Math.ceil(room * GROWTH_FACTOR))
     return (
       this.#write(record, kind, actor, bytes, start, end, wanted) ||
       this.#write(record, kind, actor, bytes, start, end, length)
@@ -188,11 +186,11 @@ export class VaultWriter implements Vault {
     const word = record >> 2
     const size = this.#words[word + SIZE]! & ~7
     Atomics.store(this.#words, word + STATE, FREE)
-    this.#offer(record, size)
+    this.#addFree(record, size)
     this.#freed += size
   }
 
-  /** Into the half that does not count. */
+  /** Updates a record in place: writes its inactive half, then makes that half active. */
   #rewrite(record: number, kind: RecordKind, room: number, bytes: Uint8Array, start: number, end: number): void {
     const words = this.#words
     const word = record >> 2
@@ -202,7 +200,9 @@ export class VaultWriter implements Vault {
     Atomics.store(words, word + STATE, stateWord(kind, half))
   }
 
-  /** Into a place of its own, with room for so many bytes. Gives 0 where there is none. */
+  /**
+   * Writes a record into a new block with a capacity of `room` bytes. Returns its offset, or 0 if the vault is full.
+   */
   #write(
     old: number,
     kind: RecordKind,
@@ -212,86 +212,88 @@ export class VaultWriter implements Vault {
     end: number,
     room: number,
   ): number {
-    // what is written once needs one half
+    // Only state is rewritten. Other records need just one half.
     const double = kind === 'state'
-    const place = this.#take(sizeFor(RECORD_BYTES + (double ? 2 : 1) * padded(room)))
-    if (place === 0) return 0
+    const block = this.#allocate(sizeFor(RECORD_BYTES + (double ? 2 : 1) * padded(room)))
+    if (block === 0) return 0
     const words = this.#words
-    const word = place >> 2
+    const word = block >> 2
     words[word + SIZE] = (words[word + SIZE]! & ~7) | (double ? DOUBLE : 0)
-    words[word + ACTOR] = placeWord(actor)
+    words[word + ACTOR] = addressWord(actor)
     words[word + ACTOR + 1] = actor.serial
     words[word + ACTOR + 2] = protocolWord(actor)
     words[word + LENGTH] = end - start
     words[word + REPLACES] = old
-    this.#copy(bytes, start, end, place + RECORD_BYTES)
+    this.#copy(bytes, start, end, block + RECORD_BYTES)
     Atomics.store(words, word + STATE, stateWord(kind, 1))
-    if (old === 0) return place
+    if (old === 0) return block
     this.drop(old)
     words[word + REPLACES] = 0
-    return place
+    return block
   }
 
   #copy(from: Uint8Array, start: number, end: number, to: number): void {
     const bytes = this.#bytes
-    if (end - start > BY_HAND) bytes.set(from.subarray(start, end), to)
+    if (end - start > MAX_LOOP_COPY_BYTES) bytes.set(from.subarray(start, end), to)
     else for (let i = start; i < end; i++) bytes[to++] = from[i]!
   }
 
-  // ── places ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── blocks ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A free place of a size out of `sizeFor`, or a larger one; 0 where there is none. */
-  #take(size: number): number {
-    const own = this.#free[classOf(size)]?.pop()
-    if (own !== undefined) return this.#cut(own, size)
-    return this.#carve(size) || this.#takeLarger(size) || (this.#merge(size) ? this.#takeMerged(size) : 0)
+  /**
+   * Allocates a block of at least `size` bytes, a value from `sizeFor`. Returns its offset, or 0 if the vault is full.
+   */
+  #allocate(size: number): number {
+    const reused = this.#free[classOf(size)]?.pop()
+    if (reused !== undefined) return this.#split(reused, size)
+    return this.#append(size) || this.#takeLarger(size) || (this.#merge(size) ? this.#takeMerged(size) : 0)
   }
   #takeMerged(size: number): number {
-    return this.#carve(size) || this.#takeLarger(size)
+    return this.#append(size) || this.#takeLarger(size)
   }
 
-  /** Behind all others. */
-  #carve(size: number): number {
-    const place = this.#used
-    if (place + size > this.#bytes.length && !this.#grow(place + size)) return 0
+  /** Appends a new block after all others, growing the vault if needed. Returns 0 if it cannot grow. */
+  #append(size: number): number {
+    const block = this.#used
+    if (block + size > this.#bytes.length && !this.#grow(block + size)) return 0
     this.#used += size
-    this.#words[(place >> 2) + SIZE] = size
-    this.#words[(place >> 2) + STATE] = FREE
+    this.#words[(block >> 2) + SIZE] = size
+    this.#words[(block >> 2) + STATE] = FREE
     Atomics.store(this.#words, USED, this.#used)
-    return place
+    return block
   }
   #takeLarger(size: number): number {
     if (this.#freeBytes < size) return 0
     for (let i = classOf(size); i < this.#free.length; i++) {
-      const place = this.#free[i]?.pop()
-      if (place !== undefined) return this.#cut(place, size)
+      const block = this.#free[i]?.pop()
+      if (block !== undefined) return this.#split(block, size)
     }
     return 0
   }
-  /** What a place has beyond `size` becomes one of its own, if it can be one. */
-  #cut(place: number, size: number): number {
+  /** Takes `size` bytes of a free block. The remainder becomes a new free block if it is large enough. */
+  #split(block: number, size: number): number {
     const words = this.#words
-    const whole = words[(place >> 2) + SIZE]! & ~7
-    this.#freeBytes -= whole
-    const rest = whole - size
-    if (rest < SMALLEST) return place
-    const other = place + size
+    const blockSize = words[(block >> 2) + SIZE]! & ~7
+    this.#freeBytes -= blockSize
+    const rest = blockSize - size
+    if (rest < MIN_BLOCK_BYTES) return block
+    const other = block + size
     words[(other >> 2) + SIZE] = rest
     words[(other >> 2) + STATE] = FREE
-    Atomics.store(words, (place >> 2) + SIZE, size)
-    this.#offer(other, rest)
-    return place
+    Atomics.store(words, (block >> 2) + SIZE, size)
+    this.#addFree(other, rest)
+    return block
   }
-  #offer(place: number, size: number): void {
+  #addFree(block: number, size: number): void {
     this.#freeBytes += size
-    // in the class whose size it has at least
+    // File the block under the largest size class that it can serve.
     const at = sizeFor(size) > size ? classOf(size) - 1 : classOf(size)
-    ;(this.#free[at] ??= []).push(place)
+    ;(this.#free[at] ??= []).push(block)
   }
 
-  /** Makes one place of each run of free ones, if that may help: that walks through all, so not for every few bytes. */
+  /** Merges adjacent free blocks. That walks the whole vault, so it is done only after enough has been freed. */
   #merge(size: number): boolean {
-    if (this.#freeBytes < size || this.#freed < this.#used * WORTH) return false
+    if (this.#freeBytes < size || this.#freed < this.#used * MERGE_THRESHOLD) return false
     this.#freed = 0
     this.#freeBytes = 0
     this.#free.length = 0
@@ -303,21 +305,21 @@ export class VaultWriter implements Vault {
       if (free || run === 0) continue
       Atomics.store(words, (run >> 2) + SIZE, at - run)
       if (at === this.#used) Atomics.store(words, USED, (this.#used = run))
-      else this.#offer(run, at - run)
+      else this.#addFree(run, at - run)
       run = 0
     }
     return true
   }
 
-  #grow(least: number): boolean {
+  #grow(min: number): boolean {
     const memory = this.#memory
-    const most = memory.maxByteLength
-    if (least > most) return false
+    const max = memory.maxByteLength
+    if (min > max) return false
     const length = memory.byteLength
     try {
-      memory.grow(Math.min(most, Math.max(least, length + Math.min(length, STEP))))
+      memory.grow(Math.min(max, Math.max(min, length + Math.min(length, GROWTH_STEP_BYTES))))
     } catch {
-      return false // the machine has no more
+      return false // The machine is out of memory.
     }
     this.#view()
     return true
@@ -333,15 +335,15 @@ function padded(bytes: number): number {
   return (Math.max(bytes, 1) + 7) & ~7
 }
 
-/** The smallest size of a place, of four in each doubling, that is no smaller. */
+/** Rounds `bytes` up to a block size. There are four sizes for each power of two. */
 function sizeFor(bytes: number): number {
-  const below = Math.max(bytes, SMALLEST) - 1
+  const below = Math.max(bytes, MIN_BLOCK_BYTES) - 1
   const shift = 29 - Math.clz32(below)
   return ((below >>> shift) + 1) * 2 ** shift
 }
-/** Which of these sizes it is. */
+/** Returns the index of a block size's class. */
 function classOf(size: number): number {
-  const below = Math.max(size, SMALLEST) - 1
+  const below = Math.max(size, MIN_BLOCK_BYTES) - 1
   const shift = 29 - Math.clz32(below)
   return shift * 4 + (below >>> shift) - 4
 }

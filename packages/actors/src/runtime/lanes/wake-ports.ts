@@ -1,21 +1,21 @@
-// The MessagePorts by which the first thread and each host thread wake each other. A message on a port costs less
-// than the end of an `Atomics.waitAsync`, and is late less often. Other pairs of threads have no port, and use that wait.
+// The MessagePorts by which the first thread and each host thread wake each other. A port message is cheaper than
+// resolving an `Atomics.waitAsync`, and is late less often. Other pairs of threads use that wait.
 //
-// No wake-up is lost, because a port only replaces the last step of `ThreadBoard.signal`:
-// - A thread listens to its ports before it first sleeps, and a port queues what comes while the thread is busy.
-// - A port belongs to a thread's number, which is given once. So a successor in the same slot is never woken by the
-//   port of the thread that it replaces. It has its own port before it starts.
-// - A port closes only when one of its threads ends. A sender that ends may leave a wake-up undone or undelivered. But
-//   its end nudges every slot, and a sleeping thread always has a wait pending for that.
+// No wake-up is lost, because a port only replaces the last step of `ThreadTable.signal`:
+// - A thread listens to its ports before it first sleeps, and a port queues messages while the thread is busy.
+// - A port belongs to a thread id, which is never reused. A replacement in the same slot has its own port before it
+//   starts.
+// - A port closes only when one of its threads ends. A sender that ends may lose a wake-up, but its end nudges every
+//   slot, and a sleeping thread always has a wait pending for that.
 import type { MessagePort } from 'node:worker_threads'
 
 export class WakePorts {
-  /** Called when another thread has woken this one. It may have been awake by then. */
+  /** Called when another thread wakes this thread, which may already be awake. */
   onWake: () => void = () => {}
-  /** By the other thread's number. */
+  /** The port to each other thread, by thread id. */
   readonly #ports = new Map<number, MessagePort>()
 
-  /** Takes this thread's end of a channel to another one. The port does not keep the process alive. */
+  /** Adds this thread's end of a channel to `thread`. The port does not keep the process alive. */
   add(thread: number, port: MessagePort): this {
     this.#ports.set(thread, port)
     port.on('message', () => this.onWake())
@@ -24,7 +24,7 @@ export class WakePorts {
     return this
   }
 
-  /** False if there is no port to that thread. */
+  /** Wakes a thread through its port. Returns false if there is no port to that thread. */
   wake(thread: number): boolean {
     const port = this.#ports.get(thread)
     port?.postMessage(undefined)

@@ -1,66 +1,66 @@
-// The producer's end of a lane, with the backlog that takes what the ring has no room for.
+// The producer's end of a lane, with a backlog for the frames that do not fit into the ring.
 //
 // Invariants:
-// - Frames of one class leave in the order in which they were posted: as soon as one of them waits, later ones of its
-//   class wait behind it. System frames (replies and the like) go ahead of waiting user frames and are never refused;
-//   user frames are refused past the limits, except one alone, so that any frame can be sent.
-// - What waits at a `barrier` leaves before all that is posted later, of whichever class.
-// - What is written is seen by the consumer at the latest at `flush`, and earlier once BATCH bytes have gathered.
-// - After `flush`, either nothing waits or WANT is set, so that the consumer will signal when it has made room.
+// - Frames of one class (user or system) leave in the order in which they were posted.
+// - System frames, such as replies, overtake waiting user frames and are never refused.
+// - User frames are refused beyond the limits, except with an empty backlog, so that a frame of any size can be sent.
+// - Frames that wait at a `barrier` leave before all later frames of either class.
+// - Written frames are published by `flush` at the latest, or once BATCH_BYTES have accumulated.
+// - After `flush`, either no frame waits or WANT is set, so that the consumer signals when it has made room.
 
 import { Backlog, copyFrame, padded } from './backlog.ts'
-import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, WANT, wholeLimit } from './lane.ts'
+import { FIRST, FRAGMENT_HEADER, HEAD, LAST, SKIP, SYSTEM, TAIL, WANT, maxUnfragmentedBytes } from './lane.ts'
 import type { Receive } from './lane.ts'
 import type { SharedMemory } from './shared-memory.ts'
-import type { ThreadBoard } from './thread-board.ts'
+import type { ThreadTable } from './thread-table.ts'
 
-/** What may wait for one thread, in user frames. */
+/** The limits on the backlog of user frames for one thread. */
 export interface LaneLimits {
   readonly bytes: number
   readonly messages: number
 }
 
 const BATCH_BYTES = 8 * 1024
-/** While a backlog stands, a post looks for room only every so often: the look takes the consumer's cache line. */
-const LOOK_EVERY = 32
+/** With a backlog, only every n-th post checks for room, because the check takes the consumer's cache line. */
+const POSTS_PER_ROOM_CHECK = 32
 
 export class LaneWriter {
   readonly from: number
   readonly to: number
-  /** Whether `Lanes` has this lane on its list for the next flush. */
+  /** True while `Lanes` has this lane on its list for the next flush. */
   touched = false
-  /** Whether any frame waits: the one question on the hot path. */
+  /** True if any frame waits in a backlog. The hot path checks only this flag. */
   stalled = false
   readonly #fromSlot: number
   readonly #toSlot: number
-  readonly #board: ThreadBoard
+  readonly #threadTable: ThreadTable
   readonly #limits: LaneLimits
   readonly #header: Int32Array
   readonly #words: Int32Array
   readonly #bytes: Uint8Array
   readonly #ring: number
   readonly #mask: number
-  readonly #whole: number
+  readonly #maxUnfragmented: number
   readonly #batch: number
   #system = new Backlog()
   #user = new Backlog()
-  /** What waited at the last barriers, in the order in which it leaves; its flag for fragments with it. */
+  /** The backlogs that precede a barrier, in sending order, each with the class flag for its fragments. */
   #ahead: { readonly queue: Backlog; readonly flag: number }[] = []
-  /** Where the next record goes; TAIL as last stored; HEAD as last seen. */
+  /** The position of the next record, TAIL as last stored, and HEAD as last read. */
   #tail: number
   #published: number
   #head: number
   #posts = 0
   #refused = false
 
-  /** Of the lane from one thread to another, by their numbers. */
+  /** Opens the lane between two threads, given by their ids. */
   constructor(memory: SharedMemory, from: number, to: number, limits: LaneLimits) {
-    const { board } = memory
+    const { threadTable } = memory
     this.from = from
     this.to = to
-    this.#fromSlot = board.slotOf(from)
-    this.#toSlot = board.slotOf(to)
-    this.#board = board
+    this.#fromSlot = threadTable.slotOf(from)
+    this.#toSlot = threadTable.slotOf(to)
+    this.#threadTable = threadTable
     const { header, words, bytes } = memory.lane(this.#fromSlot, this.#toSlot)
     this.#limits = limits
     this.#header = header
@@ -68,8 +68,8 @@ export class LaneWriter {
     this.#bytes = bytes
     this.#ring = bytes.length
     this.#mask = bytes.length - 1
-    this.#whole = wholeLimit(bytes.length)
-    this.#batch = Math.min(BATCH_BYTES, this.#whole)
+    this.#maxUnfragmented = maxUnfragmentedBytes(bytes.length)
+    this.#batch = Math.min(BATCH_BYTES, this.#maxUnfragmented)
     this.#tail = this.#published = Atomics.load(header, TAIL)
     this.#head = Atomics.load(header, HEAD)
   }
@@ -81,23 +81,23 @@ export class LaneWriter {
     return this.#ahead.reduce((sum, { queue }) => sum + queue.bytes, this.#system.bytes + this.#user.bytes)
   }
 
-  /** Where the consumer stands, in bytes, if it has yet to take something. */
+  /** The consumer's read position in bytes, or undefined if it has read everything. */
   get unread(): number | undefined {
     const head = Atomics.load(this.#header, HEAD)
     return this.stalled || head !== this.#tail ? head : undefined
   }
 
-  /** Takes a frame from the start of a scratch buffer; false when it is refused. */
-  post(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, kept: boolean): boolean {
+  /** Posts the frame at the start of a scratch buffer. Returns false if the frame is refused. */
+  post(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
     const free = !this.stalled || (system && this.#system.messages === 0 && this.#ahead.length === 0)
-    if (free && length <= this.#whole && this.#write(words, bytes, 0, length)) {
+    if (free && length <= this.#maxUnfragmented && this.#write(words, bytes, 0, length)) {
       if (((this.#tail - this.#published) | 0) >= this.#batch) this.publish()
       return true
     }
-    return this.#queue(words, bytes, length, system, kept)
+    return this.#queue(words, bytes, length, system, mustDeliver)
   }
 
-  /** Whatever is posted from now on, system frames too, leaves behind all that was posted before. */
+  /** Makes all later frames, including system frames, leave after all frames posted so far. */
   barrier(): void {
     if (this.#system.messages > 0) this.#ahead.push({ queue: this.#system, flag: SYSTEM })
     if (this.#user.messages > 0) this.#ahead.push({ queue: this.#user, flag: 0 })
@@ -105,12 +105,12 @@ export class LaneWriter {
     this.#user = new Backlog()
   }
 
-  /** Shows the consumer what has been written, and wakes it; nothing more when this thread has been declared lost. */
+  /** Publishes the written frames and wakes the consumer. Does nothing if this thread was declared lost. */
   publish(): void {
-    if (this.#tail === this.#published || this.#board.fenced(this.#fromSlot, this.from)) return
+    if (this.#tail === this.#published || this.#threadTable.fenced(this.#fromSlot, this.from)) return
     Atomics.store(this.#header, TAIL, this.#tail)
     this.#published = this.#tail
-    this.#board.signal(this.#toSlot, this.#fromSlot)
+    this.#threadTable.signal(this.#toSlot, this.#fromSlot)
   }
 
   flush(): void {
@@ -121,7 +121,7 @@ export class LaneWriter {
     this.publish()
   }
 
-  /** Moves what waits into the ring, as far as there is room; true when nothing waits any more. */
+  /** Moves waiting frames into the ring while there is room. Returns true if no frame waits any more. */
   pump(): boolean {
     while (this.#ahead.length > 0 && this.#drain(this.#ahead[0]!.queue, this.#ahead[0]!.flag)) this.#ahead.shift()
     this.stalled = !(this.#ahead.length === 0 && this.#drain(this.#system, SYSTEM) && this.#drain(this.#user, 0))
@@ -129,7 +129,7 @@ export class LaneWriter {
     return !this.stalled
   }
 
-  /** Once after a refusal: whether half of what may wait is free again. */
+  /** Returns true once after a refusal, when the backlog has fallen to half of its limits. */
   hasRoomAgain(): boolean {
     if (!this.#refused) return false
     if (this.#ahead.length > 0) return false
@@ -139,9 +139,9 @@ export class LaneWriter {
     return true
   }
 
-  /** Gives up what waits, whole frames all of them, system frames first. */
+  /** Removes all waiting frames and passes each, unfragmented, to `report`, in the order in which they would leave. */
   abandon(report: Receive): void {
-    for (const queue of [...this.#ahead.splice(0).map(one => one.queue), this.#system, this.#user]) {
+    for (const queue of [...this.#ahead.splice(0).map(entry => entry.queue), this.#system, this.#user]) {
       while (queue.messages > 0) {
         report(queue.frontBytes, queue.frontWords, queue.frontAt, queue.frontLength, this.from)
         queue.shift()
@@ -150,9 +150,9 @@ export class LaneWriter {
     this.stalled = false
   }
 
-  #queue(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, kept: boolean): boolean {
+  #queue(words: Int32Array, bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean): boolean {
     const queue = system ? this.#system : this.#user
-    if (!system && !kept && this.#exceeds(length)) {
+    if (!system && !mustDeliver && this.#exceeds(length)) {
       this.pump()
       if (this.#exceeds(length)) {
         this.#refused = true
@@ -160,12 +160,12 @@ export class LaneWriter {
       }
     }
     queue.push(words, bytes, length)
-    if (!this.stalled || (++this.#posts & (LOOK_EVERY - 1)) === 0) this.pump()
+    if (!this.stalled || (++this.#posts & (POSTS_PER_ROOM_CHECK - 1)) === 0) this.pump()
     return true
   }
 
   #exceeds(length: number): boolean {
-    // what waits ahead of a barrier counts, of both classes: there would be room for twice as much otherwise
+    // Frames of both classes before a barrier count too. Otherwise the backlog could reach twice its limit.
     const [messages, bytes] =
       this.#ahead.length === 0 ? [this.#user.messages, this.#user.bytes] : [this.messages, this.backlogBytes]
     return messages > 0 && (messages >= this.#limits.messages || bytes + padded(length) > this.#limits.bytes)
@@ -175,7 +175,7 @@ export class LaneWriter {
     while (queue.messages > 0) {
       const length = queue.frontLength
       const sent =
-        length <= this.#whole
+        length <= this.#maxUnfragmented
           ? this.#write(queue.frontWords, queue.frontBytes, queue.frontAt, length)
           : this.#writeFragments(queue, length, flag)
       if (!sent) return false
@@ -185,7 +185,7 @@ export class LaneWriter {
   }
 
   #write(words: Int32Array, bytes: Uint8Array, from: number, length: number): boolean {
-    const at = this.#make(padded(length))
+    const at = this.#reserve(padded(length))
     if (at < 0) return false
     copyFrame(words, bytes, from, this.#words, this.#bytes, at, length)
     this.#words[at >> 2] = length
@@ -194,8 +194,8 @@ export class LaneWriter {
 
   #writeFragments(queue: Backlog, length: number, flag: number): boolean {
     while (queue.sent < length) {
-      const part = Math.min(length - queue.sent, this.#whole - FRAGMENT_HEADER)
-      const at = this.#make(padded(FRAGMENT_HEADER + part))
+      const part = Math.min(length - queue.sent, this.#maxUnfragmented - FRAGMENT_HEADER)
+      const at = this.#reserve(padded(FRAGMENT_HEADER + part))
       if (at < 0) return false
       const flags = flag | (queue.sent === 0 ? FIRST : 0) | (queue.sent + part === length ? LAST : 0)
       this.#words[at >> 2] = -(FRAGMENT_HEADER + part)
@@ -208,8 +208,8 @@ export class LaneWriter {
     return true
   }
 
-  /** Makes a place of `size` bytes in one piece and returns where it is; -1 without room. */
-  #make(size: number): number {
+  /** Reserves `size` contiguous bytes in the ring. Returns their offset, or -1 if there is no room. */
+  #reserve(size: number): number {
     const at = this.#tail & this.#mask
     const rest = this.#ring - at
     const need = size <= rest ? size : rest + size

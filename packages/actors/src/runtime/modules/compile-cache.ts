@@ -1,10 +1,10 @@
-// Node's compile cache on threads, which do not inherit it: a program that has turned it on wants it there too.
+// Passes Node's compile cache on to worker threads, which do not inherit it from the program.
 import { dirname } from 'node:path'
 
-/** For `new Worker`; undefined where there is none. */
+/** Returns the `new Worker` options that enable the compile cache, or undefined if the cache is off. */
 export function compileCache(): { env: NodeJS.ProcessEnv } | undefined {
-  // Deno has no such function
+  // Deno lacks `getCompileCacheDir`.
   const directory = process.getBuiltinModule('node:module').getCompileCacheDir?.()
-  // what it names lies one level below what it was given
+  // Node.js reports a subdirectory of the directory that was configured.
   return directory === undefined ? undefined : { env: { ...process.env, NODE_COMPILE_CACHE: dirname(directory) } }
 }

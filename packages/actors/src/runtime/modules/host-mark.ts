@@ -1,15 +1,14 @@
-// How code knows that it runs on a thread of Troupe, one that hosts actors or runs functions: by our own mark in
-// workerData. `isMainThread` would not do, since users, and test runners, have workers of their own.
+// Detects whether code runs on one of Troupe's worker threads, by a marker in workerData. `isMainThread` is not enough,
+// because users and test runners have workers of their own.
 //
-// A module that is loaded there may be a whole program: its `await createSystem(…)` must never resolve, and whoever
-// loads the module must hear that it has come that far. What hears it is one for all copies of this package on the
-// thread: a module may have got another one than the thread (two versions, a bundle), whose createSystem would
-// otherwise wait unheard.
+// A module loaded on such a thread may be a whole program. Its `await createSystem(…)` must never resolve, and the
+// loader must be notified that the module has halted there. All copies of this package on a thread share the listeners,
+// because a module may use another copy than the thread does (two versions, or a bundle).
 import { workerData } from 'node:worker_threads'
 
 const MARK = 'troupe:host'
 
-/** What the workerData of such a thread must hold. */
+/** The workerData entry that marks a worker as one of Troupe's threads. */
 export const hostMark: Readonly<Record<string, boolean>> = { [MARK]: true }
 
 export function isHostThread(): boolean {
@@ -17,7 +16,7 @@ export function isHostThread(): boolean {
 }
 
 interface Copies {
-  /** Where each copy of this package lies that the thread has loaded. */
+  /** The URL of each copy of this package that the thread has loaded. */
   readonly from: string[]
   readonly waiting: Set<(stack: string) => void>
 }
@@ -25,21 +24,21 @@ const KEY = Symbol.for('troupe:copies')
 const copies = ((globalThis as { [KEY]?: Copies })[KEY] ??= { from: [], waiting: new Set() })
 if (isHostThread()) copies.from.push(import.meta.url)
 
-/** Where the copies of this package lie that this host thread has loaded; there should be one. */
-export const copiesHere: readonly string[] = copies.from
+/** The URLs of the copies of this package that this host thread has loaded. There should be only one. */
+export const loadedCopies: readonly string[] = copies.from
 
-/** A promise that never settles, for createSystem on a host thread. */
+/** Notifies the `onHalt` listeners and never settles. createSystem returns this promise on a host thread. */
 export function halt(): Promise<never> {
   const stack = new Error().stack ?? ''
-  for (const heard of copies.waiting) heard(stack)
+  for (const listener of copies.waiting) listener(stack)
   return new Promise(() => {})
 }
 
 /**
- * Calls back whenever a module loaded on this thread has come to its createSystem, with the stack that says which;
- * returns how to end that.
+ * Calls the listener, with the call stack, whenever a module on this thread halts at createSystem. Returns a function
+ * that unsubscribes.
  */
-export function onHalt(heard: (stack: string) => void): () => void {
-  copies.waiting.add(heard)
-  return () => copies.waiting.delete(heard)
+export function onHalt(listener: (stack: string) => void): () => void {
+  copies.waiting.add(listener)
+  return () => copies.waiting.delete(listener)
 }

@@ -1,23 +1,23 @@
-// What to do about a module that the first thread could load and another one cannot: there Node.js alone resolves
-// imports, without the bundler, test runner or compiler that the program was started with.
+// Builds advice for a module that loads on the first thread but fails on a worker thread. There Node.js resolves
+// imports without the bundler, test runner or compiler that started the program.
 //
-// Invariant: the advice names what is to be changed, as far as the error tells; it is a whole sentence, or several.
+// Invariant: the advice consists of whole sentences, and names the change to make as far as the error reveals it.
 import { existsSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const EXTENSIONS = ['.ts', '.js', '.mts', '.mjs', '.cts', '.cjs', '.tsx', '.jsx']
 
-/** `otherwise`: what helps where the error says nothing more. */
+/** Returns advice on a failed import. `otherwise` is the remedy to suggest if the error is not recognized. */
 export function adviceOn(error: unknown, otherwise: string): string {
   const { code, url, message = '' } = (error ?? {}) as { code?: unknown; url?: unknown; message?: string }
   switch (code) {
     case 'ERR_MODULE_NOT_FOUND':
     case 'ERR_PACKAGE_IMPORT_NOT_DEFINED':
     case 'ERR_UNSUPPORTED_DIR_IMPORT': {
-      const there = typeof url === 'string' && url.startsWith('file:') ? fileMeant(fileURLToPath(url)) : undefined
-      if (there !== undefined)
-        return `Write the import with the name of the file, '…/${there}': Node.js adds no extension.`
+      const intended = typeof url === 'string' && url.startsWith('file:') ? findIntendedFile(fileURLToPath(url)) : undefined
+      if (intended !== undefined)
+        return `Write the import with the name of the file, '…/${intended}': Node.js adds no extension.`
       const name = /^(?:Cannot find package '|Package import specifier ")(.+?)['"]/.exec(message)?.[1]
       if (name === undefined) break
       return `If '${name}' is an alias, import the file by its relative path and extension, or by an alias that Node.js knows too ("imports" in package.json).`
@@ -34,10 +34,9 @@ export function adviceOn(error: unknown, otherwise: string): string {
 }
 
 /**
- * The file that other resolvers find for a path without its extension, with that of what it is compiled to, or of a
- * folder.
+ * Returns the file that a bundler would resolve `path` to: with an extension added or replaced, or a folder's index.
  */
-function fileMeant(path: string): string | undefined {
+function findIntendedFile(path: string): string | undefined {
   const bare = path.replace(/\.[cm]?jsx?$/, '')
   const beside = EXTENSIONS.find(extension => isFile(bare + extension))
   if (beside !== undefined) return basename(bare) + beside

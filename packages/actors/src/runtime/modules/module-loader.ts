@@ -1,26 +1,26 @@
-// Finds behaviors, and functions to run, on this thread, loading their modules by the URL that `import.meta` gave.
+// Finds behaviors and offloaded functions on this thread, by importing the module URL that `import.meta` supplied.
 //
-// Invariants: a module is loaded once; it need not finish, as what it defines is known from the moment it is defined: a
-// program that has everything in one file waits for ever at its `await createSystem(…)`. Whatever goes wrong says what
-// was looked for, in which file, and what to do.
+// Invariants:
+// - A module is loaded once.
+// - A module need not finish evaluating, because each definition registers itself at once. A single-file program halts
+//   forever at its `await createSystem(…)`.
+// - Each error names the definition, the file and a remedy.
 import { type BehaviorValue, defined, definedIn, type Source, urlsOf } from '../../core/behaviors/definition.ts'
 import { BehaviorUnavailable, TroupeError } from '../../core/errors.ts'
 import { definedOffload, type OffloadValue } from '../../core/offload/offload.ts'
 import type { Codec } from '../codec/codec.ts'
-import { copiesHere, onHalt } from './host-mark.ts'
+import { loadedCopies, onHalt } from './host-mark.ts'
 import { adviceOn } from './load-advice.ts'
 
+/** Time in ms that a module may take to load after another module has halted at createSystem and may block it. */
+const HALT_TIMEOUT_MS = 10_000
 /**
- * ms that a module may take to load once another one of its thread has come to its createSystem, and may hold it up.
+ * A module that takes more seconds than this to load is considered stuck. Only seconds in which the event loop turned
+ * count, so neither a busy machine nor a long computation causes a timeout.
  */
-const PATIENCE = 10_000
-/**
- * Seconds that a module may take to load at all; beyond that it waits for what never comes on its thread. Only those
- * count in which the event loop has turned, so neither a busy machine nor a long computation uses them up.
- */
-const LONGEST_LOAD = 60
-/** Composed behaviors that are kept, by what they are composed of. */
-const MOST_COMPOSED = 1_000
+const MAX_LOAD_SECONDS = 60
+/** The maximum size of the cache of composed behaviors, which is keyed by their encoded source. */
+const MAX_COMPOSED_BEHAVIORS = 1_000
 
 type Loading = { state: 'loading' | 'loaded' | 'halted'; done: Promise<void> }
 
@@ -38,15 +38,15 @@ export class ModuleLoader {
     const key = Buffer.from(this.#codec.encode(source)).toString('latin1')
     const known = this.#composed.get(key)
     if (known !== undefined) return known
-    const made = await this.#behavior(source)
-    if (this.#composed.size >= MOST_COMPOSED) this.#composed.delete(this.#composed.keys().next().value!)
-    this.#composed.set(key, made)
-    return made
+    const behavior = await this.#behavior(source)
+    if (this.#composed.size >= MAX_COMPOSED_BEHAVIORS) this.#composed.delete(this.#composed.keys().next().value!)
+    this.#composed.set(key, behavior)
+    return behavior
   }
 
   /**
-   * All behaviors that a module makes, on this thread; one that could not be loaded is tried again. Rejects with
-   * BehaviorUnavailable.
+   * Imports a module and returns all behaviors that it defines. A failed import is retried on the next call. Rejects
+   * with BehaviorUnavailable.
    */
   async module(url: string): Promise<BehaviorValue[]> {
     try {
@@ -58,7 +58,7 @@ export class ModuleLoader {
     return definedIn(url)
   }
 
-  /** Finds a function to run; rejects with BehaviorUnavailable. */
+  /** Finds an offloaded function. Rejects with BehaviorUnavailable. */
   loadOffload(source: Source): Promise<OffloadValue> {
     return this.#find(source, definedOffload, 'put the function into a file of its own')
   }
@@ -66,11 +66,11 @@ export class ModuleLoader {
     return this.#find(source, defined, 'put the behavior into a file of its own, or use threads: 0')
   }
 
-  async #find<T>(source: Source, look: (source: Source) => T | undefined, otherwise: string): Promise<T> {
-    const known = look(source)
+  async #find<T>(source: Source, lookup: (source: Source) => T | undefined, otherwise: string): Promise<T> {
+    const known = lookup(source)
     if (known !== undefined) return known
     for (const url of urlsOf(source)) await this.#import(url, source, otherwise)
-    const found = look(source)
+    const found = lookup(source)
     if (found !== undefined) return found
     throw this.#missing(source)
   }
@@ -91,38 +91,38 @@ export class ModuleLoader {
     }
   }
 
-  /** Resolves when the module has been evaluated, or waits at its createSystem. */
+  /** Resolves when the module has been evaluated, or has halted at its createSystem. */
   async #evaluate(url: string, module: Loading): Promise<void> {
     const halted = Promise.withResolvers<void>()
     const halt = (): void => {
       if (module.state === 'loading') module.state = 'halted'
       halted.resolve()
     }
-    let patience: NodeJS.Timeout | undefined
-    // one that imports a module which waits at its createSystem waits with it, and nobody says so
-    const beginPatience = (): void => void (patience ??= setTimeout(halt, PATIENCE))
+    let haltTimer: NodeJS.Timeout | undefined
+    // A module that imports a halted module hangs too, without any signal, so a timeout must detect that.
+    const startHaltTimer = (): void => void (haltTimer ??= setTimeout(halt, HALT_TIMEOUT_MS))
     const forget = onHalt(stack => {
-      // the rest of the module's synchronous code still runs: look after it
+      // Wait for an immediate, because the rest of the module's synchronous code has yet to run.
       if (this.#hasCalled(url, stack)) setImmediate(halt)
-      else beginPatience()
+      else startHaltTimer()
     })
-    if (this.#modules.values().some(({ state }) => state === 'halted')) beginPatience()
+    if (this.#modules.values().some(({ state }) => state === 'halted')) startHaltTimer()
     let seconds = 0
     const limit = setInterval(() => {
-      if (++seconds >= LONGEST_LOAD) halted.reject(waitsForEver(url))
+      if (++seconds >= MAX_LOAD_SECONDS) halted.reject(loadTimeoutError(url))
     }, 1_000)
     try {
       await Promise.race([import(url), halted.promise])
       if (module.state === 'loading') module.state = 'loaded'
     } finally {
       forget()
-      clearTimeout(patience)
+      clearTimeout(haltTimer)
       clearInterval(limit)
     }
   }
 
   /**
-   * Whether a call came from this module, or from one that it imports: then no module that is loading is in the stack.
+   * True if the stack shows a call from this module, or from one of its imports (no loading module is in the stack).
    */
   #hasCalled(url: string, stack: string): boolean {
     const callers = [...this.#modules].filter(
@@ -134,8 +134,8 @@ export class ModuleLoader {
   #missing(source: Source): BehaviorUnavailable {
     const halted = urlsOf(source).find(url => this.#modules.get(url)?.state === 'halted')
     const what = `'${source.name}' is not defined when ${file(source.url)} is loaded on another thread`
-    if (copiesHere.length > 1) {
-      const all = copiesHere.map(file).join(' and ')
+    if (loadedCopies.length > 1) {
+      const all = loadedCopies.map(file).join(' and ')
       return new BehaviorUnavailable(
         `${what}: that thread has several copies of @troupe/actors, ${all}, and the module uses another one than the thread. Install one version, and mark the package as external in your bundler`,
       )
@@ -149,14 +149,14 @@ export class ModuleLoader {
   }
 }
 
-function waitsForEver(url: string): BehaviorUnavailable {
+function loadTimeoutError(url: string): BehaviorUnavailable {
   return new BehaviorUnavailable(
-    `${file(url)} has not finished loading on another thread within ${LONGEST_LOAD} s: an await at its top level, or in a module that it imports, never ends there. Put the behavior into a file of its own, without that await`,
+    `${file(url)} has not finished loading on another thread within ${MAX_LOAD_SECONDS} s: an await at its top level, or in a module that it imports, never ends there. Put the behavior into a file of its own, without that await`,
   )
 }
 
 function file(url: string): string {
   if (!url.startsWith('file:')) return url
-  // a URL has a slash in front of a drive letter
+  // A file URL has a slash in front of a Windows drive letter.
   return decodeURIComponent(new URL(url).pathname).replace(/^\/(?=[A-Za-z]:\/)/, '')
 }

@@ -1,8 +1,8 @@
-// What Node.js itself was told on its command line, or in NODE_OPTIONS, and does not say anywhere else.
+// Reads Node.js flags that no API exposes from the command line and NODE_OPTIONS.
 //
-// Invariant: what was given last counts, and the command line before NODE_OPTIONS, as Node.js has it.
+// Invariant: as in Node.js, the last occurrence wins, and the command line overrides NODE_OPTIONS.
 
-/** What `--name=…` says; undefined where it was not given. V8's own may be written with `_` for `-`. */
+/** Returns the value of `--name=…`, or undefined if it is not set. V8 flags may use `_` in place of `-`. */
 export function nodeFlag(name: string): string | undefined {
   const flag = new RegExp(`(?:^| )--${name.replaceAll('-', '[-_]')}[= ](\\S+)`, 'g')
   const all = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`

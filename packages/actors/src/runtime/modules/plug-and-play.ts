@@ -1,13 +1,12 @@
-// What Node.js must be told to read this package out of an archive, where Yarn's Plug'n'Play keeps it
-// (`process.versions.pnp`).
+// The Node.js options needed to load this package from a Yarn Plug'n'Play archive (`process.versions.pnp`).
 //
-// Host threads have the program's own options. The threads that load nothing of the program's get none but these.
+// Host threads inherit the program's options. Threads that load no user code get only these options.
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** For the `execArgv` of a worker; empty where the package lies in a folder. */
+/** Returns the `execArgv` for a worker. Empty if Plug'n'Play is not in use. */
 export function archiveOptions(): string[] {
   if (process.versions['pnp'] === undefined) return []
   const reader = createRequire(import.meta.url).resolve('pnpapi')

@@ -1,69 +1,71 @@
-// One link: the session with one life of a node, and the connection that it has at present.
+// A link is the session with one incarnation of a node, together with its current connection.
 //
-// Invariants: records survive connections, `end` ends both. Whatever a peer does wrong ends the connection, with a
-// LinkFailed; whether the peer is given up is decided by who owns the link. What is received is acknowledged within
-// ACKNOWLEDGE ms, or with the next beat if there is one before.
+// Invariants:
+// - Records survive a change of connection. `end` closes both the session and the connection.
+// - A protocol violation by the peer closes the connection with LinkFailed. The owner decides whether to give up the
+//   peer.
+// - Received data is acknowledged within ACK_DELAY_MS, or with the next heartbeat if that comes first.
 import { LinkFailed, nodeId, type NodeId } from '../../core/links/errors.ts'
-import { MOST_PAYLOAD } from '../../core/links/segment.ts'
-import type { Peer } from '../../core/links/handshake.ts'
+import { MAX_PAYLOAD_BYTES } from '../../core/links/segment.ts'
+import type { LinkPeer } from '../../core/links/handshake.ts'
 import type { LinkChoice } from '../../core/links/choice.ts'
 import type { TakeBack, TakeRecord } from '../../core/links/outgoing.ts'
 import { LinkSession, type SessionLimits } from '../../core/links/session.ts'
-import type { Greeting } from './greeting.ts'
+import type { PendingConnection } from './pending-connection.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 
-/** What becomes of a link; called from the event loop, never from within a call to the link. */
+/** The events of a link. They are called from the event loop, never from within a call to the link. */
 export interface LinkEvents {
-  /** It has a connection: the first one, or another in place of the one before; before any record of it. */
+  /** The link has a new connection. Called before any record from that connection. */
   attached(link: Link): void
-  /** It has none any more. A LinkFailed: of the peer's fault, or of one of the handlers below. */
+  /** The link has lost its connection. LinkFailed means that the peer or one of the handlers below was at fault. */
   detached(link: Link, why: ConnectionEnd | LinkFailed): void
   /**
-   * Takes a record; `bytes` from `start`, a multiple of 8, to `end`, of a buffer with offset 0, valid during the call
-   * only. What is thrown ends the connection; the record does not come again.
+   * Receives a record at [start, end) of `bytes`, valid only during the call. `start` is a multiple of 8, and `bytes`
+   * has offset 0. An exception closes the connection, and the record is not delivered again.
    */
   record(link: Link, kind: number, bytes: Uint8Array, start: number, end: number): void
-  /** Takes a beat; valid during the call only. */
+  /** Receives a heartbeat. The bytes are valid only during the call. */
   beat(link: Link, bytes: Uint8Array, start: number, end: number): void
-  /** It was full, and has room again. */
+  /** The link was full and has room again. */
   room(link: Link): void
 }
 
-/** ms after which the peer is told what was received, if nothing else has been said. */
-const ACKNOWLEDGE = 20
-/** Bytes at once that no beat has: the link is in use. */
-const MUCH = 4096
-/** The kind of a record that is a beat, too long for a datagram: as the votes of a very large cluster are. */
+/** Received data is acknowledged after this many ms, unless other traffic has carried the acknowledgement. */
+const ACK_DELAY_MS = 20
+/** Receiving more bytes than this at once, more than a heartbeat has, marks the link as in use. */
+const IN_USE_BYTES = 4096
+/** The record kind of a heartbeat that is too long for a datagram, such as the votes of a very large cluster. */
 const LONG_BEAT = 255
 
 export class Link {
-  readonly peer: Peer
+  readonly peer: LinkPeer
   readonly id: NodeId
-  /** Who decides which connection is used; undefined where the peer does. */
-  readonly choice: LinkChoice<Greeting> | undefined
+  /** Chooses the connection to use. Undefined if the peer makes that choice. */
+  readonly choice: LinkChoice<PendingConnection> | undefined
   readonly #session: LinkSession
   readonly #events: LinkEvents
-  readonly #own: ConnectionEvents
+  readonly #connectionEvents: ConnectionEvents
   readonly #after: (ms: number, action: () => void) => () => void
-  #current: Greeting | undefined
+  #current: PendingConnection | undefined
   #generation = 0
-  #stopClock: (() => void) | undefined
+  #cancelTimer: (() => void) | undefined
   #busy = false
-  #over = false
+  #givenUp = false
 
   constructor(
-    peer: Peer,
+    peer: LinkPeer,
     events: LinkEvents,
     limits: SessionLimits,
     after: (ms: number, action: () => void) => () => void,
-    choice: LinkChoice<Greeting> | undefined,
+    choice: LinkChoice<PendingConnection> | undefined,
   ) {
     this.peer = peer
     this.id = nodeId(peer)
     this.choice = choice
     this.#events = events
     this.#after = after
-    this.#own = {
+    this.#connectionEvents = {
       opened: () => {},
       data: bytes => this.#data(bytes),
       drained: () => this.#session.drained(),
@@ -75,110 +77,110 @@ export class Link {
     this.#session = new LinkSession({ record, beat, room: () => events.room(this) }, limits)
   }
 
-  /** Accepts a record, which is copied. Nothing leaves before `flush`. Kinds are 0 to 254. */
+  /** Queues a copy of a record until the next `flush`. `kind` is 0 to 254. */
   send(kind: number, bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#busy = true
     this.#session.send(kind, bytes, start, end)
   }
-  /** The same, but what is joined may arrive as one record, each part 8-aligned in it: parts tell their own lengths. */
+  /** Like `send`, but consecutive parts may arrive 8-aligned in one record, so each must encode its own length. */
   join(kind: number, bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#busy = true
     this.#session.join(kind, bytes, start, end)
   }
   /**
-   * Sends a datagram at once, or as soon as the connection has room; the newest only. One of more than 65,528 bytes goes
-   * behind the records that wait.
+   * Sends a heartbeat as a datagram, as soon as the connection has room. Only the newest is kept. A heartbeat of more
+   * than 65,528 bytes is queued behind the waiting records.
    */
   beat(bytes: Uint8Array): void {
-    if (bytes.length > MOST_PAYLOAD) this.#session.send(LONG_BEAT, bytes)
+    if (bytes.length > MAX_PAYLOAD_BYTES) this.#session.send(LONG_BEAT, bytes)
     else this.#session.beat(bytes)
     this.#session.flush()
   }
-  /** Writes what was accepted, as far as the connection and the window take it. */
+  /** Writes queued records, as far as the connection and the send window allow. */
   flush(): void {
     this.#session.flush()
   }
-  /** Bytes accepted and not acknowledged by the peer. */
+  /** The queued or sent bytes that the peer has not acknowledged. */
   get pending(): number {
     return this.#session.pending
   }
-  /** Whether too much is pending; nothing is refused, and `room` tells when to go on. */
+  /** True if too many bytes are pending. Sends still succeed, and the `room` event signals when to resume. */
   get full(): boolean {
     return this.#session.full
   }
   get attached(): boolean {
     return this.#session.attached
   }
-  /** Whether the peer was given up. */
+  /** True once the peer has been given up. */
   get over(): boolean {
-    return this.#over
+    return this.#givenUp
   }
-  /** Number of the last segment received; for whoever makes connections. */
+  /** The number of the last segment received, from which a new connection resumes. */
   get received(): number {
     return this.#session.received
   }
-  /** Of the connection that it has; 0 without one. */
+  /** The generation of the current connection, or 0 if there is none. */
   get generation(): number {
     return this.attached ? this.#generation : 0
   }
 
-  /** Gives up the present connection, and nothing else; `detached` is not called. */
+  /** Destroys the current connection but keeps the session. `detached` is not called. */
   cut(): void {
-    this.#part(connection => connection.destroy())
+    this.#disconnect(connection => connection.destroy())
   }
   /**
-   * The peer is given up: no connection to this life of it is made again. What it was told last, as why that is, still
-   * arrives.
+   * Gives up the peer, so that this incarnation is never connected again. Data already written, such as the reason,
+   * still arrives.
    */
   end(): void {
-    this.#over = true
+    this.#givenUp = true
     this.#session.end()
-    this.#part(connection => connection.part())
+    this.#disconnect(connection => connection.part())
   }
-  #part(end: (connection: Connection) => void): void {
+  #disconnect(end: (connection: Connection) => void): void {
     const current = this.#current
     if (current === undefined) return
     this.#leave()
     end(current.connection)
     this.choice?.ended(current)
   }
-  /** Hands out, in order, every record that the peer may not have received, and forgets them. After `end` only. */
-  forsake(take: TakeBack): void {
+  /** Passes to `take`, in order, every record that the peer may not have received, and forgets it. Only after `end`. */
+  reclaim(take: TakeBack): void {
     this.#session.forsake(take)
   }
 
   /**
-   * Takes a connection over, to a peer that has received all up to `received`. Throws a LinkFailed if that cannot be.
+   * Attaches a connection, and resumes after the peer's segment `received`. Throws LinkFailed if that is impossible.
    */
-  adopt(greeting: Greeting, generation: number, received: number): void {
-    this.#session.attach(greeting.connection, received)
-    this.#current = greeting
+  adopt(pending: PendingConnection, generation: number, received: number): void {
+    this.#session.attach(pending.connection, received)
+    this.#current = pending
     this.#generation = generation
-    greeting.adopted(this.#own)
+    pending.adopted(this.#connectionEvents)
     this.#events.attached(this)
     this.#session.flush()
   }
-  /** Gives back memory, unless the link was used since the last call. */
-  rest(): void {
+  /** Releases buffer memory, unless the link was used since the last call. */
+  shrinkIfIdle(): void {
     if (!this.#busy) this.#session.shrink()
     this.#busy = false
   }
 
   #data(bytes: Uint8Array): void {
     const current = this.#current
-    this.#busy ||= bytes.length > MUCH
+    this.#busy ||= bytes.length > IN_USE_BYTES
     try {
       this.#session.receive(bytes)
     } catch (error) {
-      // a handler may have ended the connection before it threw
+      // A handler may have closed the connection before it threw.
       if (this.#current === current) this.#fail(error instanceof LinkFailed ? error : refused(this.id, error))
       return
     }
-    if (this.#session.owes) this.#stopClock ??= this.#after(ACKNOWLEDGE, () => this.#acknowledge())
+    if (this.#session.owesAck) this.#cancelTimer ??= this.#after(ACK_DELAY_MS, () => this.#acknowledge())
   }
   #acknowledge(): void {
-    this.#stopClock = undefined
-    if (this.#session.owes) this.#session.acknowledge()
+    this.#cancelTimer = undefined
+    if (this.#session.owesAck) this.#session.acknowledge()
   }
   #fail(why: ConnectionEnd | LinkFailed): void {
     this.cut()
@@ -186,8 +188,8 @@ export class Link {
   }
   #leave(): void {
     this.#current = undefined
-    this.#stopClock?.()
-    this.#stopClock = undefined
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
     this.#session.detach()
   }
 }

@@ -1,27 +1,28 @@
-// All links of a node: listens and dials, greets whoever comes, and gives each life of each peer its one link.
+// All links of a node: listens, dials, runs handshakes, and keeps one link for each incarnation of each peer.
 //
 // Invariants:
-// - Of all connections between two nodes one is used: the node with the lower id says GO (core/links/choice.ts), also
-//   when it was the other one that dialed. The one before is destroyed first, so what was received of it is final.
-// - A life that was given up, and any earlier one of that name, never has a link again: it is told so.
-// - Strangers are bounded in number and time. Nobody is dialed again by itself: when, is for whoever owns the links.
+// - Two nodes use one connection. The node with the lower id picks it by sending GO (core/links/choice.ts), whichever
+//   node dialed. The previous connection is destroyed first, so its count of received segments is final.
+// - An incarnation that was given up never gets a link again, and its handshake is refused with that reason.
+// - Unauthenticated connections are limited in number and lifetime.
+// - This class never redials. Its owner decides when to.
 import { InvalidCall } from '../../core/errors.ts'
 import { LinkChoice } from '../../core/links/choice.ts'
 import { LinkFailed, nodeId, type LinkRefusal, type NodeId, type NodeIdentity } from '../../core/links/errors.ts'
-import type { Peer, Seal } from '../../core/links/handshake.ts'
-import { isNodeName, type Confirm, type Go, type Standing } from '../../core/links/handshake-messages.ts'
+import type { LinkPeer, HandshakeCrypto } from '../../core/links/handshake.ts'
+import { isNodeName, type Confirm, type Go, type LinkState } from '../../core/links/handshake-messages.ts'
 import { SESSION_LIMITS, type SessionLimits } from '../../core/links/session.ts'
-import { Greeting, type GreetingFailure, type GreetingOwner } from './greeting.ts'
-import { sealBy } from './seal.ts'
+import { PendingConnection, type HandshakeFailure, type PendingConnectionOwner } from './pending-connection.ts'
+import { createSeal } from './seal.ts'
 import { Link, type LinkEvents } from './link.ts'
 import type { Connection, ConnectionEvents, Listener, ListenLimits, Transport } from './transport.ts'
 
-/** What links ask of who owns them, and tell. */
+/** The callbacks through which `Links` consults and notifies its owner. */
 export interface LinksEvents extends LinkEvents {
-  /** Decides about a peer that has proved who it is. Undefined: it is welcome. */
-  admit(peer: Peer): LinkRefusal | undefined
-  /** Somebody who came was not taken, or went before it had said who it is. */
-  turnedAway(failure: GreetingFailure): void
+  /** Decides whether to admit an authenticated peer. Returns undefined to admit it. */
+  admit(peer: LinkPeer): LinkRefusal | undefined
+  /** Called when an incoming connection was refused, or closed before its handshake was complete. */
+  turnedAway(failure: HandshakeFailure): void
 }
 
 export interface LinksOptions {
@@ -29,47 +30,47 @@ export interface LinksOptions {
   readonly transports: readonly Transport[]
   readonly events: LinksEvents
   /**
-   * Known to all nodes of the cluster, at least 16 bytes. Without it, peers are known by their certificates, or by the
+   * The cluster's shared secret, at least 16 bytes. Without it, peers are authenticated by their certificates or by the
    * socket's user.
    */
   readonly secret?: string | Uint8Array | undefined
-  /** This node's lineage at the moment (core/links/lineage.ts). */
+  /** Returns this node's current lineage (core/links/lineage.ts). */
   readonly lineage?: (() => number) | undefined
   readonly limits?: Partial<SessionLimits & ListenLimits> | undefined
-  /** Calls once, ms from now; gives what calls it off. By default the process's timers, which do not hold it. */
+  /** Schedules `action` in `ms`, and returns a function that cancels it. The default is an unref'd `setTimeout`. */
   readonly after?: ((ms: number, action: () => void) => () => void) | undefined
 }
 
-/** How dialing went. Where the two were connected already, that is `linked` too. */
-export type Dialed = { readonly kind: 'linked'; readonly link: Link } | ({ readonly kind: 'failed' } & GreetingFailure)
+/** The result of `dial`. It is also `linked` if the two nodes were already connected. */
+export type Dialed = { readonly kind: 'linked'; readonly link: Link } | ({ readonly kind: 'failed' } & HandshakeFailure)
 
 const LISTEN_LIMITS: ListenLimits = { connections: 1024, unknown: 64, handshake: 5000 }
-/** Lives of a node that are known to have been given up: membership knows of more. */
-const REMEMBERED = 16
-/** ms between two looks for links that are not in use. */
-const REST = 5000
+/** How many given-up incarnations are remembered for each node name. The membership remembers more. */
+const MAX_REMEMBERED_INCARNATIONS = 16
+/** The interval in ms at which idle links release their buffers. */
+const SHRINK_INTERVAL_MS = 5000
 
 export class Links {
   readonly #options: LinksOptions
   readonly #limits: SessionLimits & ListenLimits
-  readonly #seal: Seal
+  readonly #seal: HandshakeCrypto
   readonly #after: (ms: number, action: () => void) => () => void
   readonly #links = new Map<NodeId, Link>()
   readonly #listeners: Listener[] = []
-  readonly #greetings = new Map<Greeting, ((dialed: Dialed) => void) | undefined>()
-  /** Accepted connections that have not said yet who they are. */
-  readonly #unknown = new Set<Greeting>()
-  readonly #owner: GreetingOwner
-  /** Generations that our GO has, until they are confirmed. */
-  readonly #said = new Map<Greeting, number>()
+  readonly #pending = new Map<PendingConnection, ((dialed: Dialed) => void) | undefined>()
+  /** Accepted connections whose peers are not authenticated yet. */
+  readonly #unknown = new Set<PendingConnection>()
+  readonly #owner: PendingConnectionOwner
+  /** The generation in each GO that this node has sent and the peer has not confirmed. */
+  readonly #sentGenerations = new Map<PendingConnection, number>()
   /**
-   * By name: the last lives that were given up. Which of them was the later one is not told by their clocks, which may
-   * have been set back.
+   * The last incarnations that were given up, by node name. This is a set, because a clock may be set back, so a higher
+   * incarnation number need not be the later one.
    */
   readonly #givenUp = new Map<string, Set<number>>()
   #stamp = 0
   #closed = false
-  #stopClock: () => void
+  #cancelTimer: () => void
 
   constructor(options: LinksOptions) {
     const { self } = options
@@ -78,17 +79,17 @@ export class Links {
     }
     this.#options = options
     this.#limits = { ...SESSION_LIMITS, ...LISTEN_LIMITS, ...options.limits }
-    this.#seal = sealBy(options.secret)
+    this.#seal = createSeal(options.secret)
     this.#after = options.after ?? timer
-    this.#stopClock = this.#after(REST, () => this.#rest())
+    this.#cancelTimer = this.#after(SHRINK_INTERVAL_MS, () => this.#shrinkIdleLinks())
     this.#owner = {
-      known: (greeting, peer, standing) => this.#known(greeting, peer, standing),
-      agreed: (greeting, message) => this.#agreed(greeting, message),
-      failed: (greeting, failure) => this.#failed(greeting, failure),
+      known: (pending, peer, standing) => this.#known(pending, peer, standing),
+      agreed: (pending, message) => this.#agreed(pending, message),
+      failed: (pending, failure) => this.#failed(pending, failure),
     }
   }
 
-  /** Listens too at an address (`unix:/path`, `tcp://host:port`); resolves to the one that others can dial. */
+  /** Adds a listener at `unix:/path` or `tcp://host:port`. Resolves with the address that other nodes can dial. */
   async listen(address: string): Promise<string> {
     const listener = await this.#transport(address).listen(
       address,
@@ -102,15 +103,15 @@ export class Links {
   }
 
   /**
-   * Dials whoever is at an address, or only a certain node, or life of it; `done` is called once, and not at all after
+   * Dials an address. `expects` restricts the peer to one node or incarnation. `done` is called once, but never after
    * `close`.
    */
   dial(address: string, done: (dialed: Dialed) => void, expects?: { name: string; incarnation?: number }): void {
     const transport = this.#transport(address)
-    this.#greet('dialer', events => transport.connect(address, events), done, expects)
+    this.#startHandshake('dialer', events => transport.connect(address, events), done, expects)
   }
 
-  /** The link to one life of a node, if there has been a connection to it. */
+  /** Returns the link to one incarnation of a node, if a connection to it was ever made. */
   get(id: NodeId): Link | undefined {
     return this.#links.get(id)
   }
@@ -118,23 +119,23 @@ export class Links {
     return this.#links.values()
   }
 
-  /** Gives a peer up: its link, if there is one, has ended, and this life of it has none any more. */
+  /** Ends a peer's link, if any, and returns it. This incarnation of the peer is refused from now on. */
   giveUp(peer: { readonly name: string; readonly incarnation: number }): Link | undefined {
-    const lives = this.#givenUp.get(peer.name) ?? new Set()
-    this.#givenUp.set(peer.name, lives.add(peer.incarnation))
-    if (lives.size > REMEMBERED) lives.delete(lives.keys().next().value!)
+    const incarnations = this.#givenUp.get(peer.name) ?? new Set()
+    this.#givenUp.set(peer.name, incarnations.add(peer.incarnation))
+    if (incarnations.size > MAX_REMEMBERED_INCARNATIONS) incarnations.delete(incarnations.keys().next().value!)
     const link = this.#links.get(nodeId(peer))
     this.#links.delete(nodeId(peer))
     link?.end()
     return link
   }
 
-  /** Ends all, and listens no more. */
+  /** Closes all links, handshakes and listeners. */
   async close(): Promise<void> {
     this.#closed = true
-    this.#stopClock()
-    for (const greeting of [...this.#greetings.keys()]) greeting.destroy()
-    this.#greetings.clear()
+    this.#cancelTimer()
+    for (const pending of [...this.#pending.keys()]) pending.destroy()
+    this.#pending.clear()
     this.#unknown.clear()
     for (const link of this.#links.values()) {
       link.cut()
@@ -146,13 +147,13 @@ export class Links {
 
   #transport(address: string): Transport {
     const scheme = /^([a-z]+):/.exec(address)?.[1]
-    const transport = this.#options.transports.find(one => one.scheme === scheme)
+    const transport = this.#options.transports.find(candidate => candidate.scheme === scheme)
     if (transport !== undefined) return transport
-    const known = this.#options.transports.map(one => `${one.scheme}:`).join(', ')
+    const known = this.#options.transports.map(candidate => `${candidate.scheme}:`).join(', ')
     throw new InvalidCall(`"${address}" is not an address that this node can use; it must begin with one of ${known}`)
   }
 
-  #accept(connection: Connection): Greeting | undefined {
+  #accept(connection: Connection): PendingConnection | undefined {
     if (this.#closed) {
       connection.destroy()
       return undefined
@@ -161,60 +162,60 @@ export class Links {
       connection.events = events
       return connection
     }
-    const greeting = this.#greet('acceptor', open, undefined, undefined)
-    this.#unknown.add(greeting)
+    const pending = this.#startHandshake('acceptor', open, undefined, undefined)
+    this.#unknown.add(pending)
     if (this.#unknown.size > this.#limits.unknown) {
-      greeting.refuse('busy', `${this.#limits.unknown} connections have not said yet who they are: try again later`)
+      pending.refuse('busy', `${this.#limits.unknown} connections have not said yet who they are: try again later`)
     }
-    return greeting
+    return pending
   }
 
-  #greet(
+  #startHandshake(
     role: 'dialer' | 'acceptor',
     open: (events: ConnectionEvents) => Connection,
     done: ((dialed: Dialed) => void) | undefined,
     expects: { name: string; incarnation?: number } | undefined,
-  ): Greeting {
+  ): PendingConnection {
     const { self, lineage } = this.#options
-    const parts = {
+    const deps = {
       ...{ role, self, expects, lineage, seal: this.#seal },
-      admit: (peer: Peer) => this.#admit(peer, role),
+      admit: (peer: LinkPeer) => this.#admit(peer, role),
       standing: (peer: NodeIdentity) => this.#standing(peer),
     }
-    const greeting = new Greeting(parts, this.#owner, open, late => this.#after(this.#limits.handshake, late))
-    this.#greetings.set(greeting, done)
-    return greeting
+    const pending = new PendingConnection(deps, this.#owner, open, onTimeout => this.#after(this.#limits.handshake, onTimeout))
+    this.#pending.set(pending, done)
+    return pending
   }
 
-  #admit(peer: Peer, role: 'dialer' | 'acceptor'): LinkRefusal | undefined {
-    // whoever owns the links knows more of it
+  #admit(peer: LinkPeer, role: 'dialer' | 'acceptor'): LinkRefusal | undefined {
+    // Ask the owner first, because it knows more about the peer.
     const refusal = this.#options.events.admit(peer)
-    // whoever is dialed must tell this from a refusal of its own, and from a link that was merely given up
+    // The dialed node must distinguish this from its own refusal, and from a link that was merely given up.
     if (role === 'dialer' && refusal?.reason === 'declared-down') return { ...refusal, reason: 'found-down' }
     if (refusal !== undefined || this.#givenUp.get(peer.name)?.has(peer.incarnation) !== true) return refusal
     const message = `node ${nodeId(peer)} was declared down by ${nodeId(this.#options.self)}: it must come back as a new one`
     return { reason: 'declared-down', message }
   }
-  #standing(peer: NodeIdentity): Standing {
+  #standing(peer: NodeIdentity): LinkState {
     return { stamp: ++this.#stamp, generation: this.#links.get(nodeId(peer))?.generation ?? 0 }
   }
 
-  #known(greeting: Greeting, peer: Peer, standing: Standing): void {
-    this.#unknown.delete(greeting)
-    // else it waits for the peer's GO
-    this.#linkTo(peer).choice?.offer(greeting, standing)
+  #known(pending: PendingConnection, peer: LinkPeer, standing: LinkState): void {
+    this.#unknown.delete(pending)
+    // Without a `choice`, this node waits for the peer's GO.
+    this.#linkTo(peer).choice?.offer(pending, standing)
   }
 
-  #linkTo(peer: Peer): Link {
+  #linkTo(peer: LinkPeer): Link {
     const found = this.#links.get(nodeId(peer))
     if (found !== undefined) return found
     const { self, events } = this.#options
     const decides = self.name < peer.name || (self.name === peer.name && self.incarnation < peer.incarnation)
-    const choice = new LinkChoice<Greeting>({
+    const choice = new LinkChoice<PendingConnection>({
       go: (next, generation) => {
         link.cut()
-        this.#said.set(next, generation)
-        next.say({ type: 'go', generation, received: link.received })
+        this.#sentGenerations.set(next, generation)
+        next.send({ type: 'go', generation, received: link.received })
       },
       duplicate: other => other.refuse('duplicate', 'the two nodes are connected already'),
     })
@@ -223,42 +224,42 @@ export class Links {
     return link
   }
 
-  /** Both sides know now that this connection is the one. */
-  #agreed(greeting: Greeting, message: Go | Confirm): void {
-    const link = this.#links.get(nodeId(greeting.peer!))
-    // given up meanwhile
-    if (link === undefined) return greeting.refuse('declared-down', 'this node was declared down just now')
-    const own = this.#said.get(greeting)
-    if (message.type === 'go' ? link.choice !== undefined : own === undefined) {
+  /** Handles GO or CONFIRM, after which both nodes use this connection. */
+  #agreed(pending: PendingConnection, message: Go | Confirm): void {
+    const link = this.#links.get(nodeId(pending.peer!))
+    // The peer was given up meanwhile.
+    if (link === undefined) return pending.refuse('declared-down', 'this node was declared down just now')
+    const sentGeneration = this.#sentGenerations.get(pending)
+    if (message.type === 'go' ? link.choice !== undefined : sentGeneration === undefined) {
       throw new LinkFailed('malformed', `a ${message.type} from a node that may not say it`)
     }
     if (message.type === 'go') {
       link.cut()
-      greeting.say({ type: 'confirm', stamp: ++this.#stamp, received: link.received })
+      pending.send({ type: 'confirm', stamp: ++this.#stamp, received: link.received })
     }
-    link.adopt(greeting, message.type === 'go' ? message.generation : own!, message.received)
-    this.#said.delete(greeting)
-    const done = this.#greetings.get(greeting)
-    this.#greetings.delete(greeting)
+    link.adopt(pending, message.type === 'go' ? message.generation : sentGeneration!, message.received)
+    this.#sentGenerations.delete(pending)
+    const done = this.#pending.get(pending)
+    this.#pending.delete(pending)
     done?.({ kind: 'linked', link })
-    if (message.type === 'confirm') link.choice?.confirm(greeting, message.stamp)
+    if (message.type === 'confirm') link.choice?.confirm(pending, message.stamp)
   }
 
-  #failed(greeting: Greeting, failure: GreetingFailure): void {
-    const done = this.#greetings.get(greeting)
-    this.#greetings.delete(greeting)
-    this.#unknown.delete(greeting)
-    this.#said.delete(greeting)
-    const link = greeting.peer === undefined ? undefined : this.#links.get(nodeId(greeting.peer))
+  #failed(pending: PendingConnection, failure: HandshakeFailure): void {
+    const done = this.#pending.get(pending)
+    this.#pending.delete(pending)
+    this.#unknown.delete(pending)
+    this.#sentGenerations.delete(pending)
+    const link = pending.peer === undefined ? undefined : this.#links.get(nodeId(pending.peer))
     if (failure.refusal?.reason === 'duplicate' && link?.attached === true) done?.({ kind: 'linked', link })
     else if (done !== undefined) done({ kind: 'failed', ...failure })
     else if (!['duplicate', 'self'].includes(failure.refusal?.reason ?? '')) this.#options.events.turnedAway(failure)
-    link?.choice?.ended(greeting)
+    link?.choice?.ended(pending)
   }
 
-  #rest(): void {
-    for (const link of this.#links.values()) link.rest()
-    this.#stopClock = this.#after(REST, () => this.#rest())
+  #shrinkIdleLinks(): void {
+    for (const link of this.#links.values()) link.shrinkIfIdle()
+    this.#cancelTimer = this.#after(SHRINK_INTERVAL_MS, () => this.#shrinkIdleLinks())
   }
 }
 

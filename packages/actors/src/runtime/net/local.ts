@@ -1,6 +1,6 @@
-// Chooses what carries `unix:` addresses on this operating system: Unix sockets, or named pipes on Windows.
+// Chooses the transport for `unix:` addresses: Unix sockets, or named pipes on Windows.
 //
-// Invariant: both let only processes of the same user talk, and both tell a node that has ended from one that is absent.
+// Invariant: both admit only processes of the same user, and both distinguish an ended node from an absent one.
 import { join } from 'node:path'
 import { PipeTransport } from './pipe.ts'
 import { profileFolder } from './socket-path.ts'

@@ -1,16 +1,18 @@
-// `unix:` addresses on Windows, where Node.js has named pipes in place of Unix sockets. Invariants:
-// - Only processes of the same user can talk, in both directions. Any user can open a pipe or create one of any name,
+// The transport for `unix:` addresses on Windows, where Node.js has named pipes instead of Unix sockets.
+//
+// Invariants:
+// - Only processes of the same user can connect, in either direction. Any user can open or create a pipe of any name,
 //   and Node.js cannot restrict that. So both sides prove by TLS that they have the user's key (user-key.ts).
-// - The name of the pipe and its TLS key follow from the user's key and the path. The system gives a name to one process
-//   at a time, and frees it when that process ends.
-// - A file at the path holds the name of the pipe while a node listens, and stays if the process is killed. As with a
-//   Unix socket, only that file proves that a node has ended. Without it, the node may run on another machine.
+// - The pipe's name and TLS key derive from the user's key and the path. Windows gives a name to one process at a time,
+//   and frees it when that process ends.
+// - A marker file at the path holds the pipe's name while a node listens, and remains if the process is killed. As with
+//   a Unix socket, only that file proves that a node has ended. Without it, the node may be on another machine.
 import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { connect, type Server, type Socket } from 'node:net'
 import { dirname, resolve } from 'node:path'
-import { InvalidCall, words } from '../../core/errors.ts'
+import { InvalidCall, messageOf } from '../../core/errors.ts'
 import { connectWithKey, serverWithKey } from './shared-key.ts'
 import { NO_EVENTS, SocketConnection } from './socket.ts'
 import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from './transport.ts'
@@ -24,9 +26,9 @@ const MAX_MARKER_BYTES = 71
 export interface PipeOptions {
   /** The file with the user's key. */
   readonly keyFile: string
-  /** What the names of pipes begin with. Tests on Linux use its abstract sockets, which are just as open to all. */
+  /** The prefix of pipe names. Tests on Linux use abstract sockets, which are equally open to all users. */
   readonly namespace: string
-  /** Whether listeners and the connections that they accept let the process end. */
+  /** True if listeners and their accepted connections must not keep the process alive. */
   readonly unref?: boolean
 }
 
@@ -99,10 +101,10 @@ export class PipeTransport implements Transport {
   }
 
   #pipeOf(address: string): Pipe {
-    const given = address.slice('unix:'.length)
-    if (given === '' || given.includes('\0'))
+    const rawPath = address.slice('unix:'.length)
+    if (rawPath === '' || rawPath.includes('\0'))
       throw new InvalidCall(`"${address}" names no socket: write unix:/path/to/socket`)
-    const path = resolve(given)
+    const path = resolve(rawPath)
     const secret = (this.#userKey ??= userKey(this.#options.keyFile))
     // Windows ignores case in paths
     const derive = (use: string): Buffer => createHmac('sha256', secret).update(`${use}:${path.toLowerCase()}`).digest()
@@ -143,7 +145,7 @@ function writeMarker({ path, name }: Pipe): void {
 function listenError(path: string, cause: unknown): InvalidCall {
   if (cause instanceof InvalidCall) return cause
   if ((cause as NodeJS.ErrnoException).code === 'EADDRINUSE') return inUse(path)
-  return new InvalidCall(`${path} cannot be created (${words(cause)}): give node: { listen } another path`, { cause })
+  return new InvalidCall(`${path} cannot be created (${messageOf(cause)}): give node: { listen } another path`, { cause })
 }
 function inUse(path: string): InvalidCall {
   return new InvalidCall(`${path} is in use: another process listens there; close it, or give this node another path`)

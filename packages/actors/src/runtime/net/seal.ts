@@ -1,21 +1,21 @@
-// The cryptography of a link's handshake: HMAC-SHA256 by a shared secret, nonces, comparing in constant time.
+// The cryptography of a link's handshake: HMAC-SHA256 with a shared secret, nonces, and constant-time comparison.
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { InvalidCall } from '../../core/errors.ts'
-import type { Seal } from '../../core/links/handshake.ts'
-import { NONCE } from '../../core/links/handshake-messages.ts'
+import type { HandshakeCrypto } from '../../core/links/handshake.ts'
+import { NONCE_BYTES } from '../../core/links/handshake-messages.ts'
 
-const SHORTEST = 16
+const MIN_SECRET_BYTES = 16
 
 /**
- * By a secret of at least 16 bytes (`openssl rand -hex 32` makes one), or by none. A short one could be guessed from
- * what a stranger overhears.
+ * Creates the handshake's cryptography, without a MAC if there is no secret. A secret needs at least 16 bytes (`openssl
+ * rand -hex 32`), because an eavesdropper could guess a shorter one.
  */
-export function sealBy(secret: string | Uint8Array | undefined): Seal {
-  const nonce = () => new Uint8Array(randomBytes(NONCE))
+export function createSeal(secret: string | Uint8Array | undefined): HandshakeCrypto {
+  const nonce = () => new Uint8Array(randomBytes(NONCE_BYTES))
   if (secret === undefined) return { nonce, mac: undefined, same: timingSafeEqual }
-  if (Buffer.byteLength(secret) < SHORTEST) {
+  if (Buffer.byteLength(secret) < MIN_SECRET_BYTES) {
     throw new InvalidCall(
-      `the shared secret has ${Buffer.byteLength(secret)} bytes; it needs at least ${SHORTEST}: 'openssl rand -hex 32' prints a good one`,
+      `the shared secret has ${Buffer.byteLength(secret)} bytes; it needs at least ${MIN_SECRET_BYTES}: 'openssl rand -hex 32' prints a good one`,
     )
   }
   const key = createHash('sha256').update('troupe link secret:').update(secret).digest()

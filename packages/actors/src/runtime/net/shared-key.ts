@@ -3,9 +3,11 @@
 // Invariant: a peer without the key gets no further than the first message of TLS, as client or as server. A
 // certificate does not help it.
 import type { ConnectionOptions, SecureContextOptions, Server, TlsOptions, TLSSocket } from 'node:tls'
-import { SOCKET_ROOM } from './socket.ts'
+import { SOCKET_BUFFER_BYTES } from './socket.ts'
 
-/** The one cipher of TLS 1.3 that all have for this. Without an authority no certificate is valid. */
+/**
+ * Uses the one TLS 1.3 cipher that all platforms support for pre-shared keys. With no `ca`, no certificate is valid.
+ */
 const CONTEXT: SecureContextOptions = {
   minVersion: 'TLSv1.3',
   ciphers: 'TLS_AES_128_GCM_SHA256',
@@ -20,7 +22,7 @@ const tls = (): ReturnType<typeof process.getBuiltinModule<'node:tls'>> => proce
 /** A server that calls `accept` only for clients that have the key. */
 export function serverWithKey(key: Buffer, options: TlsOptions, accept: (socket: TLSSocket) => void): Server {
   return tls()
-    .createServer({ ...CONTEXT, ...options, highWaterMark: SOCKET_ROOM, pskCallback: () => key }, accept)
+    .createServer({ ...CONTEXT, ...options, highWaterMark: SOCKET_BUFFER_BYTES, pskCallback: () => key }, accept)
     .on('tlsClientError', (_, socket) => socket.destroy())
 }
 
@@ -28,7 +30,7 @@ export function serverWithKey(key: Buffer, options: TlsOptions, accept: (socket:
 export function connectWithKey(key: Buffer, target: Pick<ConnectionOptions, 'host' | 'port' | 'path'>): TLSSocket {
   return tls().connect({
     ...CONTEXT,
-    ...{ ...target, highWaterMark: SOCKET_ROOM },
+    ...{ ...target, highWaterMark: SOCKET_BUFFER_BYTES },
     pskCallback: () => ({ identity: IDENTITY, psk: key }),
     // called only if the server has shown a certificate in place of the key
     checkServerIdentity: () => new Error('whoever listens there does not know the secret'),

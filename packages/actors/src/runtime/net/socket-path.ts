@@ -1,20 +1,21 @@
-// The default addresses of a node on this machine. All processes of one user compute the same ones.
+// The default addresses of a node on this machine. All processes of one user compute the same addresses.
 //
-// Invariants: each path lies in a folder of that user; unix.ts creates it, and keeps other users out. Any names of
-// user, cluster and node give a path that the system accepts. A readable path is used wherever it fits, because nodes
-// of earlier releases look only there.
+// Invariants:
+// - Each path lies in a folder of that user. unix.ts creates the folder and keeps other users out.
+// - Any user, cluster and node names yield a path that the operating system accepts.
+// - A readable path is used whenever it fits, so that nodes of different releases find each other.
 import { accessSync, constants } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 
-/** The room in a sockaddr, without the zero at its end. */
+/** The capacity of a sockaddr's path, without the terminating zero. */
 export const MAX_SOCKET_PATH_BYTES = process.platform === 'linux' ? 107 : 103
-/** Added to the path of a socket, this names the guard under which a dead socket is replaced. */
+/** The suffix of the guard socket, which serves as a lock while a dead socket is replaced. */
 export const GUARD_SUFFIX = '.new'
-/** Hex digits of a hash that stands for a long name: 96 bits. */
+/** The number of hex digits (96 bits) in the hash that replaces a long name. */
 const DIGEST_LENGTH = 24
 
-/** The paths that a listener binds on the way to `path`. Each of them must fit, too. */
+/** Returns the temporary paths that a listener binds while it creates `path`. Each must also fit a socket address. */
 export function pathsBoundFor(path: string): string[] {
   return [join(dirname(path), '.12345678', 's'), path + GUARD_SUFFIX]
 }
@@ -23,8 +24,9 @@ export function fitsSocket(path: string): boolean {
 }
 
 /**
- * The folder for temporary files is the same for a shell, a service and cron; XDG_RUNTIME_DIR is there in a login
- * alone. Earlier releases look for each other there all the same, and it does where nothing else can be written.
+ * Returns a node's default socket addresses. The temporary folder comes first, because it is the same for a shell, a
+ * service and cron. XDG_RUNTIME_DIR exists only in a login. It is used as well, because nodes may look for each other
+ * there, and it works when nothing else is writable.
  */
 export function socketsOf(cluster: string, name: string): string[] {
   // Windows ignores case in file names, and reserves some, such as `con`
@@ -32,22 +34,24 @@ export function socketsOf(cluster: string, name: string): string[] {
   const login = process.env['XDG_RUNTIME_DIR']
   const file = join('troupe', cluster, `${name}.sock`)
   const paths = [
-    ...(login === undefined || isWritable(tmpdir()) ? [fitted(tmpdir(), join(`troupe-${userName()}`, file))] : []),
-    ...(login === undefined ? [] : [fitted(login, file)]),
+    ...(login === undefined || isWritable(tmpdir()) ? [fitPath(tmpdir(), join(`troupe-${userName()}`, file))] : []),
+    ...(login === undefined ? [] : [fitPath(login, file)]),
   ]
   return paths.map(path => `unix:${path}`)
 }
 
 /**
- * Troupe's folder in the profile of a Windows user, which other users cannot read. The environment has no say in it:
- * TEMP differs between a user's logins, and is open to all users for a service.
+ * Returns Troupe's folder in a Windows user's profile, which other users cannot read. TEMP is unsuitable: it differs
+ * between a user's logins, and for a service it is open to all users.
  */
 export function profileFolder(): string {
   return join(userInfo().homedir, 'AppData', 'Local', 'troupe')
 }
 
-/** `folder/file` if a socket can have that path. Otherwise its hash: in `folder`, or in /tmp if that is too long, too. */
-function fitted(folder: string, file: string): string {
+/**
+ * Returns `folder/file` if that fits a socket address. Otherwise returns a hashed name in `folder`, or else in /tmp.
+ */
+function fitPath(folder: string, file: string): string {
   const canListen = (path: string): boolean => pathsBoundFor(resolve(path)).every(fitsSocket)
   const readable = join(folder, file)
   if (canListen(readable)) return readable
@@ -69,7 +73,7 @@ function isWritable(folder: string): boolean {
   }
 }
 
-/** In a container a user may have a number alone, and `userInfo` then throws. */
+/** Returns the user's name, or the uid if the user has no name, as in some containers. */
 function userName(): string {
   try {
     return userInfo().username

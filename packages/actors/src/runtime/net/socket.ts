@@ -1,19 +1,20 @@
-// A connection over a socket of Node.js, plain or TLS.
+// A `Connection` over a Node.js socket, plain or TLS.
 //
-// Invariants: `ended` comes when the socket has closed, so nothing of it is left; with the reason that the operating
-// system gave. A write that fails ends nothing: what the other side had sent before it ended is read first, and then its
-// end. A socket that was told to finish goes on reading until the other side ends too: one that is closed while the
-// other side writes takes from it what it has not read yet. After a while it is destroyed all the same.
+// Invariants:
+// - `ended` is emitted after the socket has closed, with the operating system's reason.
+// - A failed write does not close the socket. The peer's remaining data is read first, and then its close.
+// - After `finish`, the socket keeps reading until the peer closes too, because closing while the peer writes would
+//   discard the peer's unread data. After FINISH_TIMEOUT_MS it is destroyed anyway.
 import type { Socket } from 'node:net'
 import type { Credentials } from '../../core/links/handshake.ts'
 import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts'
 
-/** Bytes that a socket takes before it says that it is full: some blocks, so that one write is not all. */
-export const SOCKET_ROOM = 256 * 1024
-/** ms that a socket has to finish. */
-const FINISH = 3_000
+/** A socket's high-water mark in bytes. It holds several blocks, so that a single write does not fill it. */
+export const SOCKET_BUFFER_BYTES = 256 * 1024
+/** The time in ms that a socket gets to close gracefully. */
+const FINISH_TIMEOUT_MS = 3_000
 
-type Explain = (error: NodeJS.ErrnoException | undefined, heard: boolean) => string | undefined
+type Explain = (error: NodeJS.ErrnoException | undefined, hasReceived: boolean) => string | undefined
 
 export class SocketConnection implements Connection {
   events: ConnectionEvents
@@ -21,16 +22,16 @@ export class SocketConnection implements Connection {
   readonly #socket: Socket
   #error: NodeJS.ErrnoException | undefined
   #silent = false
-  #heard = false
+  #hasReceived = false
 
-  /** `explain` may say better than the system why it ended; `heard`: the other side has said something. */
+  /** `explain` may replace the system's message for a close. Its second argument is true if the peer has sent data. */
   constructor(socket: Socket, events: ConnectionEvents, credentials: Credentials, explain: Explain = () => undefined) {
     this.#socket = socket
     this.events = events
     this.credentials = credentials
     keepReading(socket, error => (this.#error ??= error))
     socket.on('data', bytes => {
-      this.#heard = true
+      this.#hasReceived = true
       if (!this.#silent) this.events.data(bytes as Uint8Array)
     })
     socket.on('drain', () => {
@@ -42,7 +43,7 @@ export class SocketConnection implements Connection {
     socket.on('close', () => {
       if (this.#silent) return
       const { reason, message } = endOf(this.#error)
-      this.events.ended({ reason, message: explain(this.#error, this.#heard) ?? message })
+      this.events.ended({ reason, message: explain(this.#error, this.#hasReceived) ?? message })
     })
   }
 
@@ -55,7 +56,7 @@ export class SocketConnection implements Connection {
   uncork(): void {
     this.#socket.uncork()
   }
-  /** It keeps no process alive. */
+  /** Lets the process exit while this connection is open. */
   unref(): this {
     this.#socket.unref()
     return this
@@ -65,22 +66,22 @@ export class SocketConnection implements Connection {
     this.#socket.destroy()
   }
   part(): void {
-    // what still waits here may be changed from now on
+    // The caller may now overwrite bytes that are still queued, so they must not be sent.
     if (this.#socket.writableLength > 0) this.destroy()
     else this.finish()
   }
   finish(): void {
     this.#silent = true
-    const late = setTimeout(() => this.#socket.destroy(), FINISH).unref()
+    const timeout = setTimeout(() => this.#socket.destroy(), FINISH_TIMEOUT_MS).unref()
     this.#socket
-      .once('close', () => clearTimeout(late))
+      .once('close', () => clearTimeout(timeout))
       .resume()
       .unref()
       .end()
   }
 }
 
-/** By default, Node.js closes a socket when a write fails, and so takes away what has arrived and was not read yet. */
+/** Passes write errors to `failed`. By default, Node.js closes the socket on one, and so discards unread data. */
 function keepReading(socket: Socket, failed: (error: Error) => void): void {
   const { _write: write, _writev: writeAll } = socket
   const noted =
@@ -93,7 +94,7 @@ function keepReading(socket: Socket, failed: (error: Error) => void): void {
   socket._writev = (chunks, done) => writeAll!.call(socket, chunks, noted(done))
 }
 
-/** Nobody is told before an owner has come. */
+/** Ignores the events of a connection that has no owner yet. */
 export const NO_EVENTS: ConnectionEvents = { opened() {}, data() {}, drained() {}, ended() {} }
 
 function endOf(error: NodeJS.ErrnoException | undefined): ConnectionEnd {

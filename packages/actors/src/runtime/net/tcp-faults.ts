@@ -1,10 +1,10 @@
-// Why a connection over TCP came to nothing, in words that say what to change: most of these are certificates.
+// Explains failed TCP connections in messages that name a remedy. Most failures concern certificates.
 //
-// Both sides are told: who dials reads the errors of its own TLS, and who listens says what it has against the other
-// side's certificate.
+// Both sides get an explanation: the dialer reads its own TLS errors, and the listener sends its objection to the
+// dialer's certificate.
 import type { PeerCertificate } from 'node:tls'
 
-/** What TLS has against a certificate; the rest is of tls.ca, which did not sign it. */
+/** Descriptions of certificate errors by TLS code. The codes in NOT_SIGNED mean that tls.ca did not sign it. */
 const FAULTS: Record<string, string> = {
   CERT_HAS_EXPIRED: 'has expired',
   CERT_NOT_YET_VALID: 'is not valid yet (do the clocks differ?)',
@@ -21,7 +21,7 @@ const NOT_SIGNED = new Set([
 ])
 const faultOf = (code: string): string | undefined => FAULTS[code] ?? (NOT_SIGNED.has(code) ? UNSIGNED : undefined)
 
-/** To whoever has dialed: why its certificate is not taken. `code` is what Node.js calls it. */
+/** Explains to a dialer why its certificate was rejected. `code` is Node's error code. */
 export function whyNotTaken(code: string, shown: boolean): string {
   if (!shown) return 'the node that connects shows no certificate: give it tls: { key, cert, ca }'
   return `the certificate of the node that connects ${faultOf(code) ?? `is not accepted (${code})`}`
@@ -30,10 +30,11 @@ export function whyNotTaken(code: string, shown: boolean): string {
 type Failure = NodeJS.ErrnoException & { readonly host?: string; readonly cert?: PeerCertificate }
 
 /**
- * For whoever has dialed, where it can be said better than by the system. `heard`: the other side has said something.
+ * Explains to a dialer why its connection ended, or returns undefined if the system's message is good enough.
+ * `hasReceived` is true if the peer has sent any data.
  */
-export function whyEnded(error: Failure | undefined, heard: boolean, secure: boolean): string | undefined {
-  if (error === undefined) return heard ? undefined : withoutWord(secure)
+export function whyEnded(error: Failure | undefined, hasReceived: boolean, secure: boolean): string | undefined {
+  if (error === undefined) return hasReceived ? undefined : explainSilentClose(secure)
   const { code = '', host, cert } = error
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const names = (cert?.subjectaltname ?? cert?.subject.CN ?? 'nobody')
@@ -48,7 +49,7 @@ export function whyEnded(error: Failure | undefined, heard: boolean, secure: boo
   if (fault === undefined) return undefined
   return `the certificate shown there ${fault === UNSIGNED ? "is not signed by this node's tls.ca" : fault}`
 }
-function withoutWord(secure: boolean): string {
+function explainSilentClose(secure: boolean): string {
   const why = secure ? "may not take this node's certificate" : 'may have tls, which this node has not: give it to both'
   return `the other side closed the connection without a word: it ${why}`
 }

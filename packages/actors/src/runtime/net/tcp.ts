@@ -1,24 +1,25 @@
-// TCP: `tcp://host:port`, with mutual TLS 1.3; or without, on this machine alone, where that is written as
-// `insecure: true`.
+// The transport for `tcp://host:port`, with mutual TLS 1.3. With `insecure: true` it uses no TLS, on loopback only.
 //
-// Invariants: with TLS both sides show a certificate that the cluster's own authority has signed, before a byte of the
-// handshake is read; the authority must be given, as by default any public one would do. Sockets that have not come so
-// far are bounded in number and time. Certificates can be renewed: new connections use the new ones, the others go on.
+// Invariants:
+// - With TLS, both sides present a certificate signed by the cluster's authority before the link handshake is read.
+// - The authority must be configured, because Node.js would otherwise accept any public one.
+// - Unauthenticated sockets are limited in number and lifetime.
+// - After certificates are renewed, new connections use them and existing connections continue.
 import { isIP, connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import * as tls from 'node:tls'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Certificates } from '../../core/peers/node-settings.ts'
 import type { Credentials } from '../../core/links/handshake.ts'
 import type { Accept, Connection, ConnectionEvents, Listener, ListenLimits, Refuse, Transport } from './transport.ts'
-import { NO_EVENTS, SOCKET_ROOM, SocketConnection } from './socket.ts'
+import { NO_EVENTS, SOCKET_BUFFER_BYTES, SocketConnection } from './socket.ts'
 import { whyEnded, whyNotTaken } from './tcp-faults.ts'
 
 export type { Certificates }
 export type TcpOptions = { readonly tls: Certificates } | { readonly insecure: true }
 
-const NOBODY: Credentials = { by: 'nobody', names: [] }
+const ANONYMOUS: Credentials = { by: 'nobody', names: [] }
 
-/** An address that is dialed at this one IP address of its host name. The certificate must still have the name. */
+/** Builds an address that dials one specific IP of a host name. The certificate must still match the name. */
 export const pinned = (address: string, ip: string): string => `${address} (${ip})`
 
 export class TcpTransport implements Transport {
@@ -42,8 +43,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Throws where these do not belong together, as where only one of them has been written yet; then the ones before are
-   * used.
+   * Switches to new certificates. Throws, and keeps the old ones, if key and certificate do not match, such as when
+   * only one file has been rewritten yet.
    */
   renew(certificates: Certificates): void {
     tls.createSecureContext(contextOf(certificates))
@@ -62,23 +63,23 @@ export class TcpTransport implements Transport {
     server.removeAllListeners('error')
     const bound = server.address() as AddressInfo
     const shown = isIP(host) === 6 ? `[${host}]` : host
-    if (isLoopback(bound.address) && !isLoopback(host)) warnOf(host, bound)
-    // connections that it has made go on
+    if (isLoopback(bound.address) && !isLoopback(host)) warnOfLoopback(host, bound)
+    // Closing the listener leaves its accepted connections open.
     return { address: `tcp://${shown}:${bound.port}`, close: async () => void server.close() }
   }
 
   connect(address: string, events: ConnectionEvents): Connection {
     const { host, port, ip = host } = this.#parse(address)
-    const to = { host: ip, port, highWaterMark: SOCKET_ROOM }
+    const to = { host: ip, port, highWaterMark: SOCKET_BUFFER_BYTES }
     if (this.#tls === undefined) {
       const socket = connect({ ...to, noDelay: true })
-      const connection = new SocketConnection(socket, events, NOBODY, (error, heard) => whyEnded(error, heard, false))
+      const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) => whyEnded(error, hasReceived, false))
       socket.once('connect', () => connection.events.opened())
       return connection
     }
     const socket = tls.connect({ ...to, ...contextOf(this.#tls), ...nameOf(this.#tls, host) })
     socket.setNoDelay(true)
-    const connection = new SocketConnection(socket, events, NOBODY, (error, heard) => whyEnded(error, heard, true))
+    const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) => whyEnded(error, hasReceived, true))
     socket.once('secureConnect', () => {
       connection.credentials = credentialsOf(socket)
       connection.events.opened()
@@ -87,13 +88,13 @@ export class TcpTransport implements Transport {
   }
 
   #plain(accept: (connection: Connection) => void): Server {
-    return createServer({ noDelay: true, highWaterMark: SOCKET_ROOM }, socket => {
-      accept(new SocketConnection(socket, NO_EVENTS, NOBODY))
+    return createServer({ noDelay: true, highWaterMark: SOCKET_BUFFER_BYTES }, socket => {
+      accept(new SocketConnection(socket, NO_EVENTS, ANONYMOUS))
     })
   }
 
   #secure(certificates: Certificates, accept: Accept, limits: ListenLimits, refuse?: Refuse): Server {
-    const server = secured(certificates, accept, limits, refuse)
+    const server = createSecureServer(certificates, accept, limits, refuse)
     this.#secured.add(server)
     return server.once('close', () => this.#secured.delete(server))
   }
@@ -114,8 +115,8 @@ export class TcpTransport implements Transport {
   }
 }
 
-/** Debian's /etc/hosts has the machine's own name so, and others have its real address. */
-function warnOf(host: string, { address, port }: AddressInfo): void {
+/** Warns that the host name resolves to loopback here, as a machine's own name does in Debian's /etc/hosts. */
+function warnOfLoopback(host: string, { address, port }: AddressInfo): void {
   process.emitWarning(
     `"${host}" is ${address} on this machine, so no other machine can connect to this node: give listen: 'tcp://0.0.0.0:${port}' and advertise: 'tcp://${host}:${port}'`,
     'TroupeWarning',
@@ -128,43 +129,43 @@ function isLoopback(host: string): boolean {
 function contextOf({ key, cert, ca }: Certificates): tls.SecureContextOptions {
   return { key, cert, ca, minVersion: 'TLSv1.3' }
 }
-/** What the certificate of whoever listens must be made out to. */
+/** Returns the TLS options that set which name the server's certificate must have. */
 function nameOf({ serverName }: Certificates, host: string): tls.ConnectionOptions {
   if (serverName === undefined) return isIP(host) === 0 ? { servername: host } : {}
   const checkServerIdentity = (_: string, shown: tls.PeerCertificate) => tls.checkServerIdentity(serverName, shown)
   return { servername: serverName, checkServerIdentity }
 }
-/** The names in the other side's certificate, which has been verified. */
+/** Returns the names in the peer's verified certificate. */
 function credentialsOf(socket: tls.TLSSocket): Credentials {
   const { subject, subjectaltname } = socket.getPeerCertificate()
   const names = [subject?.CN, ...(subjectaltname ?? '').split(', ').map(name => name.replace(/^[\w ]+:/, ''))].flat()
   return { by: 'certificate', names: [...new Set(names.filter(name => name !== undefined && name !== ''))] as string[] }
 }
 
-/** A server that hands on those who have shown their certificate in time. */
-function secured(certificates: Certificates, accept: Accept, limits: ListenLimits, refuse?: Refuse): tls.Server {
-  const strangers = new Map<string, Socket>()
+/** Creates a TLS server that accepts only clients that present a valid certificate in time. */
+function createSecureServer(certificates: Certificates, accept: Accept, limits: ListenLimits, refuse?: Refuse): tls.Server {
+  const unauthenticated = new Map<string, Socket>()
   const keyOf = (socket: Socket) => `${socket.remoteAddress} ${socket.remotePort}`
-  // Node.js would end those whose certificate is not taken without a word
+  // With `rejectUnauthorized`, Node.js would close a rejected client without giving it a reason.
   const options = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: limits.handshake, noDelay: true }
-  const server = tls.createServer({ ...contextOf(certificates), ...options, highWaterMark: SOCKET_ROOM }, socket => {
-    strangers.delete(keyOf(socket))
-    // one without any counts as authorized where it resumes a session
+  const server = tls.createServer({ ...contextOf(certificates), ...options, highWaterMark: SOCKET_BUFFER_BYTES }, socket => {
+    unauthenticated.delete(keyOf(socket))
+    // A client without a certificate counts as authorized if it resumes a session.
     const shown = socket.getPeerX509Certificate() !== undefined
     if (shown && socket.authorized) return accept(new SocketConnection(socket, NO_EVENTS, credentialsOf(socket)))
-    const connection = new SocketConnection(socket, NO_EVENTS, NOBODY)
+    const connection = new SocketConnection(socket, NO_EVENTS, ANONYMOUS)
     if (refuse === undefined) connection.destroy()
     else refuse(connection, whyNotTaken(String(socket.authorizationError), shown))
   })
   server.on('connection', (socket: Socket) => {
     const key = keyOf(socket)
-    if (strangers.size >= limits.unknown) return void socket.destroy()
-    strangers.set(key, socket)
+    if (unauthenticated.size >= limits.unknown) return void socket.destroy()
+    unauthenticated.set(key, socket)
     socket.once('close', () => {
-      if (strangers.get(key) === socket) strangers.delete(key)
+      if (unauthenticated.get(key) === socket) unauthenticated.delete(key)
     })
   })
-  // who fails at this is told by TLS itself, and its socket is closed
+  // TLS itself alerts a client whose handshake fails, so just close the socket.
   server.on('tlsClientError', (_, socket) => socket.destroy())
   return server
 }

@@ -1,18 +1,21 @@
-// What carries a link's bytes: two-way connections, in order and without gaps for as long as they stand. One file a
-// kind (unix.ts, tcp.ts); test/nodes/link-contract.ts holds them all to the same promises.
+// The interface of transports, which provide ordered, gapless, two-way byte connections for links. Each transport has
+// its own file (unix.ts, tcp.ts), and test/nodes/link-contract.ts checks them all against one contract.
 //
-// Invariants of every connection: the bytes given to `write` may be read until they have arrived or the connection is
-// destroyed, and are not changed until then; bytes from the other side are given once, in order; `ended` comes once, as
-// the last of all events, after all bytes that came before the end, and not at all after `destroy`. No event comes
-// within a call.
+// Invariants of every connection:
+// - Bytes passed to `write` must stay unchanged until they have arrived or the connection is destroyed.
+// - Incoming bytes are delivered once, in order.
+// - `ended` is the last event, and comes once, after all received bytes. It never comes after `destroy`.
+// - No event is emitted from within a call to the connection.
 import type { NodeIdentity } from '../../core/links/errors.ts'
 import type { Credentials } from '../../core/links/handshake.ts'
 import type { Sink } from '../../core/links/outgoing.ts'
 
 /**
- * Why a connection ended. `refused`: the operating system says that nobody listens there. `absent`: there is no such
- * address, or nobody can be reached there now; that proves no end. `closed`: the other side closed it, or its process
- * ended. `error`: anything else.
+ * Why a connection ended.
+ * - `refused`: the operating system reports that no process listens at the address.
+ * - `absent`: the address does not exist or is unreachable now, which does not prove that the peer has ended.
+ * - `closed`: the peer closed the connection, or its process ended.
+ * - `error`: any other cause.
  */
 export interface ConnectionEnd {
   readonly reason: 'refused' | 'absent' | 'closed' | 'error'
@@ -20,40 +23,40 @@ export interface ConnectionEnd {
 }
 
 export interface ConnectionEvents {
-  /** It stands: bytes may be written. Of connections that were dialed only. */
+  /** The connection is established and can be written to. Emitted only for dialed connections. */
   opened(): void
-  /** Valid during the call only. */
+  /** Receives bytes, which are valid only during the call. */
   data(bytes: Uint8Array): void
-  /** After a `write` that was false: there is room again. */
+  /** The connection has room again after a `write` that returned false. */
   drained(): void
   ended(end: ConnectionEnd): void
 }
 
 export interface Connection extends Sink {
-  /** Who is told; whoever owns a connection sets it. */
+  /** The receiver of this connection's events. The current owner of the connection sets it. */
   events: ConnectionEvents
-  /** What is known of the other side by the way it came; from `opened` on. */
+  /** What the transport has verified about the peer. Valid from `opened` on. */
   readonly credentials: Credentials
-  /** Ends it at once. */
+  /** Closes the connection at once, and discards unsent data. */
   destroy(): void
-  /** Sends what has been written, as far as the other side takes it, and ends. */
+  /** Sends the remaining data, as far as the peer accepts it, and then closes the connection. */
   finish(): void
-  /** Ends it at once, as `destroy` does, but what has gone out already can still be read by the other side. */
+  /** Closes the connection at once, like `destroy`, but the peer can still read the data that was already sent. */
   part(): void
 }
 
 export interface Listener {
-  /** Where others can connect to: that which was asked for, with the port that was given for port 0. */
+  /** The address that peers can dial: the requested one, with port 0 replaced by the assigned port. */
   readonly address: string
   close(): Promise<void>
 }
 
 export interface ListenLimits {
-  /** Connections at a time; more are closed at once. */
+  /** The maximum number of concurrent connections. Further ones are closed at once. */
   readonly connections: number
-  /** Of these, such as have not yet said who they are. */
+  /** The maximum number of connections that are not authenticated yet. */
   readonly unknown: number
-  /** ms for that. */
+  /** The time in ms within which a connection must authenticate. */
   readonly handshake: number
 }
 
@@ -61,49 +64,50 @@ export type Accept = (connection: Connection) => void
 export type Refuse = (connection: Connection, why: string) => void
 
 export interface Transport {
-  /** What its addresses begin with: `unix` for `unix:/path/to/socket`. */
+  /** The scheme of this transport's addresses, such as `unix` for `unix:/path/to/socket`. */
   readonly scheme: string
   /**
-   * Rejects with an InvalidCall that says what is wrong with the address. `accept` sets `events`. Whoever has no
-   * business here by the way it came goes to `refuse`, which may tell it why, and ends it; by default it just ends.
+   * Listens at `address`, or rejects with an InvalidCall that explains what is wrong with it. `accept` must set the
+   * connection's `events`. A connection that fails the transport's authentication goes to `refuse`, which may send the
+   * reason and must close it. Without `refuse`, it is just closed.
    */
   listen(address: string, accept: Accept, limits: ListenLimits, refuse?: Refuse): Promise<Listener>
-  /** Throws an InvalidCall where the address makes no sense. */
+  /** Dials `address`. Throws InvalidCall if the address is malformed. */
   connect(address: string, events: ConnectionEvents): Connection
 }
 
-// ── over a server ───────────────────────────────────────────────────────────────────────────────────────────────
+// ── through a broker ────────────────────────────────────────────────────────────────────────────────────────────
 
-/** A transport that finds the other nodes by itself, and lets in only those who may come. */
+/** A transport, such as NATS, that also discovers the other nodes and authenticates them. */
 export interface Carrier extends Transport {
-  /** Where others can connect to this life of this node, and to no other. */
+  /** The address at which peers reach exactly this incarnation of this node. */
   readonly address: string
   events: CarrierEvents
-  /** Who else is there now. */
-  find(): Promise<Found>
-  /** This node is in a cluster now, which those who look for one are told. */
+  /** Discovers the other nodes that are reachable now. */
+  find(): Promise<DiscoveredNodes>
+  /** Announces to discovering nodes, from now on, that this node belongs to a cluster. */
   settle(): void
-  /** This node was expelled: those who look for a cluster get no answer from it. */
+  /** Stops answering discovery requests, because this node was expelled. */
   withdraw(): void
   close(): Promise<void>
 }
 
-export interface Found {
+export interface DiscoveredNodes {
   readonly addresses: readonly string[]
-  /** One of them at least is in a cluster. */
+  /** True if at least one of the discovered nodes belongs to a cluster. */
   readonly isFounded: boolean
-  /** It is certain that nobody else is there: some who are may not have answered. */
+  /** True if it is certain that no other node exists. No addresses is not proof, as a node may not have answered. */
   readonly isAlone: boolean
 }
 
 export interface CarrierEvents {
-  /** Somebody is there who is not connected with this node. */
+  /** Called when the carrier discovers a node that is not connected to this one. */
   found(address: string): void
-  /** For so many ms this node could hear nobody at all. */
+  /** Reports that this node could receive nothing from any node for `ms`. */
   deaf(ms: number): void
 }
 
-/** What the module of a NodeTransport (core/peers/node-settings.ts) exports. `waits` is told why it takes longer. */
+/** The exports of a NodeTransport's module (core/peers/node-settings.ts). `waits` receives the reason for a delay. */
 export interface CarrierModule {
   open(options: unknown, self: NodeIdentity, waits: (why: string) => void): Promise<Carrier>
 }

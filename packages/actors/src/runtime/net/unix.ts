@@ -1,11 +1,12 @@
-// Unix sockets, `unix:/path/to/socket`. Only processes of the same user can connect, in both directions. Invariants:
-// - The folder of a socket belongs to this user or to the system. So no other user can put a socket in its place.
-// - A socket gets its name only after it is closed to others. It is bound in a new folder of mode 0700 and gets the
-//   mode 0600. Then it is linked to its name, which fails if that is taken. (Only the first thread could set the
-//   umask.)
-// - If its name is removed, as cleaners of /tmp do with old files, the socket gets it again. Open connections continue.
-// - Only the socket of a process that has ended is replaced, never that of a running one, nor a file that is no socket.
-//   One process at a time removes it, and looks again before. So nobody takes another one's new socket for the old one.
+// The transport for `unix:/path/to/socket`. Only processes of the same user can connect, in either direction.
+//
+// Invariants:
+// - A socket's folder belongs to this user or to root, so no other user can substitute a socket.
+// - A socket gets its name only after it is closed to other users. It is bound in a new folder of mode 0700, set to
+//   0600, and then hard-linked to its name, which fails if that is taken. (Only the first thread could set the umask.)
+// - If the socket file is removed, as /tmp cleaners do, it is created again. Open connections continue.
+// - Only the socket of an ended process is replaced, never a live socket or another kind of file. One process at a time
+//   removes it, after checking again, so a new socket is never mistaken for the old one.
 import { randomBytes } from 'node:crypto'
 import { lstatSync, statSync } from 'node:fs'
 import { chmod, link, lstat, mkdir, rm, utimes } from 'node:fs/promises'
@@ -13,17 +14,18 @@ import { connect, createServer, Socket, type Server } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from './transport.ts'
-import { NO_EVENTS, SOCKET_ROOM, SocketConnection } from './socket.ts'
+import { NO_EVENTS, SOCKET_BUFFER_BYTES, SocketConnection } from './socket.ts'
 import { fitsSocket, GUARD_SUFFIX, MAX_SOCKET_PATH_BYTES, pathsBoundFor } from './socket-path.ts'
 
-/** Tries to get the guard of a socket, 10 ms apart. */
+/** The number of attempts, 10 ms apart, to acquire a socket's guard. */
 const GUARD_ATTEMPTS = 200
-/** ms between two looks whether a socket has its name yet; and after which it is made to look used. */
-const LOOK = 1_000
-const OLD = 3_600_000
+/** The interval at which a listener checks that its socket file still exists. */
+const CHECK_INTERVAL_MS = 1_000
+/** A socket file of this age is touched, so that /tmp cleaners leave it alone. */
+const TOUCH_AFTER_MS = 3_600_000
 const USER = { by: 'user', names: [] } as const
 
-/** Makes it if it is not there. Throws where it is another user's. */
+/** Creates the folder if it is missing. Throws if it belongs to another user. */
 async function makeFolder(folder: string): Promise<void> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -34,7 +36,7 @@ async function makeFolder(folder: string): Promise<void> {
       { cause },
     )
   }
-  if (isStrangeFolder(folder))
+  if (isForeignFolder(folder))
     throw new InvalidCall(`${folder} belongs to another user, who could stand in for this node: give it another path`)
 }
 
@@ -47,7 +49,7 @@ export class UnixTransport implements Transport {
     await makeFolder(folder)
     for (const bound of pathsBoundFor(path)) assertShort(bound, address)
     const listener = new UnixListener(path, () => {
-      const server = createServer({ highWaterMark: SOCKET_ROOM }, socket => {
+      const server = createServer({ highWaterMark: SOCKET_BUFFER_BYTES }, socket => {
         accept(new SocketConnection(socket, NO_EVENTS, USER))
       })
       server.maxConnections = limits.connections
@@ -59,8 +61,8 @@ export class UnixTransport implements Transport {
 
   connect(address: string, events: ConnectionEvents): SocketConnection {
     const path = pathOf(address)
-    const to = { path, highWaterMark: SOCKET_ROOM }
-    const socket = isStrangeFolder(dirname(path)) || isStrange(path) ? new Socket() : connect(to)
+    const to = { path, highWaterMark: SOCKET_BUFFER_BYTES }
+    const socket = isForeignFolder(dirname(path)) || isForeign(path) ? new Socket() : connect(to)
     if (!socket.connecting)
       socket.destroy(new Error(`${path} belongs to another user: whoever listens there is not trusted`))
     const connection = new SocketConnection(socket, events, USER)
@@ -76,7 +78,7 @@ class UnixListener implements Listener {
   #server: Server | undefined
   #ino = 0
   #timer: NodeJS.Timeout | undefined
-  #looking: Promise<void> | undefined
+  #checking: Promise<void> | undefined
   #hasFailed = false
 
   constructor(path: string, create: () => Server) {
@@ -88,15 +90,15 @@ class UnixListener implements Listener {
   async open(): Promise<void> {
     await this.#bind()
     this.#timer = setInterval(() => {
-      this.#looking ??= this.#look()
+      this.#checking ??= this.#checkFile()
         .catch((error: Error) => this.#fail(error))
-        .finally(() => (this.#looking = undefined))
-    }, LOOK).unref()
+        .finally(() => (this.#checking = undefined))
+    }, CHECK_INTERVAL_MS).unref()
   }
   async close(): Promise<void> {
     clearInterval(this.#timer)
-    await this.#looking
-    // the name goes with the socket, unless it is another's by now
+    await this.#checking
+    // Remove the socket file, unless another process has replaced it.
     const stat = await lstat(this.#path).catch(() => undefined)
     if (stat?.ino === this.#ino) await rm(this.#path, { force: true })
     this.#server?.close()
@@ -108,9 +110,9 @@ class UnixListener implements Listener {
     await mkdir(within, { mode: 0o700 })
     const server = this.#create()
     try {
-      await listening(server, join(within, 's'))
+      await listenAt(server, join(within, 's'))
       await chmod(join(within, 's'), 0o600)
-      await named(join(within, 's'), this.#path)
+      await claimPath(join(within, 's'), this.#path)
     } catch (error) {
       server.close()
       throw error
@@ -121,21 +123,21 @@ class UnixListener implements Listener {
     this.#server?.close()
     this.#server = server
   }
-  /** It is tried again. */
+  /** Warns once that the socket file cannot be recreated. The next check tries again. */
   #fail({ message }: Error): void {
     if (!this.#hasFailed) {
       process.emitWarning(`${this.#path} is gone, and cannot be made again: ${message}`, 'TroupeWarning')
     }
     this.#hasFailed = true
   }
-  async #look(): Promise<void> {
+  async #checkFile(): Promise<void> {
     const stat = await lstat(this.#path).catch(() => undefined)
     if (stat === undefined) {
       await makeFolder(dirname(this.#path))
       return this.#bind()
     }
     const now = new Date()
-    if (stat.ino === this.#ino && now.getTime() - stat.mtimeMs > OLD) await utimes(this.#path, now, now)
+    if (stat.ino === this.#ino && now.getTime() - stat.mtimeMs > TOUCH_AFTER_MS) await utimes(this.#path, now, now)
   }
 }
 
@@ -147,13 +149,13 @@ function pathOf(address: string): string {
   return resolve(path)
 }
 
-/** Whether another user has made what is there, who could stand in for a node. */
-function isStrange(path: string): boolean {
+/** True if the file belongs to another user, who could impersonate a node. */
+function isForeign(path: string): boolean {
   const stat = lstatSync(path, { throwIfNoEntry: false })
   return stat !== undefined && stat.uid !== (process.getuid?.() ?? stat.uid)
 }
-/** The same of a folder. One of the system is no stranger's. */
-function isStrangeFolder(path: string): boolean {
+/** True if the folder belongs to another user than this one or root. */
+function isForeignFolder(path: string): boolean {
   const stat = statSync(path, { throwIfNoEntry: false })
   return stat !== undefined && stat.uid !== 0 && stat.uid !== (process.getuid?.() ?? stat.uid)
 }
@@ -165,22 +167,22 @@ function assertShort(path: string, address: string): void {
   )
 }
 
-/** Gives a socket its name, unless somebody who lives has it. */
-async function named(socket: string, path: string): Promise<void> {
-  if (await linked(socket, path)) return
-  if (!(await someone(path))) {
-    const taken = await guarded(path, async () => {
-      // somebody may have done the same just before
-      if (!(await someone(path))) await rm(path, { force: true })
-      return linked(socket, path)
+/** Hard-links a socket to `path`, replacing a dead socket. Throws if a live process listens there. */
+async function claimPath(socket: string, path: string): Promise<void> {
+  if (await tryLink(socket, path)) return
+  if (!(await hasListener(path))) {
+    const taken = await withGuard(path, async () => {
+      // Another process may have just replaced the socket.
+      if (!(await hasListener(path))) await rm(path, { force: true })
+      return tryLink(socket, path)
     })
     if (taken) return
   }
   throw new InvalidCall(`${path} is in use: another process listens there; close it, or give this node another path`)
 }
 
-/** False where there is something of that name. */
-async function linked(socket: string, path: string): Promise<boolean> {
+/** Hard-links a socket to `path`. Returns false if `path` already exists. */
+async function tryLink(socket: string, path: string): Promise<boolean> {
   try {
     await link(socket, path)
     return true
@@ -190,18 +192,16 @@ async function linked(socket: string, path: string): Promise<boolean> {
   }
 }
 
-/**
- * Does it while no other process does the same for this path. The guard is a socket too, so it ends with its process.
- */
-async function guarded<T>(path: string, action: () => Promise<T>): Promise<T> {
+/** Runs `action` under a cross-process lock for `path`. The lock is a socket, so it is released if its process dies. */
+async function withGuard<T>(path: string, action: () => Promise<T>): Promise<T> {
   const guard = `${path}${GUARD_SUFFIX}`
   for (let attempt = 0; attempt < GUARD_ATTEMPTS; attempt++) {
     const server = createServer(socket => socket.destroy())
     try {
-      await listening(server, guard)
+      await listenAt(server, guard)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
-      if (await someone(guard)) await new Promise(done => setTimeout(done, 10))
+      if (await hasListener(guard)) await new Promise(done => setTimeout(done, 10))
       else await rm(guard, { force: true })
       continue
     }
@@ -216,8 +216,8 @@ async function guarded<T>(path: string, action: () => Promise<T>): Promise<T> {
   )
 }
 
-/** Whether a process listens at a socket. Throws where it is no socket. */
-export async function someone(path: string): Promise<boolean> {
+/** True if a process listens on the socket at `path`. Throws if the file is not a socket. */
+export async function hasListener(path: string): Promise<boolean> {
   const stat = await lstat(path).catch(() => undefined)
   if (stat === undefined) return false
   if (!stat.isSocket())
@@ -234,7 +234,7 @@ export async function someone(path: string): Promise<boolean> {
   })
 }
 
-function listening(server: Server, path: string): Promise<void> {
+function listenAt(server: Server, path: string): Promise<void> {
   return new Promise((done, fail) => {
     server.once('error', fail)
     server.listen({ path }, () => {

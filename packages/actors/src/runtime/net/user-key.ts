@@ -1,11 +1,11 @@
-// A random key in a file that only one user can read. Processes prove with it that they belong to that user.
+// A random key in a file that only one user can read. Processes use it to prove that they belong to that user.
 //
-// Invariant: processes that start together all get the same key. The file gets its name only when it is complete, by a
-// link, which fails if the name is taken.
+// Invariant: processes that start concurrently get the same key. The file is completed first, and then hard-linked to
+// its name, which fails if the name is taken.
 import { randomBytes } from 'node:crypto'
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { InvalidCall, words } from '../../core/errors.ts'
+import { InvalidCall, messageOf } from '../../core/errors.ts'
 
 const KEY_BYTES = 32
 
@@ -17,7 +17,7 @@ export function userKey(file: string): Buffer {
     key = readFileSync(file)
   } catch (cause) {
     throw new InvalidCall(
-      `the key of this user's nodes, ${file}, cannot be read or created (${words(cause)}): let this process write to its folder, or give node: { listen } a TCP address`,
+      `the key of this user's nodes, ${file}, cannot be read or created (${messageOf(cause)}): let this process write to its folder, or give node: { listen } a TCP address`,
       { cause },
     )
   }

@@ -1,9 +1,10 @@
-// The file with which a thread that runs functions begins: it hands each run to offload-worker.ts.
+// The entry file of an offload thread. It forwards each run to offload-worker.ts.
 //
-// By import(), as Piscina `require`s this file: system/import-worker.ts says what that does under some loaders.
-import type { Job, Outcome } from '../../core/offload/job.ts'
+// It uses import() because Piscina `require`s this file. system/import-worker.ts explains the problem with some
+// loaders.
+import type { Job, JobOutcome } from '../../core/offload/job.ts'
 
-export async function run(job: Job): Promise<Outcome> {
+export async function run(job: Job): Promise<JobOutcome> {
   const thread = await import('./offload-worker.ts')
   return await thread.run(job)
 }

@@ -1,67 +1,69 @@
-// The threads that functions run on, beside those that host actors.
+// The pool of threads that run offloaded functions, separate from the threads that host actors.
 //
-// Invariants: a thread runs one function at a time, and ends when it has had none for a while; one whose run is aborted
-// is ended at once, in the middle of a loop if need be. A thread that ends by itself, or cannot start, fails its run,
-// and the next run gets a new one. What a function throws is an outcome: if a task is rejected, its thread has ended.
-// The pool keeps no run waiting: it is never given more of them than there are threads (core/offload/queue.ts).
-import { ThreadLost, words } from '../../core/errors.ts'
-import { buffersOf, type Job, type Outcome, type Stray } from '../../core/offload/job.ts'
+// Invariants:
+// - A thread runs one function at a time, and exits after an idle timeout.
+// - Aborting a run terminates its thread at once, even inside a loop.
+// - A thread that exits or cannot start fails its run. The next run gets a new thread.
+// - A function's exception is returned as an outcome, so a rejected task means that the thread has ended.
+// - The pool has no queue. It never receives more runs than it has threads (core/offload/queue.ts).
+import { ThreadLost, messageOf } from '../../core/errors.ts'
+import { buffersOf, type Job, type JobOutcome, type StrayRejection } from '../../core/offload/job.ts'
 import type { Codec } from '../codec/codec.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { isRequired } from './own-files.ts'
 import { TaskWorker } from './task-worker.ts'
 
-export interface PoolOptions {
+export interface OffloadPoolOptions {
   readonly threads: number
   /** The record shapes that the system's threads share. */
   readonly shapes: SharedArrayBuffer
   readonly codec: Codec
-  /** Hears of rejections that nobody handled. */
+  /** Receives the unhandled rejections of the pool's threads. */
   readonly stray: (error: Error) => void
-  /** ms that a thread waits for its next run. */
+  /** Time in ms for which an idle thread waits for its next run. */
   readonly idle?: number
 }
 
-const IDLE = 10_000
+const IDLE_TIMEOUT_MS = 10_000
 
 export class OffloadPool {
   readonly #workers: readonly TaskWorker[]
-  /** Those without a run; who had one last is the first to get another. */
+  /** The idle workers, as a stack: the most recently used worker gets the next run. */
   readonly #free: TaskWorker[]
 
-  constructor({ threads, shapes, codec, stray, idle = IDLE }: PoolOptions) {
+  constructor({ threads, shapes, codec, stray, idle = IDLE_TIMEOUT_MS }: OffloadPoolOptions) {
     const extension = import.meta.url.slice(import.meta.url.lastIndexOf('.'))
-    const left = (cause: unknown): void =>
-      stray(new Error(`a promise that a function of run() left behind was rejected: ${words(cause)}`, { cause }))
+    const reportStray = (cause: unknown): void =>
+      stray(new Error(`a promise that a function of run() left behind was rejected: ${messageOf(cause)}`, { cause }))
     const options = {
-      left,
+      onIdleError: reportStray,
       url: isRequired
         ? new URL(`./offload-worker${extension}`, import.meta.url)
         : new URL(`./offload-import-worker${extension}`, import.meta.url),
       name: 'run',
       idle,
-      // whole programs are loaded here too, and end at their createSystem as on host threads
+      // Whole programs are loaded here too, and must halt at their createSystem as on host threads.
       workerData: { ...hostMark, shapes },
-      heard: (message: unknown): void => {
-        // a function may post messages too, which are for nobody
-        if ((message as Partial<Stray> | null)?.kind !== 'troupe:stray') return
-        const { packed } = message as Stray
-        left(codec.decode(packed, 0, packed.length, undefined))
+      onMessage: (message: unknown): void => {
+        // Ignore messages that a user's function posts.
+        if ((message as Partial<StrayRejection> | null)?.kind !== 'troupe:stray') return
+        const { packed } = message as StrayRejection
+        reportStray(codec.decode(packed, 0, packed.length, undefined))
       },
     }
     this.#workers = Array.from({ length: threads }, () => new TaskWorker(options))
     this.#free = [...this.#workers]
   }
 
-  async run(job: Job, signal: AbortSignal): Promise<Outcome> {
+  async run(job: Job, signal: AbortSignal): Promise<JobOutcome> {
     const worker = this.#free.pop()!
     const end = (): void => void worker.end()
     signal.addEventListener('abort', end)
     try {
-      return (await worker.run(job, buffersOf(job))) as Outcome
+      return (await worker.run(job, buffersOf(job))) as JobOutcome
     } catch (cause) {
       if (signal.aborted) throw signal.reason
-      const text = `run '${job.name}': the thread for it has ended: ${words(cause)}`
+      const text = `run '${job.name}': the thread for it has ended: ${messageOf(cause)}`
       throw new ThreadLost(text, { method: job.name, ran: 'unknown', cause })
     } finally {
       signal.removeEventListener('abort', end)
@@ -69,12 +71,12 @@ export class OffloadPool {
     }
   }
 
-  /** How many threads there are at the moment. */
+  /** The number of threads that are currently running. */
   get threads(): number {
     return this.#workers.filter(({ worker }) => worker !== undefined).length
   }
 
-  /** Ends all threads, whatever they do. */
+  /** Terminates all threads, even in the middle of a run. */
   async close(): Promise<void> {
     await Promise.all(this.#workers.map(worker => worker.end()))
   }

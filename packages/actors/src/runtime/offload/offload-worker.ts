@@ -1,29 +1,30 @@
-// A thread of the offload pool: the task that Piscina runs there for each run.
+// The task that Piscina calls on an offload thread for each run.
 //
-// Invariants: nothing of a system is here but the table of record shapes; whatever the user's function does, short of
-// ending the thread, `run` resolves. The event loop turns once after each function, so that a rejection that it left
-// unhandled is found now, not in the time of another one; such a rejection is told to the first thread and ends
-// nothing.
+// Invariants:
+// - The thread shares only the table of record shapes with the system.
+// - `run` resolves whatever the user's function does, unless that ends the thread.
+// - The event loop turns once after each function, so its unhandled rejections surface before the next run. They are
+//   reported to the first thread and do not end this thread.
 import { parentPort, workerData } from 'node:worker_threads'
 import { definedOffload } from '../../core/offload/offload.ts'
-import { buffersOf, failed, type Job, type Outcome, packedError, perform, type Stray } from '../../core/offload/job.ts'
+import { buffersOf, failed, type Job, type JobOutcome, packedError, perform, type StrayRejection } from '../../core/offload/job.ts'
 import { Codec } from '../codec/codec.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'
 
-/** Below this, copying a result is cheaper than transferring it. */
+/** Below this size in bytes, copying a result is cheaper than transferring it. */
 const TRANSFER_BYTES = 16 * 1024
 
 const codec = new Codec(new SharedTable((workerData as { shapes: SharedArrayBuffer }).shapes), [])
 const loader = new ModuleLoader(codec)
 
 process.on('unhandledRejection', reason => {
-  const stray: Stray = { kind: 'troupe:stray', packed: packedError(reason, codec) }
+  const stray: StrayRejection = { kind: 'troupe:stray', packed: packedError(reason, codec) }
   parentPort!.postMessage(stray)
 })
 
-export async function run(job: Job): Promise<Outcome> {
-  let outcome: Outcome
+export async function run(job: Job): Promise<JobOutcome> {
+  let outcome: JobOutcome
   try {
     const { work } = definedOffload(job) ?? (await loader.loadOffload(job))
     outcome = await perform(work, job, codec)
@@ -31,14 +32,14 @@ export async function run(job: Job): Promise<Outcome> {
     outcome = failed(error, codec)
   }
   await new Promise(setImmediate)
-  return await sent(outcome)
+  return await transferIfLarge(outcome)
 }
 
-/** Large results change hands. */
-async function sent(outcome: Outcome): Promise<Outcome> {
+/** Marks the buffers of a large result for transfer, so that they are not copied. */
+async function transferIfLarge(outcome: JobOutcome): Promise<JobOutcome> {
   const buffers = buffersOf(outcome)
   if (buffers.every(({ byteLength }) => byteLength < TRANSFER_BYTES)) return outcome
-  // loaded by the thread that needs it: it takes 10 ms
+  // Imported on demand, because Piscina takes 10 ms to load.
   const { move, transferableSymbol, valueSymbol } = await import('piscina')
   return move({ [transferableSymbol]: buffers, [valueSymbol]: outcome } as never) as never
 }

@@ -1,12 +1,14 @@
-// How a real thread has functions run beside the actors: through a pool that is made when the first of them comes.
+// Runs offloaded functions for a real thread, in a pool that is created on first use.
 //
-// Invariant: until then it costs nothing but this object. Thread 0 alone gets runs; the others use only the codec.
+// Invariants:
+// - Before the first run, offloading costs only this object.
+// - Only thread 0 receives runs. The other threads use only the codec.
 import { availableParallelism } from 'node:os'
-import type { Job, Outcome } from '../../core/offload/job.ts'
+import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
 import { Codec } from '../codec/codec.ts'
 import type { OffloadPool } from './offload-pool.ts'
-import { checkOwnFiles } from './own-files.ts'
+import { assertNotBundled } from './own-files.ts'
 import type { SharedTable } from '../codec/shared-table.ts'
 
 export class PoolOffloading implements Offloading {
@@ -16,7 +18,7 @@ export class PoolOffloading implements Offloading {
   #codec: Codec | undefined
   #pool: Promise<OffloadPool> | undefined
 
-  /** `stray`: hears of rejections that nobody on the pool's threads has handled. */
+  /** `stray` receives the unhandled rejections of the pool's threads. */
   constructor(shapes: SharedTable, stray: (error: Error) => void) {
     this.#shapes = shapes
     this.#stray = stray
@@ -26,8 +28,8 @@ export class PoolOffloading implements Offloading {
     return (this.#codec ??= new Codec(this.#shapes, []))
   }
 
-  async run(job: Job, signal: AbortSignal): Promise<Outcome> {
-    if (this.#pool === undefined) checkOwnFiles('run')
+  async run(job: Job, signal: AbortSignal): Promise<JobOutcome> {
+    if (this.#pool === undefined) assertNotBundled('run')
     const pool = await (this.#pool ??= this.#open())
     return await pool.run(job, signal)
   }
@@ -36,7 +38,7 @@ export class PoolOffloading implements Offloading {
   }
 
   async #open(): Promise<OffloadPool> {
-    // Piscina takes 10 ms to load, which only those shall pay who need it
+    // Piscina takes 10 ms to load, so it is imported on demand.
     const { OffloadPool } = await import('./offload-pool.ts')
     return new OffloadPool({ threads: this.width, shapes: this.#shapes.memory, codec: this.codec, stray: this.#stray })
   }

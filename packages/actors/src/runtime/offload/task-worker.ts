@@ -1,73 +1,76 @@
-// A worker thread for tasks, one at a time: a Piscina pool of one thread, which the first task starts.
+// A worker thread that runs one task at a time: a Piscina pool of one thread, started by the first task.
 //
-// Piscina itself keeps a task for ever whose worker fails before it is ready; and where the machine grants no more
-// threads it throws, out of an event if need be, and keeps the task as well. Invariants: each task ends, and none
-// begins after its end; one whose worker could not start says so, and why. The next task has a new try.
+// Piscina keeps a task forever if its worker fails before it is ready. If the machine grants no more threads, Piscina
+// throws, possibly from an event handler, and also keeps the task. This class works around both.
+//
+// Invariants:
+// - Each task settles, and never starts after it has settled.
+// - A task whose worker could not start rejects with the cause. The next task tries a new worker.
 import { setImmediate } from 'node:timers/promises'
 import type { Transferable, Worker } from 'node:worker_threads'
 import { Piscina } from 'piscina'
-import { words } from '../../core/errors.ts'
+import { messageOf } from '../../core/errors.ts'
 import { compileCache } from '../modules/compile-cache.ts'
 
 export interface TaskWorkerOptions {
-  /** The module, and its function that each task is a call of. */
+  /** `url` is the worker's module. Each task calls that module's export `name`. */
   readonly url: URL
   readonly name: string
   readonly workerData: object
-  /** As `new Worker` takes them. */
+  /** Passed to `new Worker` unchanged. */
   readonly resourceLimits?: object | undefined
-  /** ms that it waits for another task. */
+  /** Time in ms for which an idle worker waits for another task. */
   readonly idle: number
-  /** Hears what the thread posts to its parent. */
-  readonly heard?: (message: unknown) => void
-  /** Hears of the error that has ended the thread between two tasks. */
-  readonly left?: (error: unknown) => void
+  /** Receives the messages that the thread posts to its parent. */
+  readonly onMessage?: (message: unknown) => void
+  /** Receives an error that ends the thread between two tasks. */
+  readonly onIdleError?: (error: unknown) => void
 }
 
 export class TaskWorker {
   readonly #options: TaskWorkerOptions
   #pool: Piscina | undefined
   #worker: Worker | undefined
-  /** Whether the worker has loaded the module. */
+  /** True once the worker has loaded the module. */
   #ready = false
-  /** How the task that it has is told of its thread's end. */
-  #lost: ((error: unknown) => void) | undefined
+  /** Rejects the running task when its thread ends. */
+  #rejectTask: ((error: unknown) => void) | undefined
 
   constructor(options: TaskWorkerOptions) {
     this.#options = options
   }
 
-  /** The thread as it is now; undefined where there is none. */
+  /** The current worker thread, or undefined if none is running. */
   get worker(): Worker | undefined {
     return this.#worker
   }
 
-  /** Calls the function. Rejects with what it throws, or with why its thread has ended. */
+  /** Runs a task on the worker. Rejects with the task's error, or with the cause of the thread's end. */
   async run(task: unknown, transferList: readonly Transferable[] = []): Promise<unknown> {
     const { promise: lost, reject } = Promise.withResolvers<never>()
-    this.#lost = reject
+    this.#rejectTask = reject
     try {
-      return await Promise.race([this.#begin(task, transferList), lost])
+      return await Promise.race([this.#submit(task, transferList), lost])
     } finally {
-      this.#lost = undefined
+      this.#rejectTask = undefined
     }
   }
-  async #begin(task: unknown, transferList: readonly Transferable[]): Promise<unknown> {
+  async #submit(task: unknown, transferList: readonly Transferable[]): Promise<unknown> {
     try {
       const pool = (this.#pool ??= this.#open())
-      // Piscina's type of a transferList is that of another function's options
+      // Piscina declares `transferList` with the wrong type, that of another function's options.
       const outcome = pool.run(task, { transferList: transferList as never })
-      this.#meet(pool.threads[0]!)
+      this.#track(pool.threads[0]!)
       return outcome
     } catch (error) {
-      this.#forget() // with the task, which the pool would begin beside the next one
-      await setImmediate() // no sooner than any other failure: by then somebody may listen
+      this.#forget() // Discard the pool, or it would start this task alongside the next one.
+      await setImmediate() // Fail asynchronously, like any other failure, so that the caller can attach listeners.
       throw notStarted(error)
     }
   }
 
   #open(): Piscina {
-    const { url, name, idle, heard, workerData, resourceLimits } = this.#options
+    const { url, name, idle, onMessage, workerData, resourceLimits } = this.#options
     const pool = new Piscina({
       filename: url.href,
       name,
@@ -76,31 +79,31 @@ export class TaskWorker {
       idleTimeout: idle,
       recordTiming: false,
       workerData,
-      // a module that reads its settings there must find the same on each thread
+      // A module that reads settings from argv must find the same values on each thread.
       argv: process.argv.slice(2),
       ...compileCache(),
       ...(resourceLimits && { resourceLimits }),
     })
     pool.on('workerCreate', () => (this.#ready = true))
-    pool.on('error', () => {}) // the worker says the same
-    if (heard !== undefined) pool.on('message', heard)
+    pool.on('error', () => {}) // The worker's `error` event reports the same error.
+    if (onMessage !== undefined) pool.on('message', onMessage)
     return pool
   }
-  #meet(worker: Worker): void {
+  #track(worker: Worker): void {
     if (worker === this.#worker) return
     this.#worker = worker
     this.#ready = false
-    const over = (error: unknown, otherwise?: (error: unknown) => void): void => {
+    const onExit = (error: unknown, otherwise?: (error: unknown) => void): void => {
       if (this.#worker !== worker) return
-      const tell = this.#lost ?? otherwise
-      tell?.(this.#ready ? error : notStarted(error))
+      const notify = this.#rejectTask ?? otherwise
+      notify?.(this.#ready ? error : notStarted(error))
       void this.end()
     }
-    worker.once('error', error => over(error, this.#options.left))
-    worker.once('exit', code => over(new Error(`worker exited with code: ${code}`)))
+    worker.once('error', error => onExit(error, this.#options.onIdleError))
+    worker.once('exit', code => onExit(new Error(`worker exited with code: ${code}`)))
   }
 
-  /** Ends the thread, whatever it does, and its task with it. Resolves when it has ended: never where it is stuck. */
+  /** Terminates the thread and its task. Resolves when the thread has exited, so never if it is stuck. */
   async end(): Promise<void> {
     const pool = this.#pool
     this.#forget()
@@ -113,5 +116,5 @@ export class TaskWorker {
 }
 
 function notStarted(cause: unknown): Error {
-  return new Error(`it could not start: ${words(cause)}`, { cause })
+  return new Error(`it could not start: ${messageOf(cause)}`, { cause })
 }

@@ -1,6 +1,6 @@
 // How long frames were under way, as it seems to whoever reads them.
 import { describe, expect, test } from 'vitest'
-import { Delay, sinceSent, stampOf } from './delay.ts'
+import { TransitDelay, sinceSent, stampOf } from './delay.ts'
 
 /** What two clocks show at one moment may be anything. */
 describe.each([0, 1_000_003, -77_777, 31_999])('by clocks that are %i ms apart', apart => {
@@ -8,7 +8,7 @@ describe.each([0, 1_000_003, -77_777, 31_999])('by clocks that are %i ms apart',
   const sent = (ms: number): number => stampOf(at + ms + apart)
 
   test('a frame that waits is as old as that, and one that comes at once is new', () => {
-    const delay = new Delay(at)
+    const delay = new TransitDelay(at)
     expect(delay.of(sent(0), at)).toBe(0)
     for (const waited of [0, 15, 100, 900, 15_000]) {
       const seen = delay.of(sent(1_000), at + 1_000 + waited)
@@ -17,13 +17,13 @@ describe.each([0, 1_000_003, -77_777, 31_999])('by clocks that are %i ms apart',
     }
   })
   test('who begins with one that waited knows better from the next one on', () => {
-    const delay = new Delay(at)
+    const delay = new TransitDelay(at)
     expect(delay.of(sent(0), at + 500)).toBe(0)
     expect(delay.of(sent(600), at + 600)).toBe(0)
     expect(delay.of(sent(700), at + 1_200)).toBeGreaterThan(436)
   })
   test('clocks that drift apart make no frame old', () => {
-    const delay = new Delay(at)
+    const delay = new TransitDelay(at)
     for (let s = 0; s < 600; s++) expect(delay.of(sent(s * 1_000), at + s * 1_000.5)).toBe(0)
   })
 })
@@ -36,7 +36,7 @@ test('its sender knows how old it is', () => {
   }
 })
 test('of a release that does not say it every frame is new', () => {
-  expect(new Delay(0).of(0, 100_000)).toBe(0)
+  expect(new TransitDelay(0).of(0, 100_000)).toBe(0)
 })
 
 // Stamps go round in 32 s: such a frame seemed to be the quickest, and asks were dropped as too old for 20 s after it
@@ -44,7 +44,7 @@ test.each([0, 100])(
   'after %i frames, one that its sender has held back for long makes no other one seem old',
   before => {
     for (const held of [17_000, 20_000, 30_000, 50_000]) {
-      const delay = new Delay(0)
+      const delay = new TransitDelay(0)
       for (let now = 0; now < before; now++) delay.of(stampOf(now), now)
       let now = before + held
       expect(delay.of(stampOf(before), now)).toBe(0)

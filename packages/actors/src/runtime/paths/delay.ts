@@ -1,72 +1,76 @@
-// How long a frame was under way by a path. What an asker does not wait for any more is not begun: so the time that a
-// frame lies in a socket, while the thread that is to read it computes, counts for its deadline, too.
+// Estimates how long a frame was in transit on a path. An expired ask must not start, so the time that a frame lies in
+// a socket while its receiver is busy counts against its deadline.
 //
-//   last word of a frame   … | 1: it says when it was sent | 11 bits: the sender's clock, in TICK ms | thread, 16 bits
-// Invariants: two clocks have nothing in common, so a frame has waited for as long as it came later than the quickest
-// one of late. It is never taken for older than it is, unless clocks drift apart by more than a tick within a WINDOW.
-// After a SILENCE it is taken for new.
-const TICK = 16
-const SAYS = 1 << 27
-const [SHIFT, MASK] = [16, 0x7ff]
-/** ms after which the quickest frame is another one. */
-const WINDOW = 10_000
+// A frame's last word ends with: 1 bit "has a timestamp" | 11 bits of the sender's clock in ticks | 16 bits thread id.
+// Invariants:
+// - The two clocks are unrelated, so a frame's delay is measured against the fastest recent frame.
+// - The delay is never overestimated, unless the clocks drift apart by more than a tick within WINDOW_MS.
+// - After MAX_SILENCE_MS without a frame, delays count as 0.
+const TICK_MS = 16
+const HAS_STAMP_BIT = 1 << 27
+/** The position of the timestamp in a frame's last word. */
+const STAMP_SHIFT = 16
+/** The 11 bits of a timestamp. */
+const STAMP_MASK = 0x7ff
+/** The fastest frame, which is the baseline, is chosen again after this many ms. */
+const WINDOW_MS = 10_000
 /**
- * ms without a frame after which the next one may have waited for more than half a round of the stamps. It would seem to
- * be the quickest, and all behind it old, until two windows have passed.
+ * After this many ms without a frame, the next frame may have waited for more than half the range of a timestamp. It
+ * would look like the fastest, and all later frames would look old for two windows.
  */
-const SILENCE = 15_000
+const MAX_SILENCE_MS = 15_000
 
-/** Of a frame that is sent now: for its last word. */
+/** Returns the timestamp bits for the last word of a frame that is sent at `now`. */
 export function stampOf(now: number): number {
-  return SAYS | ((ticks(now) & MASK) << SHIFT)
+  return HAS_STAMP_BIT | ((ticks(now) & STAMP_MASK) << STAMP_SHIFT)
 }
-/** ms since the frame with that last word was sent, by the same clock; of up to 32 s. */
+/** Returns the ms since the frame with this last word was sent, by the sender's clock. Valid for up to 32 s. */
 export function sinceSent(last: number, now: number): number {
-  return inMs((ticks(now) - (last >> SHIFT)) & MASK)
+  return inMs((ticks(now) - (last >> STAMP_SHIFT)) & STAMP_MASK)
 }
 function ticks(now: number): number {
-  return (now / TICK) | 0
+  return (now / TICK_MS) | 0
 }
-/** Of two moments in ticks that are so far apart at least one lies within its tick. */
+/** Converts a difference in ticks to the least number of ms that it can stand for. */
 function inMs(ticks: number): number {
-  return ticks > 1 ? (ticks - 1) * TICK : 0
+  return ticks > 1 ? (ticks - 1) * TICK_MS : 0
 }
 
-export class Delay {
-  /** By how many ticks the clocks are apart, as it seems by the quickest frame. */
-  #apart = 0
-  /** What the others took longer, at least, since the last change. */
-  #least = MASK
+export class TransitDelay {
+  /** The offset between the two clocks in ticks, as measured by the fastest frame. */
+  #clockOffset = 0
+  /** The smallest delay in ticks of any frame in the current window. */
+  #minDelay = STAMP_MASK
   #until = -Infinity
-  #heardAt: number
-  /** How many windows have to end before `#apart` can be trusted again. */
-  #doubtful = 0
+  #receivedAt: number
+  /** The number of windows that must end before `#clockOffset` can be trusted again. */
+  #untrustedWindows = 0
 
-  /** `now`: nothing was sent before. */
+  /** `now` is the time at which the path opened, before any frame was sent. */
   constructor(now: number) {
-    this.#heardAt = now
+    this.#receivedAt = now
   }
 
-  /** ms that the frame with that last word has waited on its way. */
+  /** Returns the delay in ms of the frame with this last word. */
   of(last: number, now: number): number {
-    if ((last & SAYS) === 0) return 0
-    const apart = ticks(now) - (last >> SHIFT)
-    let longer = signed(apart - this.#apart)
+    if ((last & HAS_STAMP_BIT) === 0) return 0
+    const offset = ticks(now) - (last >> STAMP_SHIFT)
+    let longer = signed(offset - this.#clockOffset)
     if (now >= this.#until) {
-      this.#apart = this.#least === MASK ? apart : this.#apart + this.#least
-      this.#until = now + WINDOW
-      this.#least = MASK
-      if (this.#doubtful > 0) this.#doubtful--
-      longer = signed(apart - this.#apart)
+      this.#clockOffset = this.#minDelay === STAMP_MASK ? offset : this.#clockOffset + this.#minDelay
+      this.#until = now + WINDOW_MS
+      this.#minDelay = STAMP_MASK
+      if (this.#untrustedWindows > 0) this.#untrustedWindows--
+      longer = signed(offset - this.#clockOffset)
     }
     if (longer < 0) {
-      this.#apart = apart
+      this.#clockOffset = offset
       longer = 0
     }
-    if (longer < this.#least) this.#least = longer
-    if (now - this.#heardAt >= SILENCE) this.#doubtful = 2
-    this.#heardAt = now
-    return this.#doubtful > 0 ? 0 : inMs(longer - 1)
+    if (longer < this.#minDelay) this.#minDelay = longer
+    if (now - this.#receivedAt >= MAX_SILENCE_MS) this.#untrustedWindows = 2
+    this.#receivedAt = now
+    return this.#untrustedWindows > 0 ? 0 : inMs(longer - 1)
   }
 }
 function signed(ticks: number): number {

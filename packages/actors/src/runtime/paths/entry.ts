@@ -1,22 +1,22 @@
-// What a frame that comes by a path has to pass, on a real thread and on a simulated one.
+// Validates the frames that arrive on a path, on real and simulated threads.
 //
-// Invariant: the hub has to know where actors have come from, and may have said already that none has. So an actor is
-// marked first, and taken only if its node is not down then (marks.ts).
-import { callForms } from '../../core/thread/actor-calls.ts'
+// Invariant: the hub must know which threads actors have moved in from, and may already have reported that none has. So
+// an arriving actor is flagged first, and accepted only if its node is not down after that (remote-flags.ts).
+import { callSchemas } from '../../core/thread/actor-calls.ts'
 import { HANDOFF, homeOf } from '../../core/frames/frame.ts'
 import { OFFER } from '../../core/frames/move-frame.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
-import { FrameGate } from '../codec/wire-frame.ts'
-import type { FarMarks } from './marks.ts'
-import type { ReaderParts } from './reader.ts'
+import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { FrameValidator } from '../codec/wire-frame.ts'
+import type { RemoteFlags } from './remote-flags.ts'
+import type { PathReaderDeps } from './reader.ts'
 
-export function entryFor(marks: FarMarks): ReaderParts['enter'] {
-  const gate = new FrameGate(travelKinds, callForms)
+export function createPathValidator(flags: RemoteFlags): PathReaderDeps['enter'] {
+  const gate = new FrameValidator(systemSerializers, callSchemas)
   return (bytes, words, base, length, tables, from, sentAt) => {
     const kind = gate.enter(bytes, words, base, length, tables, sentAt)
     if (kind !== HANDOFF || (words[base + 4]! & 0xffff) !== OFFER) return true
-    marks.came(from)
-    marks.came(homeOf(words[base + 2]!))
-    return !marks.isDown(from)
+    flags.setActorArrived(from)
+    flags.setActorArrived(homeOf(words[base + 2]!))
+    return !flags.isDown(from)
   }
 }

@@ -1,38 +1,47 @@
-// The shared memory of one thread's paths: rings with what it has sent (ring.ts), and how much it has taken in of each
-// thread that has sent by one. With this its hub goes on where the thread is lost.
+// The shared memory of one thread's paths: rings of sent frames (ring.ts), and the last sequence numbers received from
+// each remote thread. If the thread is lost, its hub continues from this state.
 //
-//   words    how many rings | bytes of each | rows | paths that are open
-//   rows     a thread of another node | the numbers of its last user and system frames that were taken in
-// Invariants: it belongs to a slot (runtime/lanes/thread-board.ts), whose thread alone writes it. The next life begins
-// with `clear`, and does so only when the hub has read what it needs of the one before.
+// The header holds: ring count | bytes per ring | row count | open paths.
+// A row holds: remote thread id | last user sequence number | last system sequence number.
+//
+// Invariants:
+// - The memory belongs to a slot (runtime/lanes/thread-table.ts), and only that slot's thread writes it.
+// - The next incarnation starts with `clear`, and only after the hub has read the state of its predecessor.
 import { PathRing, RING_HEADER_BYTES } from './ring.ts'
 
 export interface PathSize {
   readonly rings: number
-  /** Bytes of each: a power of two. */
+  /** The size of each ring in bytes, a power of two. */
   readonly ring: number
-  /** Threads of other nodes that can have paths to this one, in its life. */
+  /** How many remote threads can have paths to this thread during one incarnation. */
   readonly rows: number
 }
-const [RINGS, RING, ROWS, OPEN] = [0, 1, 2, 3]
+/** The header word with the number of rings. */
+const RINGS = 0
+/** The header word with the size of each ring in bytes. */
+const RING = 1
+/** The header word with the number of rows. */
+const ROWS = 2
+/** The header word with the number of open paths. */
+const OPEN = 3
 const HEADER_WORDS = 64
 export const ROW_WORDS = 4
 
-/** Rings of all threads of a process take at most so much address space. */
-const MOST_BYTES = 1024 * 1024 * 1024
+/** The limit in bytes on the address space that the rings of all threads of a process take. */
+const MAX_TOTAL_BYTES = 1024 * 1024 * 1024
 const RING_BYTES = 256 * 1024
-const MOST_RINGS = 16
-const MOST_ROWS = 1_024
+const MAX_RINGS = 16
+const MAX_ROWS = 1_024
 
-/** For a process of so many slots. */
+/** Returns the size of each thread's path memory in a process with this many slots. */
 export function pathSize(slots: number): PathSize {
-  const rings = Math.floor(MOST_BYTES / RING_BYTES / slots)
-  return { rings: Math.max(1, Math.min(MOST_RINGS, rings)), ring: RING_BYTES, rows: MOST_ROWS }
+  const rings = Math.floor(MAX_TOTAL_BYTES / RING_BYTES / slots)
+  return { rings: Math.max(1, Math.min(MAX_RINGS, rings)), ring: RING_BYTES, rows: MAX_ROWS }
 }
 
 export class PathMemory {
   readonly rings: readonly PathRing[]
-  /** Of all rows. */
+  /** The words of all rows of sequence numbers. */
   readonly rows: Int32Array<SharedArrayBuffer>
   readonly #header: Int32Array<SharedArrayBuffer>
 
@@ -54,24 +63,24 @@ export class PathMemory {
     )
   }
 
-  /** Another life begins. What was never used stays untouched, and takes no memory. */
+  /** Resets the memory for a new incarnation. Unused pages stay untouched, so they take no physical memory. */
   clear(): void {
     if (this.rows.some(word => word !== 0)) this.rows.fill(0)
     for (const ring of this.rings) if (ring.head !== ring.tail) ring.empty()
     if (this.open !== 0) this.open = 0
   }
-  /** How many paths lead from the threads with that memory to others. */
+  /** Returns the total number of open outgoing paths of the threads that own these buffers. */
   static countOpen(all: readonly SharedArrayBuffer[]): number {
     return all.reduce((sum, memory) => sum + Atomics.load(new Int32Array(memory, 0, HEADER_WORDS), OPEN), 0)
   }
-  /** How many paths of this thread's lead to others. */
+  /** The number of this thread's open outgoing paths. */
   get open(): number {
     return Atomics.load(this.#header, OPEN)
   }
   set open(count: number) {
     Atomics.store(this.#header, OPEN, count)
   }
-  /** Whether all that was sent by paths has been acknowledged. */
+  /** True if all frames sent on paths have been acknowledged. */
   get isEmpty(): boolean {
     return this.rings.every(ring => ring.isEmpty)
   }

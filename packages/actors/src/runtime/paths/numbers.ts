@@ -1,14 +1,17 @@
-// Which frames a thread has taken in, of each thread of another node that has a path to it, or has had one.
+// The last sequence numbers that a thread has received from each remote thread that has, or had, a path to it. A frame
+// that may arrive by both routes is numbered within its sender, receiver and class (user or system).
 //
-// A frame that may come by two roads has a number: it counts those that its sender has sent to this thread in its
-// class, user or system. Invariants: the next number is taken from whichever road brings it; one that was taken comes
-// to nothing; one that is early waits in its path. Numbers go round at 2^32. A row is written before its frame is
-// handed on, so whoever reads it when this thread is lost never hands on what may have been handled.
+// Invariants:
+// - The next frame is accepted from whichever route brings it first. Duplicates are dropped, and an early frame waits
+//   in its path.
+// - Sequence numbers wrap at 2^32.
+// - A number is stored before its frame is delivered. So after this thread's loss, the hub never forwards a frame that
+//   may have been handled.
 import { type PathMemory, ROW_WORDS } from './memory.ts'
 
-export class Numbers {
+export class SequenceNumbers {
   readonly #rows: Int32Array
-  /** By thread: where its row is. */
+  /** Maps each remote thread to the index of its row. */
   readonly #at = new Map<number, number>()
   readonly #free: number[] = []
 
@@ -17,8 +20,8 @@ export class Numbers {
     for (let at = rows.length - ROW_WORDS; at >= 0; at -= ROW_WORDS) this.#free.push(at)
   }
 
-  /** A thread is about to send by a path. False where there is no room to count what it sends. */
-  meet(from: number): boolean {
+  /** Assigns a row to a remote thread that is about to open a path. Returns false if no row is free. */
+  register(from: number): boolean {
     if (this.#at.has(from)) return true
     const at = this.#free.pop()
     if (at === undefined) return false
@@ -29,7 +32,7 @@ export class Numbers {
   knows(from: number): boolean {
     return this.#at.has(from)
   }
-  /** Its node is down: nothing of it comes any more. */
+  /** Frees the row of a remote thread whose node is down. */
   forget(from: number): void {
     const at = this.#at.get(from)
     if (at === undefined) return
@@ -38,7 +41,7 @@ export class Numbers {
     this.#free.push(at)
   }
 
-  /** How far ahead of the last one taken in a frame is: 1 is the next one, less has been taken in already. */
+  /** Returns a frame's distance from the last accepted frame: 1 for the next frame, less for a duplicate. */
   ahead(from: number, system: boolean, number: number): number {
     const at = this.#at.get(from)
     return at === undefined ? 1 : (number - this.#rows[at + (system ? 2 : 1)]!) | 0
@@ -49,8 +52,8 @@ export class Numbers {
   }
 }
 
-/** What a thread that is gone has taken in; for its hub, which passes on the rest. */
-export class LastNumbers {
+/** The last sequence numbers that an ended or lost thread had accepted. Its hub forwards only later frames. */
+export class LastSequenceNumbers {
   readonly #taken = new Map<number, readonly [user: number, system: number]>()
 
   constructor({ rows }: PathMemory) {

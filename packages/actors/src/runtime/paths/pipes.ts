@@ -1,8 +1,10 @@
-// Named pipes for paths on Windows: what sockets.ts does with Unix sockets.
+// Named pipes for paths on Windows, the counterpart of the Unix sockets in sockets.ts.
 //
-// Invariants: only processes of the same user can talk (runtime/net/pipe.ts). Two nodes of one name may run here, in
-// different clusters: neither takes the other's pipes. Nothing here keeps a process alive. If no pipe can be created,
-// messages to this thread go by the hubs.
+// Invariants:
+// - Only processes of the same user can connect (runtime/net/pipe.ts).
+// - Two nodes of the same name in different clusters do not take each other's pipes.
+// - No pipe keeps the process alive.
+// - If no pipe can be created, messages to this thread go through the hubs.
 import { randomBytes } from 'node:crypto'
 import type { PipeTransport } from '../net/pipe.ts'
 import type { Connection, ConnectionEvents, Listener, ListenLimits } from '../net/transport.ts'
@@ -18,7 +20,7 @@ export class PathPipes {
   /** `node`: the path of the node's own socket. The transport must have the option `unref`. */
   constructor(transport: PipeTransport, node: string, thread: number) {
     this.#transport = transport
-    this.#address = `unix:${node}~${thread}` // no node's name has a ~
+    this.#address = `unix:${node}~${thread}` // A node's name cannot contain ~.
   }
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {

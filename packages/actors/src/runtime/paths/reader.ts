@@ -1,23 +1,26 @@
-// What comes by one path, on the thread that it leads to.
+// The receiving end of a path.
 //
-// Invariants: frames are taken in only when `read` is called, so between turns and behind what the lanes have brought.
-// The next one by its number is handed on, checked and translated as the hub does it with those of links; one that has
-// come by the hubs is dropped; one that is early waits, with all behind it, until the hubs have brought what goes
-// before. A frame that makes no sense ends the path, and counts as not taken: it comes again by the hubs, which judge
-// whoever sends such. More than a ring holds never waits here.
-import { SYSTEM_BIT } from '../lanes/far-lanes.ts'
+// Invariants:
+// - Frames are delivered only by `read`, which runs between turns and after the lanes have been polled.
+// - The frame with the next sequence number is validated and translated as on a link, then delivered.
+// - A frame that has already arrived through the hubs is dropped.
+// - An early frame blocks the path until the hubs have delivered its predecessors.
+// - An invalid frame closes the path and counts as not received. It is resent through the hubs, which deal with the
+//   sender.
+// - The buffer never holds more than the sender's ring.
+import { SYSTEM_BIT } from '../lanes/remote-lanes.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 import type { PeerTables } from '../codec/wire-tables.ts'
 import type { Connection } from '../net/transport.ts'
-import { Delay } from './delay.ts'
-import type { Numbers } from './numbers.ts'
-import { countMessage, SHORTEST, TABLE_HEADER } from './stream.ts'
+import { TransitDelay } from './delay.ts'
+import type { SequenceNumbers } from './numbers.ts'
+import { countMessage, MIN_FRAME_BYTES, TABLE_HEADER } from './stream.ts'
 
-export interface ReaderParts {
-  readonly numbers: Numbers
+export interface PathReaderDeps {
+  readonly numbers: SequenceNumbers
   /**
-   * Checks a frame that was sent at that time by this clock, and translates it; false where it comes too late to be
-   * taken in. Throws BadFrame.
+   * Validates and translates a frame. `sentAt` is its send time by the local clock. Returns false if the frame arrives
+   * too late to be delivered. Throws BadFrame.
    */
   enter(
     bytes: Uint8Array,
@@ -28,58 +31,59 @@ export interface ReaderParts {
     from: number,
     sentAt: number,
   ): boolean
-  /** Takes it in. */
+  /** Delivers a validated frame to this thread's core. */
   receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   after(ms: number, run: () => void): () => void
   now(): number
-  /** Whether nothing may be written to that thread any more. */
+  /** True if this thread may no longer write to thread `to`. */
   fenced(to: number): boolean
 }
 
-/** ms after which the other side is told what was taken in, and bytes after which it is told at once. */
-const ACKNOWLEDGE = 20
-const MUCH = 48 * 1024
-/** What may wait here: the largest ring, with tables between. */
-const MOST = 8 * 1024 * 1024
-const SMALLEST = 16 * 1024
+/** Received frames are acknowledged after this delay. */
+const ACK_DELAY_MS = 20
+/** Received frames are acknowledged at once when they add up to this size. */
+const ACK_AFTER_BYTES = 48 * 1024
+/** The limit in bytes on buffered data: the largest ring, plus the table records between its frames. */
+const MAX_BUFFER_BYTES = 8 * 1024 * 1024
+const INITIAL_BUFFER_BYTES = 16 * 1024
 
 export class PathReader {
   readonly from: number
-  readonly #parts: ReaderParts
+  readonly #deps: PathReaderDeps
   readonly #tables: PeerTables
   readonly #connection: Connection
-  readonly #delay: Delay
-  #bytes = new Uint8Array(SMALLEST)
+  readonly #delay: TransitDelay
+  #bytes = new Uint8Array(INITIAL_BUFFER_BYTES)
   #words = new Int32Array(this.#bytes.buffer)
-  /** What has come and was not taken in lies between these two. */
+  /** The offsets between which the received but undelivered bytes lie. */
   #start = 0
   #end = 0
-  /** Frames and bytes that were taken in; and what the other side was told of them. */
+  /** Frames consumed, bytes consumed since the last acknowledgement, and frames acknowledged. */
   #count = 0
-  #taken = 0
-  #told = 0
-  #stopClock: (() => void) | undefined
-  /** The other side has ended the connection; nothing of this path is taken in any more. */
+  #unackedBytes = 0
+  #ackedCount = 0
+  #cancelTimer: (() => void) | undefined
+  /** `ended`: the peer has closed the connection. `closed`: this reader delivers no more frames. */
   ended = false
-  over = false
+  closed = false
 
-  constructor(from: number, connection: Connection, tables: PeerTables, parts: ReaderParts) {
+  constructor(from: number, connection: Connection, tables: PeerTables, deps: PathReaderDeps) {
     this.from = from
     this.#connection = connection
     this.#tables = tables
-    this.#parts = parts
-    this.#delay = new Delay(parts.now())
+    this.#deps = deps
+    this.#delay = new TransitDelay(deps.now())
   }
 
   push(chunk: Uint8Array): void {
     if (this.#end + chunk.length > this.#bytes.length) this.#makeRoom(chunk.length)
-    if (this.over) return
+    if (this.closed) return
     this.#bytes.set(chunk, this.#end)
     this.#end += chunk.length
   }
   #makeRoom(length: number): void {
     const left = this.#end - this.#start
-    if (left + length > MOST) return this.drop()
+    if (left + length > MAX_BUFFER_BYTES) return this.drop()
     let size = this.#bytes.length
     while (size < left + length) size *= 2
     const from = this.#bytes
@@ -95,11 +99,11 @@ export class PathReader {
     return this.#start === this.#end
   }
 
-  /** Takes in up to so many frames; true when more are there that can be. */
+  /** Delivers up to `budget` frames. Returns true if more may be ready. */
   read(budget: number): boolean {
     try {
       let left = budget
-      const now = this.#parts.now() // all that is here has come by then
+      const now = this.#deps.now() // All buffered frames have arrived by this time.
       while (left-- > 0) if (!this.#next(now)) return false
       return true
     } catch (error) {
@@ -111,20 +115,20 @@ export class PathReader {
       this.#acknowledge()
     }
   }
-  /** False where nothing is there, or it has to wait. */
+  /** Consumes the next frame or table record. Returns false if it is incomplete, or must wait for a predecessor. */
   #next(now: number): boolean {
     const start = this.#start
-    if (this.over || this.#end - start < TABLE_HEADER) return false
+    if (this.closed || this.#end - start < TABLE_HEADER) return false
     const length = this.#words[start >> 2]!
     if (length < 0) return this.#table(start, -length)
-    if (length < SHORTEST || (length & 3) !== 0 || length > MOST) throw new BadFrame('its length is invalid', 0)
+    if (length < MIN_FRAME_BYTES || (length & 3) !== 0 || length > MAX_BUFFER_BYTES) throw new BadFrame('its length is invalid', 0)
     const size = (length + 7) & ~7
     if (this.#end - start < size) return false
     const words = this.#words
     const at = (start + length - 8) >> 2
     const number = words[at]!
     const system = (words[at + 1]! & SYSTEM_BIT) !== 0
-    const { numbers, enter, receive } = this.#parts
+    const { numbers, enter, receive } = this.#deps
     const ahead = numbers.ahead(this.from, system, number)
     if (ahead > 1) return false
     let isWanted = ahead === 1
@@ -136,13 +140,13 @@ export class PathReader {
     }
     this.#start = start + size
     this.#count = (this.#count + 1) | 0
-    this.#taken += size
+    this.#unackedBytes += size
     if (isWanted) receive(this.#bytes, words, start, length - 8, this.from)
     return true
   }
   #table(start: number, size: number): boolean {
     const length = this.#words[(start >> 2) + 1]!
-    if (size > MOST || length < 0 || size !== TABLE_HEADER + ((length + 7) & ~7))
+    if (size > MAX_BUFFER_BYTES || length < 0 || size !== TABLE_HEADER + ((length + 7) & ~7))
       throw new BadFrame('a table of invalid length', 0)
     if (this.#end - start < size) return false
     this.#tables.take(this.#bytes.subarray(start + TABLE_HEADER, start + TABLE_HEADER + length))
@@ -151,28 +155,28 @@ export class PathReader {
   }
 
   #acknowledge(): void {
-    if (this.#count === this.#told || this.over) return
-    if (this.#taken >= MUCH) this.#tell()
-    else this.#stopClock ??= this.#parts.after(ACKNOWLEDGE, () => this.#tell())
+    if (this.#count === this.#ackedCount || this.closed) return
+    if (this.#unackedBytes >= ACK_AFTER_BYTES) this.#sendAck()
+    else this.#cancelTimer ??= this.#deps.after(ACK_DELAY_MS, () => this.#sendAck())
   }
-  #tell(): void {
-    this.#stopClock?.()
-    this.#stopClock = undefined
-    // a write that fails would end the connection, with what is still to be read
-    if (this.over || this.ended || this.#parts.fenced(this.from)) return
-    this.#told = this.#count
-    this.#taken = 0
+  #sendAck(): void {
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
+    // A failed write would close the connection and discard its unread data.
+    if (this.closed || this.ended || this.#deps.fenced(this.from)) return
+    this.#ackedCount = this.#count
+    this.#unackedBytes = 0
     this.#connection.write(countMessage(this.#count))
   }
-  /** All that was taken in is told, and nothing more comes. */
+  /** Acknowledges all consumed frames, then closes the connection gracefully. */
   close(): void {
-    if (this.#count !== this.#told) this.#tell()
+    if (this.#count !== this.#ackedCount) this.#sendAck()
     this.drop(false)
   }
   drop(atOnce = true): void {
-    this.over = true
-    this.#stopClock?.()
-    this.#stopClock = undefined
+    this.closed = true
+    this.#cancelTimer?.()
+    this.#cancelTimer = undefined
     this.#start = this.#end = 0
     if (atOnce) this.#connection.destroy()
     else this.#connection.finish()

@@ -1,14 +1,16 @@
-// What a thread has sent by one path and the other side has not acknowledged: frames in shared memory, so that the hub
-// can send them when the thread is lost.
+// The frames that a thread has sent on one path and that are not acknowledged yet. They lie in shared memory, so that
+// the hub can resend them if the thread is lost.
 //
-// Invariants: TAIL and HEAD count bytes for ever (modulo 2^32), as those of lanes do (runtime/lanes/lane.ts). TAIL is
-// stored when the frames before it are whole, and before a byte of them is given to a socket: so whatever may have
-// arrived is in here. The thread alone writes; the hub reads when that thread is gone. What is given to a socket stays
-// as it is until it has been acknowledged.
+// Invariants:
+// - TAIL and HEAD are byte counters modulo 2^32, as in a lane (runtime/lanes/lane.ts).
+// - TAIL is stored after its frames are complete and before they go to a socket. So the ring holds every unacknowledged
+//   frame that may have arrived.
+// - Only the owning thread writes. The hub reads after that thread has ended or is lost.
+// - Bytes that were passed to a socket stay unchanged until they are acknowledged.
 import { padded } from '../lanes/backlog.ts'
 import { SKIP } from '../lanes/lane.ts'
 
-/** Header words, on cache lines of their own. */
+/** Indices of the header words, which lie on separate cache lines. */
 const TAIL = 0
 const HEAD = 32
 export const RING_HEADER_BYTES = 256
@@ -16,33 +18,33 @@ export const RING_HEADER_BYTES = 256
 export class PathRing {
   readonly words: Int32Array<SharedArrayBuffer>
   readonly bytes: Uint8Array<SharedArrayBuffer>
-  /** Bytes of the longest frame that it takes. */
-  readonly longest: number
-  /** Where the next frame goes, and where the first one is that has not been acknowledged. */
+  /** The size in bytes of the largest frame that the ring accepts. */
+  readonly maxFrameBytes: number
+  /** The positions of the next frame to write, and of the oldest unacknowledged frame. */
   tail: number
   head: number
   readonly #header: Int32Array<SharedArrayBuffer>
   readonly #mask: number
-  /** Where the last frame before the ring's end ends. */
+  /** The offset at which the last frame before the wrap-around ends. */
   #edge: number
 
   constructor(memory: SharedArrayBuffer, at: number, size: number) {
     this.#header = new Int32Array(memory, at, RING_HEADER_BYTES >> 2)
     this.words = new Int32Array(memory, at + RING_HEADER_BYTES, size >> 2)
     this.bytes = new Uint8Array(memory, at + RING_HEADER_BYTES, size)
-    this.longest = size >> 2
+    this.maxFrameBytes = size >> 2
     this.#mask = size - 1
     this.#edge = size
     this.tail = Atomics.load(this.#header, TAIL)
     this.head = Atomics.load(this.#header, HEAD)
   }
 
-  /** Whether a frame of that length has room. */
+  /** True if the ring has room for a frame of `length` bytes. */
   fits(length: number): boolean {
     return this.#need(padded(length)) <= this.#free
   }
-  /** Makes a place for a frame, and gives where it begins in `bytes`; -1 without room. */
-  place(length: number): number {
+  /** Reserves room for a frame and returns its offset in `bytes`, or -1 if the ring is full. */
+  reserve(length: number): number {
     const size = padded(length)
     const need = this.#need(size)
     if (need > this.#free) return -1
@@ -61,19 +63,19 @@ export class PathRing {
     return this.bytes.length - ((this.tail - this.head) | 0)
   }
 
-  /** Where the frame lies that begins at `position`, or behind it at the ring's start. */
+  /** Returns the byte offset of the frame at `position`. That is 0 if the frame has wrapped around. */
   at(position: number): number {
     const at = position & this.#mask
     return this.words[at >> 2] === SKIP ? 0 : at
   }
-  /** The position behind the frame that begins at `position`. */
+  /** Returns the position that follows the frame at `position`. */
   after(position: number): number {
     const at = position & this.#mask
     const gap = this.words[at >> 2] === SKIP ? this.bytes.length - at : 0
     return (position + gap + padded(this.words[((at + gap) & this.#mask) >> 2]!)) | 0
   }
 
-  /** The bytes of all frames from `position` on, in one piece or two. */
+  /** Returns the bytes of all frames from `position` on, in one piece or two. */
   from(position: number): Uint8Array[] {
     if (position === this.tail) return []
     const [at, end] = [position & this.#mask, this.tail & this.#mask]
@@ -81,18 +83,18 @@ export class PathRing {
     return [this.bytes.subarray(at, this.#edge), this.bytes.subarray(0, end)].filter(({ length }) => length > 0)
   }
 
-  /** From here on the hub sends what has been written, if this thread is lost. */
+  /** Publishes the frames written so far, so that the hub resends them if this thread is lost. */
   publish(): void {
     Atomics.store(this.#header, TAIL, this.tail)
   }
-  /** What is before `position` has been acknowledged, or is on its way by the hubs. */
+  /** Frees the frames before `position`, which were acknowledged or have been resent through the hubs. */
   release(position: number): void {
     this.head = position
     Atomics.store(this.#header, HEAD, position)
   }
-  /** All is on its way by the hubs, also what has not been shown. */
+  /** Frees all frames, including unpublished ones, after they have been resent through the hubs. */
   empty(): void {
-    this.publish() // first: the hub reads from HEAD to TAIL
+    this.publish() // Publish first, because the hub reads from HEAD to TAIL.
     this.release(this.tail)
   }
   get isEmpty(): boolean {

@@ -1,18 +1,19 @@
-// Unix sockets for paths: each thread has one of its own, beside that of its node, once another node's thread asks for
-// it.
+// Unix sockets for paths. A thread creates its socket next to its node's socket when a remote thread first asks for it.
 //
-// Invariants: whoever connects says a key that only members are told, so a stranger who comes is nobody; and the folder
-// is the one in which the node itself listens (runtime/net/unix.ts), or would. Two nodes of that name may run here, in
-// clusters that know nothing of each other: neither takes the other's sockets away. Nothing here keeps a process alive.
-// Where a socket cannot be made there are no paths to this thread by one.
+// Invariants:
+// - A client must present a key that only cluster members receive.
+// - The socket lies in the folder in which the node itself listens or would listen (runtime/net/unix.ts).
+// - Two nodes of the same name in unrelated clusters do not remove each other's sockets.
+// - No socket keeps the process alive.
+// - If the socket cannot be created, no path reaches this thread by Unix socket.
 import { hash, randomBytes } from 'node:crypto'
 import { chmodSync, lstatSync, mkdirSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { dirname, join } from 'node:path'
 import type { Connection, ConnectionEvents } from '../net/transport.ts'
-import { NO_EVENTS, SOCKET_ROOM, SocketConnection } from '../net/socket.ts'
+import { NO_EVENTS, SOCKET_BUFFER_BYTES, SocketConnection } from '../net/socket.ts'
 import { fitsSocket } from '../net/socket-path.ts'
-import { someone, UnixTransport } from '../net/unix.ts'
+import { hasListener, UnixTransport } from '../net/unix.ts'
 
 const SCHEME = 'unix:'
 const USER = { by: 'user', names: [] } as const
@@ -30,18 +31,18 @@ export class PathSockets {
   }
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {
-    let path = beside(this.#node, `~${this.#thread}`) // no node's name has a ~
+    let path = withSuffix(this.#node, `~${this.#thread}`) // A node's name cannot contain ~.
     try {
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
       if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) {
-        // of an earlier process that was killed
-        if (await someone(path)) path = beside(path, `~${randomBytes(4).toString('hex')}`)
+        // A live socket belongs to another node. A dead one was left by a killed process.
+        if (await hasListener(path)) path = withSuffix(path, `~${randomBytes(4).toString('hex')}`)
         else rmSync(path)
       }
     } catch {
-      return undefined // no folder can be made there, or it is no socket
+      return undefined // The folder cannot be created, or the file is not a socket.
     }
-    const server = createServer({ highWaterMark: SOCKET_ROOM }, socket => {
+    const server = createServer({ highWaterMark: SOCKET_BUFFER_BYTES }, socket => {
       accept(new SocketConnection(socket, NO_EVENTS, USER).unref())
     }).unref()
     this.#server = server
@@ -52,7 +53,7 @@ export class PathSockets {
           chmodSync(path, 0o600)
           done(`${SCHEME}${path}`)
         } catch {
-          // its folder was deleted meanwhile
+          // The socket's folder was deleted meanwhile.
           server.close()
           done(undefined)
         }
@@ -62,14 +63,14 @@ export class PathSockets {
   connect(address: string, events: ConnectionEvents): Connection {
     return this.#unix.connect(address, events).unref()
   }
-  /** Its name goes with it. */
+  /** Stops listening, which also removes the socket file. */
   close(): void {
     this.#server?.close()
   }
 }
 
-/** `socket` with a suffix. If only the suffix makes it too long, a hash of both, for which a node's folder has room. */
-function beside(socket: string, suffix: string): string {
+/** Appends a suffix to a socket path. If only the suffix makes it too long, uses a short hash in the same folder. */
+function withSuffix(socket: string, suffix: string): string {
   const path = socket + suffix
   if (fitsSocket(path) || !fitsSocket(socket)) return path
   return join(dirname(socket), `~${hash('sha256', path).slice(0, 10)}`)

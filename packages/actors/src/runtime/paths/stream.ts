@@ -1,13 +1,14 @@
-// What goes by a path. From who sends: a key that says who it is, then frames as they lie in its ring, and tables
-// between them. From who takes them in: how many frames that were, in one word each time.
+// The byte format of a path. The sender writes a key that identifies it, then frames as they lie in its ring, with
+// table records between them. The receiver replies with acknowledgements: one word each, the count of frames consumed.
 //
-//   frame    length > 0 in bytes | … | number | flags: as links have it; the numbers of threads mean nothing
-//   table    −(bytes of all of it) | bytes of the text | a TABLE record (runtime/codec/wire-tables.ts)
-// Invariant: each begins 8-aligned.
-export const KEY = 32
+// frame: length > 0 in bytes | … | sequence number | flags as on a link, whose thread id is ignored
+// table: −(total bytes) | bytes of the text | a TABLE record (runtime/codec/wire-tables.ts)
+//
+// Invariant: each frame and each table starts 8-aligned.
+export const KEY_BYTES = 32
 export const TABLE_HEADER = 8
-/** A frame of a header alone, with its two last words. */
-export const SHORTEST = 32
+/** The size in bytes of the smallest frame: a header and the two trailer words. */
+export const MIN_FRAME_BYTES = 32
 
 export function tableMessage(record: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(TABLE_HEADER + ((record.length + 7) & ~7))

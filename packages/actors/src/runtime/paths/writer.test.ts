@@ -1,8 +1,8 @@
 // When a writer says that its frames were sent. Order and losses: test/nodes/paths.slow.test.ts.
 import { expect, test } from 'vitest'
 import { HEADER_WORDS, headWord, TELL } from '../../core/frames/frame.ts'
-import { FIRST_FAR } from '../../core/platform.ts'
-import type { ToldTables } from '../codec/wire-tables.ts'
+import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
+import type { SentTables } from '../codec/wire-tables.ts'
 import type { Connection } from '../net/transport.ts'
 import { sinceSent } from './delay.ts'
 import { PathRing, RING_HEADER_BYTES } from './ring.ts'
@@ -19,9 +19,9 @@ test('each write has a stamp of its own time, also where an acknowledgement has 
     ages.push(sinceSent(words[(words[0]! >> 2) - 1]!, now))
   }
   const hubs = { post() {}, publish: () => true }
-  const writer = new PathWriter(FIRST_FAR, { hubs, now: () => now, fenced: () => false, touched: one => void (one.touched = true) }) // prettier-ignore
+  const writer = new PathWriter(FIRST_REMOTE_THREAD, { hubs, now: () => now, fenced: () => false, touched: one => void (one.touched = true) }) // prettier-ignore
   const ring = new PathRing(new SharedArrayBuffer(RING_HEADER_BYTES + RING), 0, RING)
-  writer.open(ring, { write } as Connection, { newsFor: () => [] } as unknown as ToldTables)
+  writer.open(ring, { write } as Connection, { recordsFor: () => [] } as unknown as SentTables)
   writer.flush()
 
   const tell = new Int32Array(HEADER_WORDS + 1)

@@ -1,88 +1,85 @@
-// One thread's end of the way to a thread of another node, where that has a road of its own beside the one by the hubs.
+// The sending end of the route to one remote thread. Frames go through the hubs until `open`, then on a direct path.
+// After `leave` they go through the hubs again, starting with the unacknowledged ones.
 //
-//   by the hubs ─ open ─▶ by the path ─ leave ─▶ by the hubs: what was not acknowledged goes again, ahead of the rest
 // Invariants:
-// - What goes by the path, and what the hubs bring in its stead, has a number (numbers.ts). The hubs bring nothing ahead
-//   of what was sent before it, but for what has arrived by the path: so nobody has to hold anything there.
-// - What the path must not overtake is behind a mark by the hubs: a number without a frame. The hub is shown the marks
-//   first, and then the ring.
-// - System frames may go ahead of user frames, and never the other way round. System frames are never refused.
-import { HUB } from '../../core/peers/places.ts'
+// - Each frame sent on the path, or through the hubs in its place, has a sequence number (numbers.ts).
+// - The hubs deliver a frame only after its predecessors have arrived by either route, so their frames never wait.
+// - A barrier, which is a sequence number without a frame, goes through the hubs and keeps the path from overtaking
+//   earlier traffic. Barriers are published to the hub before the ring is.
+// - System frames may overtake user frames, but never the reverse. System frames are never refused.
+import { HUB } from '../../core/peers/thread-ids.ts'
 import { Backlog, copyFrame } from '../lanes/backlog.ts'
-import { DOUBT_BIT, type FarPath, MARK, NUMBERED_BIT, SYSTEM_BIT } from '../lanes/far-lanes.ts'
-import { hasDeadline, leave } from '../codec/wire-frame.ts'
-import type { ToldTables } from '../codec/wire-tables.ts'
+import { DOUBT_BIT, type RemotePath, BARRIER_BYTES, NUMBERED_BIT, SYSTEM_BIT } from '../lanes/remote-lanes.ts'
+import { hasDeadline, makeDeadlineRelative } from '../codec/wire-frame.ts'
+import type { SentTables } from '../codec/wire-tables.ts'
 import type { Connection } from '../net/transport.ts'
 import type { PathRing } from './ring.ts'
 import { sinceSent, stampOf } from './delay.ts'
 import { tableMessage } from './stream.ts'
 
-/** The road by the hubs. */
-export interface HubRoad {
-  /** Sends the first `length` bytes of a scratch buffer, whatever waits there. */
+/** The route to remote threads through this node's hub. */
+export interface HubRoute {
+  /** Posts the first `length` bytes of a scratch buffer to the hub, regardless of backlog limits. */
   post(bytes: Uint8Array, length: number, system: boolean): void
-  /** Shows the hub all that was posted; false while some of it waits for room. */
+  /** Publishes all posted frames to the hub. Returns false while some still wait for room in the lane. */
   publish(): boolean
 }
-export interface WriterParts {
-  readonly hubs: HubRoad
+export interface PathWriterDeps {
+  readonly hubs: HubRoute
   now(): number
   /**
-   * Whether nothing may be written to a thread: this one was declared lost, which holds for the hub, too; or the other
-   * one's node is down.
+   * True if writing to thread `to` is forbidden: that thread's node is down, or this thread was declared lost. The
+   * second case also applies to the hub.
    */
   fenced(to: number): boolean
-  /** Something is to be written: `flush` is called soon. */
+  /** Schedules a `flush` of a writer that has something to write. */
   touched(writer: PathWriter): void
 }
 
-/** Takes a frame that comes back: it may have arrived, or cannot have. */
-export type GivenBack = (bytes: Uint8Array, words: Int32Array, how: 'doubtful' | 'unsent') => void
+/** Receives a returned frame. A `doubtful` frame may have arrived; an `unsent` frame cannot have. */
+export type ReturnFrame = (bytes: Uint8Array, words: Int32Array, how: 'doubtful' | 'unsent') => void
 
-export class PathWriter implements FarPath {
+export class PathWriter implements RemotePath {
   readonly to: number
-  readonly #parts: WriterParts
-  /** Of the last frames that had one. */
-  #user = 0
-  #system = 0
+  readonly #deps: PathWriterDeps
+  /** The last sequence numbers assigned to a user frame and to a system frame. */
+  #userSequence = 0
+  #systemSequence = 0
   #ring: PathRing | undefined
   #connection: Connection | undefined
-  #told: ToldTables | undefined
-  /** What the other side has to be told ahead of the frames that are not written yet. */
-  #news: Uint8Array[] = []
+  #sentTables: SentTables | undefined
+  /** Table records that the peer must receive before the frames that are not written yet. */
+  #tableRecords: Uint8Array[] = []
   /** System frames for which the ring has no room. */
   readonly #waiting = new Backlog()
-  /** Positions in the ring: all before has been given to the connection, or to the hubs. */
+  /** Ring positions up to which frames have been written to the connection, and copied to the hubs. */
   #written = 0
-  #given = 0
-  /** How many frames the other side has acknowledged on this connection. */
+  #copiedToHubs = 0
+  /** The number of frames that the peer has acknowledged on this connection. */
   #acknowledged = 0
-  /** The hub has not been shown all that is to come ahead of the ring. */
+  /** True while frames that must precede the ring's frames are not yet published to the hub. */
   #held = false
-  /** What the clock said last, if it was read since the last flush. */
+  /** The last clock reading, if there was one since the last flush. */
   #now: number | undefined
-  /** Whether it is on the list of those that are to be flushed. */
+  /** True while this writer is on the list of writers to flush. */
   touched = false
 
-  constructor(to: number, parts: WriterParts) {
+  constructor(to: number, deps: PathWriterDeps) {
     this.to = to
-    this.#parts = parts
+    this.#deps = deps
   }
   get isOpen(): boolean {
     return this.#ring !== undefined
   }
-  /** This thread was declared lost, though it runs: its hub may be reading the ring. */
+  /** True if this thread was declared lost although it still runs. Its hub may then be reading the ring. */
   get #isLost(): boolean {
-    return this.#parts.fenced(HUB)
+    return this.#deps.fenced(HUB)
   }
-  /** Whether something waits for room, here or on its way to the hub. */
+  /** True if frames wait for room in the ring or in the lane to the hub. */
   get stalled(): boolean {
     return this.#waiting.messages > 0 || this.#held
   }
-  /**
-   * Whether something has not been acknowledged; and how much has been, so that it shows whether the other side goes
-   * on.
-   */
+  /** True if some frame is not acknowledged yet. `acknowledged` shows whether the peer makes progress. */
   get pending(): boolean {
     return this.#ring !== undefined && this.#ring.head !== this.#ring.tail
   }
@@ -90,184 +87,184 @@ export class PathWriter implements FarPath {
     return this.#acknowledged
   }
 
-  /** From the next frame on it goes by the path. The ring is empty. */
-  open(ring: PathRing, connection: Connection, told: ToldTables): void {
+  /** Sends all later frames on the path. The ring must be empty. */
+  open(ring: PathRing, connection: Connection, sentTables: SentTables): void {
     this.#ring = ring
     this.#connection = connection
-    this.#told = told
-    this.#news = []
-    this.#written = this.#given = ring.tail
+    this.#sentTables = sentTables
+    this.#tableRecords = []
+    this.#written = this.#copiedToHubs = ring.tail
     this.#acknowledged = 0
     this.#now = undefined
-    this.mark()
+    this.barrier()
   }
   /**
-   * What is sent from now on comes behind all that this process's hub has said before it reads the next frame of this
-   * thread.
+   * Sends a barrier. Later frames arrive after everything that the local hub has sent before it reads this thread's
+   * next frame.
    */
-  mark(): void {
+  barrier(): void {
     if (this.#ring === undefined) return
-    this.#giveToHubs('as well')
-    this.#mark(true)
-    this.#mark(false)
-    this.#show()
+    this.#copyToHubs('as well')
+    this.#postBarrier(true)
+    this.#postBarrier(false)
+    this.#publishToHub()
   }
-  /** Gives up the path; gives the ring, which is free again. */
+  /** Closes the path and resends its unacknowledged frames through the hubs. Returns the freed ring. */
   leave(): PathRing | undefined {
     const ring = this.#ring
     if (ring === undefined) return undefined
     this.#connection!.destroy()
-    this.#giveToHubs('for good')
+    this.#copyToHubs('for good')
     const waiting = this.#waiting
     while (waiting.messages > 0) {
       const { frontAt, frontLength } = waiting
-      this.#parts.hubs.post(waiting.frontBytes.slice(frontAt, frontAt + frontLength), frontLength, true)
+      this.#deps.hubs.post(waiting.frontBytes.slice(frontAt, frontAt + frontLength), frontLength, true)
       waiting.shift()
     }
-    // a thread that is lost now has sent it twice rather than not at all
-    this.#parts.hubs.publish()
+    // Publish before emptying the ring: if this thread is lost here, frames are sent twice rather than lost.
+    this.#deps.hubs.publish()
     if (!this.#isLost) ring.empty()
-    this.#ring = this.#connection = this.#told = undefined
+    this.#ring = this.#connection = this.#sentTables = undefined
     return ring
   }
 
   /**
-   * The same where the other thread's node is down: what the hubs have not had comes back at once, as all that was
-   * sent there must have before the loss is dealt with.
+   * Closes the path because the peer's node is down, and returns the freed ring. Frames not copied to the hubs go to
+   * `report` at once, because all frames sent to that node must be returned before its loss is handled.
    */
-  giveUp(report: GivenBack): PathRing | undefined {
+  giveUp(report: ReturnFrame): PathRing | undefined {
     const ring = this.#ring
     if (ring === undefined) return undefined
     this.#connection!.destroy()
-    const back: Parameters<GivenBack>[] = []
-    this.#eachUngiven((own, length, isWritten) => {
-      const words = new Int32Array(own.buffer)
-      const now = this.#parts.now()
-      leave(words, 0, sinceSent(words.at(-1)!, now) - now) // its deadline is one of this clock again
+    const back: Parameters<ReturnFrame>[] = []
+    this.#forEachUncopied((copy, length, isWritten) => {
+      const words = new Int32Array(copy.buffer)
+      const now = this.#deps.now()
+      makeDeadlineRelative(words, 0, sinceSent(words.at(-1)!, now) - now) // Convert the deadline back to the local clock.
       words[0] = length - 8
-      back.push([own, words, isWritten ? 'doubtful' : 'unsent'])
+      back.push([copy, words, isWritten ? 'doubtful' : 'unsent'])
     })
     const waiting = this.#waiting
     for (; waiting.messages > 0; waiting.shift()) {
       const { frontAt, frontLength } = waiting
-      const own = waiting.frontBytes.slice(frontAt, frontAt + frontLength)
-      const words = new Int32Array(own.buffer)
+      const copy = waiting.frontBytes.slice(frontAt, frontAt + frontLength)
+      const words = new Int32Array(copy.buffer)
       words[0] = frontLength - 4
-      back.push([own, words, 'unsent'])
+      back.push([copy, words, 'unsent'])
     }
     ring.empty()
-    this.#ring = this.#connection = this.#told = undefined
-    // last: whoever hears of them may send there again
-    for (const one of back) report(...one)
+    this.#ring = this.#connection = this.#sentTables = undefined
+    // Report last, because the callback may send to that thread again.
+    for (const returned of back) report(...returned)
     return ring
   }
 
-  /** This thread ends: whoever reads its ring then sends what has not arrived. */
-  part(): void {
+  /** Closes the connection because this thread ends. The hub then resends the unacknowledged frames from the ring. */
+  disconnect(): void {
     this.#connection?.part()
   }
 
   // ── frames ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Whether a user frame can go now. */
+  /** True if a user frame of `length` bytes can be sent now. */
   takes(length: number): boolean {
     return this.#waiting.messages === 0 && (this.isLarge(length) || this.#ring!.fits(length + 4))
   }
-  /** Whether a frame goes by the hubs all the same. */
+  /** True if a frame is too large for the ring, so that it must go through the hubs. */
   isLarge(length: number): boolean {
-    return length + 4 > this.#ring!.longest
+    return length + 4 > this.#ring!.maxFrameBytes
   }
-  /** Takes a frame with its last word from the start of a scratch buffer. */
+  /** Sends the frame at the start of a scratch buffer. `length` includes its trailer word. */
   send(words: Int32Array, bytes: Uint8Array, length: number, system: boolean): void {
     const waits = system && this.#waiting.messages > 0
     if (waits || !this.#write(words, bytes, 0, length, system)) this.#waiting.push(words, bytes, length)
-    if (!this.touched) this.#parts.touched(this)
+    if (!this.touched) this.#deps.touched(this)
   }
 
   #write(words: Int32Array, bytes: Uint8Array, from: number, length: number, system: boolean): boolean {
     if (this.isLarge(length)) {
-      this.#sendAround(bytes.slice(from, from + length), length, system)
+      this.#sendThroughHubs(bytes.slice(from, from + length), length, system)
       return true
     }
     const ring = this.#ring!
-    const at = ring.place(length + 4)
+    const at = ring.reserve(length + 4)
     if (at < 0) return false
     copyFrame(words, bytes, from, ring.words, ring.bytes, at, length - 4)
-    this.#finish(ring.words, at >> 2, length + 4, system)
-    const news = this.#told!.newsFor(ring.words, at >> 2)
-    if (news.length > 0) this.#news.push(...news)
+    this.#writeTrailer(ring.words, at >> 2, length + 4, system)
+    const records = this.#sentTables!.recordsFor(ring.words, at >> 2)
+    if (records.length > 0) this.#tableRecords.push(...records)
     return true
   }
-  /** Puts the last two words behind a frame of so many bytes, these included. */
-  #finish(words: Int32Array, base: number, length: number, system: boolean): void {
+  /** Writes a frame's two trailer words: sequence number and flags. `length` includes both. */
+  #writeTrailer(words: Int32Array, base: number, length: number, system: boolean): void {
     const last = base + (length >> 2) - 1
     words[base] = length
-    words[last - 1] = system ? (this.#system = (this.#system + 1) | 0) : (this.#user = (this.#user + 1) | 0)
-    const isTimed = length !== MARK && hasDeadline(words, base)
-    // of the others the first of each write is enough: the reader goes by the quickest frame (delay.ts)
-    if (isTimed || this.#now === undefined) this.#now = this.#parts.now()
+    words[last - 1] = system ? (this.#systemSequence = (this.#systemSequence + 1) | 0) : (this.#userSequence = (this.#userSequence + 1) | 0)
+    const isTimed = length !== BARRIER_BYTES && hasDeadline(words, base)
+    // Without a deadline, one clock reading per flush suffices: the reader uses the fastest frame (delay.ts).
+    if (isTimed || this.#now === undefined) this.#now = this.#deps.now()
     words[last] = this.to | NUMBERED_BIT | (system ? SYSTEM_BIT : 0) | stampOf(this.#now)
-    if (isTimed) leave(words, base, this.#now)
+    if (isTimed) makeDeadlineRelative(words, base, this.#now)
   }
 
-  // ── by the hubs ───────────────────────────────────────────────────────────────────────────────────────────────
+  // ── through the hubs ──────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * All that is in the ring, and that they have not had. Should they bring it back, it may have arrived all the same: if
-   * it was written, or still will be, as the path goes on.
+   * Copies to the hubs all frames in the ring that they have not received yet. A copy is flagged as doubtful if its
+   * original was written to the path or still will be: if the hubs return it, it may have arrived anyway.
    */
-  #giveToHubs(how: 'as well' | 'for good'): void {
-    this.#eachUngiven((own, length, isWritten) => {
-      const words = new Int32Array(own.buffer)
+  #copyToHubs(how: 'as well' | 'for good'): void {
+    this.#forEachUncopied((copy, length, isWritten) => {
+      const words = new Int32Array(copy.buffer)
       const last = (length >> 2) - 1
-      leave(words, 0, sinceSent(words[last]!, this.#parts.now()))
+      makeDeadlineRelative(words, 0, sinceSent(words[last]!, this.#deps.now()))
       if (isWritten || how === 'as well') words[last]! |= DOUBT_BIT
-      this.#parts.hubs.post(own, length, (words[last]! & SYSTEM_BIT) !== 0)
+      this.#deps.hubs.post(copy, length, (words[last]! & SYSTEM_BIT) !== 0)
     })
   }
-  #eachUngiven(take: (own: Uint8Array<ArrayBuffer>, length: number, isWritten: boolean) => void): void {
+  #forEachUncopied(take: (copy: Uint8Array<ArrayBuffer>, length: number, isWritten: boolean) => void): void {
     const ring = this.#ring!
-    if (((this.#given - ring.head) | 0) < 0) this.#given = ring.head
-    for (; this.#given !== ring.tail; this.#given = ring.after(this.#given)) {
-      const at = ring.at(this.#given)
+    if (((this.#copiedToHubs - ring.head) | 0) < 0) this.#copiedToHubs = ring.head
+    for (; this.#copiedToHubs !== ring.tail; this.#copiedToHubs = ring.after(this.#copiedToHubs)) {
+      const at = ring.at(this.#copiedToHubs)
       const length = ring.words[at >> 2]!
-      take(copyOf(ring.bytes, at, length), length, ((this.#given - this.#written) | 0) < 0)
+      take(copyOf(ring.bytes, at, length), length, ((this.#copiedToHubs - this.#written) | 0) < 0)
     }
   }
-  #mark(system: boolean): void {
-    const words = new Int32Array(MARK >> 2)
-    this.#finish(words, 0, MARK, system)
-    this.#parts.hubs.post(new Uint8Array(words.buffer), MARK, system)
+  #postBarrier(system: boolean): void {
+    const words = new Int32Array(BARRIER_BYTES >> 2)
+    this.#writeTrailer(words, 0, BARRIER_BYTES, system)
+    this.#deps.hubs.post(new Uint8Array(words.buffer), BARRIER_BYTES, system)
   }
-  /** One for which the ring is too small. */
-  #sendAround(frame: Uint8Array, length: number, system: boolean): void {
-    this.#giveToHubs('as well')
-    const own = new Uint8Array(length + 4)
-    own.set(frame)
-    this.#finish(new Int32Array(own.buffer), 0, length + 4, system)
-    this.#parts.hubs.post(own, length + 4, system)
-    if (system) this.#mark(false)
-    this.#show()
+  /** Sends a frame that is too large for the ring through the hubs, after all earlier frames. */
+  #sendThroughHubs(frame: Uint8Array, length: number, system: boolean): void {
+    this.#copyToHubs('as well')
+    const copy = new Uint8Array(length + 4)
+    copy.set(frame)
+    this.#writeTrailer(new Int32Array(copy.buffer), 0, length + 4, system)
+    this.#deps.hubs.post(copy, length + 4, system)
+    if (system) this.#postBarrier(false)
+    this.#publishToHub()
   }
-  #show(): void {
-    this.#held = !this.#parts.hubs.publish()
-    if (!this.touched) this.#parts.touched(this)
+  #publishToHub(): void {
+    this.#held = !this.#deps.hubs.publish()
+    if (!this.touched) this.#deps.touched(this)
   }
 
-  // ── by the path ───────────────────────────────────────────────────────────────────────────────────────────────
+  // ── on the path ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Writes what has gathered; false where the hub has to make room first. */
+  /** Writes the pending frames to the connection. Returns false if the lane to the hub must drain first. */
   flush(): boolean {
     const ring = this.#ring
     if (ring === undefined) return true
     this.#pump()
     this.#now = undefined
-    if (this.#held && (this.#held = !this.#parts.hubs.publish())) return false
+    if (this.#held && (this.#held = !this.#deps.hubs.publish())) return false
     if (this.#written === ring.tail) return true
     ring.publish()
-    if (this.#parts.fenced(this.to)) return true
+    if (this.#deps.fenced(this.to)) return true
     const connection = this.#connection!
-    if (this.#news.length > 0) for (const record of this.#news.splice(0)) connection.write(tableMessage(record))
+    if (this.#tableRecords.length > 0) for (const record of this.#tableRecords.splice(0)) connection.write(tableMessage(record))
     for (const bytes of ring.from(this.#written)) connection.write(bytes)
     this.#written = ring.tail
     return true
@@ -280,7 +277,7 @@ export class PathWriter implements FarPath {
       waiting.shift()
     }
   }
-  /** The other side has taken so many frames of this connection. False where that cannot be. */
+  /** Handles the peer's count of frames consumed on this connection. Returns false if the count is impossible. */
   acknowledge(count: number): boolean {
     if (this.#isLost) return true
     const ring = this.#ring!
@@ -292,13 +289,13 @@ export class PathWriter implements FarPath {
     }
     this.#acknowledged = count
     ring.release(head)
-    if (!this.touched) this.#parts.touched(this)
+    if (!this.touched) this.#deps.touched(this)
     return true
   }
 }
 
 function copyOf(bytes: Uint8Array, at: number, length: number): Uint8Array<ArrayBuffer> {
-  const own = new Uint8Array(length)
-  own.set(bytes.subarray(at, at + length))
-  return own
+  const copy = new Uint8Array(length)
+  copy.set(bytes.subarray(at, at + length))
+  return copy
 }

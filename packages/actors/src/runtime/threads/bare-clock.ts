@@ -1,16 +1,16 @@
-// The clock and the chance of a select without channels, which belongs to no system (core/channels/select.ts): Node's
-// own.
+// Supplies Node's timers and randomness to a select without channels, which belongs to no system
+// (core/channels/select.ts).
 //
-// Invariant: a time that is longer than a timeout of Node.js can be is waited for in parts.
+// Invariant: a delay above Node's maximum timeout is split into several timeouts.
 import { bareClock } from '../../core/channels/select.ts'
 
-/** What a timeout of Node.js can be, in ms. */
-const LONGEST_TIMEOUT = 2 ** 31 - 1
+/** The longest timeout that Node.js supports, in ms. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1
 bareClock.after = (ms, fire) => {
   let left = ms
   let timeout: NodeJS.Timeout
   const arm = (): void => {
-    const part = Math.min(left, LONGEST_TIMEOUT)
+    const part = Math.min(left, MAX_TIMEOUT_MS)
     left -= part
     timeout = setTimeout(left > 0 ? arm : fire, part)
   }

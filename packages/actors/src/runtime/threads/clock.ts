@@ -1,88 +1,85 @@
-// One clock for all threads of a process: ms since the system's origin. It never goes back, and includes the time in
-// which the machine sleeps. `performance.now()` starts at another moment on each thread, and `process.hrtime()`
-// allocates an array for each call. Both read the same monotonic clock. So a thread measures their difference once, at
-// its start.
+// One monotonic clock for all threads of a process: ms since the system's origin, including machine sleep.
+// `performance.now()` has a different origin on each thread, and `process.hrtime()` allocates on each call. Both read
+// the same clock, so each thread measures their offset once, at its start.
 //
-// On Linux, that clock stops while the machine sleeps, so leases would seem to last longer. The uptime includes sleep,
-// but takes some 20 µs to read. So `awake()` compares the time of day first, which is cheap, and reads the uptime if
-// the two differ. Somebody may set the time of day, so the uptime is also read now and then.
+// On Linux that clock stops while the machine sleeps, so leases would seem to last longer. The uptime includes sleep,
+// but takes about 20 µs to read. So `awake()` reads it only when the cheap wall clock has jumped, and periodically,
+// because the wall clock can be set.
 //
-// Invariant: `now()` of two threads at one instant differs only by the error of that measurement, well under 10 µs.
+// Invariant: `now()` on two threads at one instant differs only by the calibration error, well under 10 µs.
 
 import { uptime } from 'node:os'
 import { performance } from 'node:perf_hooks'
 
-/** From where a system counts. Plain data, for workerData. */
-export interface Origin {
+/** The zero point of a system's clock. Plain data, so that it can go into workerData. */
+export interface ClockOrigin {
   /** Seconds and nanoseconds of `process.hrtime()`. */
   readonly at: readonly [seconds: number, nanoseconds: number]
-  /** Two numbers: ms that the machine has slept since; and its uptime at the origin, in ms. */
+  /** Two float64 values in ms: how long the machine has slept since the origin, and its uptime at the origin. */
   readonly slept: SharedArrayBuffer
 }
 
-const ATTEMPTS = 16
-/** ms by which uptime and clock differ while the machine is awake: the uptime comes in hundredths of a second. */
-const COARSE = 10
-/** ms between two looks at the uptime, at most, while the clock is asked. */
-const OFTEN = 100
-/** Elsewhere the clock goes on by itself, and the uptime may be coarser. */
-const STANDS_STILL = process.platform === 'linux' || process.platform === 'android'
+const CALIBRATION_ATTEMPTS = 16
+/** Largest difference in ms between uptime and clock without sleep: the uptime comes in hundredths of a second. */
+const UPTIME_RESOLUTION_MS = 10
+/** `awake()` reads the uptime again when the last reading is older than this many ms. */
+const UPTIME_CHECK_INTERVAL_MS = 100
+/** True where the monotonic clock stops during sleep. Elsewhere it keeps running, and the uptime may be coarser. */
+const STOPS_DURING_SLEEP = process.platform === 'linux' || process.platform === 'android'
 
 export class Clock {
-  readonly origin: Origin
-  readonly #ahead: number
+  readonly origin: ClockOrigin
+  readonly #offset: number
   readonly #slept: Float64Array
-  /**
-   * By how much the time of day was ahead of this thread's own clock at the last look at the uptime; and when that was.
-   */
-  #apart: number
-  #lookedAt: number
+  /** Wall clock minus `performance.now()` at the last reading of the uptime, and the time of that reading. */
+  #wallOffset: number
+  #checkedAt: number
 
-  /** Without an origin, now is the origin. */
-  constructor(origin: Origin = begin()) {
+  /** The origin defaults to the current moment. */
+  constructor(origin: ClockOrigin = createOrigin()) {
     this.origin = origin
-    this.#ahead = calibrate(origin.at)
+    this.#offset = calibrate(origin.at)
     this.#slept = new Float64Array(origin.slept)
-    this.#lookedAt = performance.now()
-    this.#apart = Date.now() - this.#lookedAt
+    this.#checkedAt = performance.now()
+    this.#wallOffset = Date.now() - this.#checkedAt
   }
 
   /** Monotonic milliseconds since the origin, with a fraction; the same on every thread of the process. */
   now(): number {
-    return performance.now() + this.#ahead + this.#slept[0]!
+    return performance.now() + this.#offset + this.#slept[0]!
   }
 
-  /** The same, after a look whether the machine has slept since the last one: what a lease is compared with. */
+  /** Like `now()`, but first checks whether the machine has slept. Leases are compared with this time. */
   awake(): number {
-    const own = performance.now()
-    if (STANDS_STILL) {
-      const apart = Date.now() - own
-      if (Math.abs(apart - this.#apart) > COARSE || Math.abs(own - this.#lookedAt) > OFTEN) this.#look(apart)
+    const localNow = performance.now()
+    if (STOPS_DURING_SLEEP) {
+      const wallOffset = Date.now() - localNow
+      if (Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS || Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS) this.#checkForSleep(wallOffset)
     }
-    return own + this.#ahead + this.#slept[0]!
+    return localNow + this.#offset + this.#slept[0]!
   }
-  #look(apart: number): void {
+  #checkForSleep(wallOffset: number): void {
     const up = uptime() * 1e3
-    this.#lookedAt = performance.now()
+    this.#checkedAt = performance.now()
     const slept = this.#slept[0]!
-    const unseen = up - this.#slept[1]! - (this.#lookedAt + this.#ahead + slept)
-    // the time of day knows it to the millisecond, where it has not been set meanwhile
-    const jump = Math.min(unseen + COARSE, Math.max(unseen - COARSE, apart - this.#apart))
-    if (unseen > COARSE) this.#slept[0] = slept + jump
-    this.#apart = apart
+    const uncounted = up - this.#slept[1]! - (this.#checkedAt + this.#offset + slept)
+    // The wall clock gives the length of the sleep to the millisecond, unless it was set meanwhile.
+    const jump = Math.min(uncounted + UPTIME_RESOLUTION_MS, Math.max(uncounted - UPTIME_RESOLUTION_MS, wallOffset - this.#wallOffset))
+    if (uncounted > UPTIME_RESOLUTION_MS) this.#slept[0] = slept + jump
+    this.#wallOffset = wallOffset
   }
 
-  /** Milliseconds since 1970, as the machine believes: may jump. Never for measuring how long something took. */
+  /** Wall-clock time in ms since 1970. It may jump, so never use it to measure a duration. */
   wall(): number {
     return Date.now()
   }
 }
 
-/** Both are read at one moment, unless each attempt is disturbed. */
-function begin(): Origin {
+/** Reads `hrtime` and the uptime together, and retries if the two readings are 1 ms or more apart. */
+function createOrigin(): ClockOrigin {
   const slept = new SharedArrayBuffer(16)
   let at = process.hrtime()
-  for (let i = 0; i < ATTEMPTS; i++) {
+  for (let i = 0; i < CALIBRATION_ATTEMPTS; i++) {
     at = process.hrtime()
     new Float64Array(slept)[1] = uptime() * 1e3
     const [seconds, nanoseconds] = process.hrtime(at)
@@ -91,17 +88,17 @@ function begin(): Origin {
   return { at, slept }
 }
 
-/** How far the common clock is ahead of this thread's own; the attempt that was disturbed least decides. */
-function calibrate(origin: Origin['at']): number {
-  let ahead = 0
+/** Returns the shared clock minus this thread's `performance.now()`, from the fastest of several readings. */
+function calibrate(origin: ClockOrigin['at']): number {
+  let offset = 0
   let narrowest = Number.POSITIVE_INFINITY
-  for (let i = 0; i < ATTEMPTS; i++) {
+  for (let i = 0; i < CALIBRATION_ATTEMPTS; i++) {
     const before = performance.now()
     const [seconds, nanoseconds] = process.hrtime(origin as [number, number])
     const after = performance.now()
     if (after - before >= narrowest) continue
     narrowest = after - before
-    ahead = seconds * 1e3 + nanoseconds / 1e6 - (before + after) / 2
+    offset = seconds * 1e3 + nanoseconds / 1e6 - (before + after) / 2
   }
-  return ahead
+  return offset
 }

@@ -6,11 +6,11 @@ import { MessageChannel } from 'node:worker_threads'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { numbered, NumberedFrames } from '../../../test/numbered-frames.ts'
 import { EventLoop } from './event-loop.ts'
-import type { EventLoopParts } from './event-loop.ts'
+import type { EventLoopDeps } from './event-loop.ts'
 import { Lanes } from '../lanes/lanes.ts'
-import { Pulse } from '../lanes/pulse.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
-import { ASLEEP, RUNNING } from '../lanes/thread-board.ts'
+import { ASLEEP, RUNNING } from '../lanes/thread-table.ts'
 import { WakePorts } from '../lanes/wake-ports.ts'
 
 const macrotask = () => new Promise<void>(done => setImmediate(done))
@@ -23,7 +23,7 @@ const ticking = (step: number) => {
   return { now: () => (time += step) }
 }
 const open: EventLoop[] = []
-function loopOf(parts: Partial<EventLoopParts>): EventLoop {
+function loopOf(parts: Partial<EventLoopDeps>): EventLoop {
   const idle = { lanes: undefined, clock: ticking(0.01), run: () => false, receive: () => {}, expecting: () => false }
   const loop = new EventLoop({ ...idle, ...parts })
   open.push(loop)
@@ -177,7 +177,7 @@ describe('one thread', () => {
 })
 
 describe('several threads', () => {
-  function player(memory: SharedMemory, self: number, parts: Partial<EventLoopParts> = {}) {
+  function player(memory: SharedMemory, self: number, parts: Partial<EventLoopDeps> = {}) {
     const lanes = new Lanes(memory, self)
     const received: number[] = []
     const receive = numbered(({ number }) => received.push(number))
@@ -187,7 +187,7 @@ describe('several threads', () => {
       lanes.post(to, frames.write(0, number, 32), 32, false)
       loop.wake()
     }
-    return { lanes, loop, received, post, state: () => memory.board.state(self) }
+    return { lanes, loop, received, post, state: () => memory.threadTable.state(self) }
   }
   const until = async (holds: () => boolean) => {
     for (let i = 0; i < 10_000 && !holds(); i++) await macrotask()
@@ -210,15 +210,15 @@ describe('several threads', () => {
 
   test('woken in vain it sleeps on, and is woken by what comes next', async () => {
     const memory = SharedMemory.create(2, { cores: 2, total: 0 })
-    const { board } = memory
-    const beats = new Pulse(board, 0)
+    const { threadTable: board } = memory
+    const beats = new ThreadHeartbeat(board, 0)
     let seldom = 0
-    const [a, b] = [player(memory, 0, { pulse: new Pulse(board, 0), seldom: () => seldom++ }), player(memory, 1)]
+    const [a, b] = [player(memory, 0, { heartbeat: new ThreadHeartbeat(board, 0), housekeeping: () => seldom++ }), player(memory, 1)]
     for (let i = 0; i < 100; i++) {
       await until(() => a.state() === 'asleep')
       const before = [beats.beats, seldom]
       // asked whether it goes on; or a sender says so late that its frame has been read long ago
-      if (i % 2 === 0) board.turn(0, 0, ASLEEP, RUNNING)
+      if (i % 2 === 0) board.setState(0, 0, ASLEEP, RUNNING)
       board.nudge(0)
       await until(() => beats.beats > before[0]! && seldom > before[1]! && a.state() === 'asleep')
       b.post(0, i)
@@ -271,9 +271,9 @@ describe('several threads', () => {
     const frames = new NumberedFrames(64)
     const spun: boolean[] = []
     for (let i = 0; i < 140; i++) {
-      const before = spinner.loop.spun
+      const before = spinner.loop.spinMs
       await until(() => spinner.state() === 'asleep')
-      spun.push(spinner.loop.spun > before)
+      spun.push(spinner.loop.spinMs > before)
       now += 10 // nothing comes soon
       sender.post(0, frames.write(0, i, 32), 32, false)
       sender.flush()
@@ -291,9 +291,9 @@ describe('several threads', () => {
     const frames = new NumberedFrames(64)
     let longSpins = 0
     for (let i = 0; i < 1_000; i++) {
-      const before = spinner.loop.spun
+      const before = spinner.loop.spinMs
       await until(() => spinner.state() === 'asleep')
-      if (spinner.loop.spun - before > 0.15) longSpins++
+      if (spinner.loop.spinMs - before > 0.15) longSpins++
       sender.post(0, frames.write(0, i, 32), 32, false)
       sender.flush()
       await until(() => spinner.received.length === i + 1)
@@ -304,12 +304,12 @@ describe('several threads', () => {
 
   describe('with ports', () => {
     /** Each has a view of its own, as real threads do. */
-    function pair(parts: Partial<EventLoopParts> = {}) {
+    function pair(parts: Partial<EventLoopDeps> = {}) {
       const memory = SharedMemory.create(2, { cores: 2, total: 0 })
       const { port1, port2 } = new MessageChannel()
       const a = player(memory, 0, { ...parts, ports: new WakePorts().add(1, port1) })
-      const b = player(new SharedMemory(memory.parts), 1, { ports: new WakePorts().add(0, port2) })
-      return { a, b, board: memory.board, port2 }
+      const b = player(new SharedMemory(memory.buffers), 1, { ports: new WakePorts().add(0, port2) })
+      return { a, b, board: memory.threadTable, port2 }
     }
 
     test('threads wake each other by them alone, every time', async () => {
@@ -346,7 +346,7 @@ describe('several threads', () => {
       const ports = storage.run('port', () => new WakePorts().add(1, port1))
       const run = () => contexts.add(storage.getStore()).size < 0
       const a = storage.run('loop', () => player(memory, 0, { ports, run }))
-      const b = player(new SharedMemory(memory.parts), 1, { ports: new WakePorts().add(0, port2) })
+      const b = player(new SharedMemory(memory.buffers), 1, { ports: new WakePorts().add(0, port2) })
       await until(() => a.state() === 'asleep')
       b.post(0, 1)
       await until(() => a.received.length === 1)
@@ -385,7 +385,7 @@ describe('several threads', () => {
     const a = player(memory, 0, { run: () => ++runs < 0 })
     const b = player(memory, 1)
     await until(() => a.state() === 'asleep')
-    memory.board.declareLost(0)
+    memory.threadTable.declareLost(0)
     const before = runs
     await macrotasks(5)
     a.loop.wake()

@@ -1,189 +1,186 @@
-// Runs a thread's work between the turns of Node's event loop, and lets the thread sleep when there is none.
+// Runs a thread's work in slices between the turns of Node's event loop, and lets an idle thread sleep.
 // Invariants:
-// - A thread that is not asleep has a microtask or an immediate that will poll. One that goes to sleep says so on the
-//   board first, and then looks at its dirty bits. Whoever sets one after that wakes it (lanes/thread-board.ts).
-// - All slices of work in one macrotask share SLICE ms. Then setImmediate gives timers and sockets their turn.
-// - A sleeping thread has exactly one wait pending, also where a port may wake it (lanes/wake-ports.ts). One
-//   that is left over from an earlier sleep serves the next.
-// - Handlers run in the async context in which the loop was made. A callback runs in the context that requested it, so
-//   all are requested here. Otherwise handlers would see the AsyncLocalStorage of whoever woke the thread.
-// - An open loop holds one timer, which keeps the process alive; a pending wait does not. `close` leaves nothing.
+// - An awake thread has a microtask or an immediate pending that will poll. A thread marks itself asleep in the thread
+//   table before it checks its dirty bits. A sender that sets a bit later wakes it (lanes/thread-table.ts).
+// - All slices in one macrotask share SLICE_BUDGET_MS. Then setImmediate lets timers and sockets run.
+// - A sleeping thread has exactly one wait pending, even if a port can wake it (lanes/wake-ports.ts). A wait left over
+//   from an earlier sleep is reused.
+// - Handlers run in the async context in which the loop was created, not in that of the code that woke the thread. A
+//   callback inherits the context that scheduled it, so the loop schedules all callbacks itself.
+// - An open loop holds one timer, which keeps the process alive; a pending wait does not. `close` releases both.
 
 import { AsyncResource } from 'node:async_hooks'
 import type { Lanes } from '../lanes/lanes.ts'
 import type { Receive } from '../lanes/lane.ts'
-import type { Pulse } from '../lanes/pulse.ts'
-import { ASLEEP, RUNNING, SPINNING } from '../lanes/thread-board.ts'
+import type { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import { ASLEEP, RUNNING, SPINNING } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 
 /** Milliseconds of work between two turns of the event loop. */
-const SLICE = 2
+const SLICE_BUDGET_MS = 2
+/** `run` should return after this many ms, so that a busy thread still reads and sends frames. */
+const POLL_INTERVAL_MS = 0.25
 /**
- * Milliseconds after which `run` should come back, so that frames are read and sent while actors keep a thread busy.
+ * An idle thread spins for SPIN_MS before it sleeps. Waking takes about as long as that, so two threads that exchange
+ * requests could keep falling asleep just before each reply. A thread that is woken within QUICK_WAKE_MS therefore
+ * spins for LONG_SPIN_MS. After a failed long spin, or MAX_FAILED_SPINS failed spins in a row, it skips spinning for
+ * the next SLEEPS_WITHOUT_SPIN sleeps: the core is contended or the replies are slow, as those of other processes are.
+ * On few cores, spinning only delays the threads that would bring them.
  */
-const STINT = 0.25
+const SPIN_MS = 0.05
+const LONG_SPIN_MS = 0.2
+const QUICK_WAKE_MS = 0.1
+const MAX_FAILED_SPINS = 4
+const SLEEPS_WITHOUT_SPIN = 64
 /**
- * Milliseconds for which a thread without work spins before it sleeps. Waking takes about as long as a short spin, so
- * two threads that answer each other could go on falling asleep just before each other's answers. Who is woken soon
- * after it fell asleep therefore spins longer. Where that was in vain too, or so many short spins in a row, it sleeps
- * at once for a while: somebody else has the core, or what it waits for takes longer, as answers of other processes do;
- * and on few cores spinning only keeps those waiting who are to bring them.
- */
-const SPIN = 0.05
-const LONG_SPIN = 0.2
-const SOON = 0.1
-const VAIN = 4
-const DOUBTS = 64
-/**
- * Two threads that share a core also wake each other soon, but there each long spin only delays the answer. So after
- * one in vain, a thread lets chances for another pass: four times as many as the last time, up to this number.
+ * Two threads that share a core also wake each other quickly, but there a long spin only delays the reply. So after a
+ * failed long spin, a thread skips the next ones: four times as many as last time, up to this number.
  */
 const MAX_SKIPPED_LONG_SPINS = 64
-/** How long it spins without a turn of the event loop, and looks between two readings of the clock. */
-const INNER_SPIN = 0.005
-const LOOKS = 16
-/** Microtask slices for one reading of the clock, which costs more than a short slice. */
-const CLOCK_EVERY = 8
-/** Milliseconds between two calls of `seldom` on a thread that has something to do. */
-const SELDOM = 500
-/** A look at the clock each day: deadlines in frames are read by one that is not weeks old (core/frames/frame.ts). */
-const DAY = 24 * 60 * 60 * 1000
+/** A spinning thread lets the event loop turn after this long. */
+const INNER_SPIN_MS = 0.005
+/** A spinning thread polls its lanes this many times between two clock readings. */
+const POLLS_PER_CLOCK_READ = 16
+/** The clock is read once in this many microtask slices, because a reading costs more than a short slice. */
+const SLICES_PER_CLOCK_READ = 8
+/** Interval in ms between calls of `housekeeping` on a busy thread. */
+const HOUSEKEEPING_INTERVAL_MS = 500
+/** An idle loop wakes daily, because decoding a deadline needs a recent clock reading (core/frames/frame.ts). */
+const DAY_MS = 24 * 60 * 60 * 1000
 const TICK = Promise.resolve()
-/** Tells the processor that this thread spins; Node.js 22 has no such call, and spins without. */
+/**
+ * Hints to the processor that this thread is spinning. Node.js 22 lacks `Atomics.pause`, and spins without the hint.
+ */
 const pause: () => void = Atomics.pause ?? (() => {})
 
-export interface EventLoopParts {
-  /** Undefined in a system of one thread. */
+export interface EventLoopDeps {
+  /** Undefined in a single-threaded system. */
   readonly lanes: Lanes | undefined
-  /** By which this thread wakes some others, and they wake it. The loop closes them. */
+  /** The ports through which this thread wakes other threads and is woken. The loop closes them. */
   readonly ports?: WakePorts | undefined
   readonly clock: { now(): number }
-  /** Runs ready actors until none is ready or the clock says `until`; true when more are ready. */
+  /** Runs ready actors until none is ready or the clock reaches `until`. Returns true if more are ready. */
   run(until: number): boolean
-  /**
-   * The time as `run` read it when it began; or later. Turns may be so long that few of them are a macrotask's share.
-   */
+  /** Returns the latest clock reading of `run`. With it the loop notices when a few long turns use up its budget. */
   ranAt?: (() => number) | undefined
-  /** Takes a frame that another thread sent. */
+  /** Handles a frame from another thread. */
   readonly receive: Receive
-  /** Whether a frame from another thread may come within microseconds, so that spinning for it makes sense. */
+  /** True if a frame from another thread may arrive within microseconds, so that spinning is worthwhile. */
   expecting(): boolean
-  /** Beats with every slice, and when the thread is asked whether it still goes on. */
-  readonly pulse?: Pulse | undefined
-  /** What need not be done often: about twice a second, seldom without work. */
-  seldom?: (() => void) | undefined
-  /** The event loop has turned: rejections of what ran before have been told by now. */
+  /** The loop beats on every slice, and whenever the watchdog probes the thread. */
+  readonly heartbeat?: ThreadHeartbeat | undefined
+  /** Runs periodic work: about twice a second on a busy thread, less often on an idle thread. */
+  housekeeping?: (() => void) | undefined
+  /** Called after each turn of the event loop, when Node.js has reported the unhandled rejections of earlier work. */
   turned?: (() => void) | undefined
 }
 
 export class EventLoop {
   readonly #lanes: Lanes | undefined
-  readonly #parts: EventLoopParts
-  readonly #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY)
+  readonly #deps: EventLoopDeps
+  readonly #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY_MS)
   #closed = false
-  /** A slice runs; something became ready meanwhile. */
+  /** `#slicing`: a slice is running. `#wakeRequested`: more work became ready meanwhile. */
   #slicing = false
-  #again = false
-  /** A microtask, or an immediate, is due; the immediate has more to do than rest. */
+  #wakeRequested = false
+  /** True while a microtask is scheduled that will run a slice or check for work. */
   #queued = false
-  /** Resolves what the next slice waits for. */
-  #begin!: () => void
+  /** Resolves the promise on which the next slice waits. */
+  #startSlice!: () => void
   #immediate: NodeJS.Immediate | undefined
-  #more = false
+  #hasMoreWork = false
   #waiting = false
-  /** Own word on the board as last set here: others change it from asleep to running alone. */
+  /** The state that this thread last wrote to the thread table. Other threads only change asleep to running. */
   #state: number = RUNNING
-  /**
-   * The time as last read, when this macrotask's slices are over (0: not begun), and when to stop spinning (0: same).
-   */
+  /** The last clock reading, the end of this macrotask's budget, and the end of the spin. 0 means not started. */
   #now = 0
   #until = 0
   #spinUntil = 0
   #slices = 0
-  #seldomAt = 0
-  /** How long to spin, and when it last fell asleep from a short spin (0: not so). */
-  #spin = SPIN
+  #housekeepingAt = 0
+  /** The length of the next spin in ms, and when the thread last slept after a short spin (0 if it did not). */
+  #spin = SPIN_MS
   #sleptAt = 0
-  /** Spins in vain since the last one that was not; sleeps until it spins again. */
-  #vain = 0
-  #doubts = 0
-  /** How many chances for a long spin it lets pass: from now on, and after the next one in vain. */
+  /** The number of consecutive failed spins, and the number of sleeps left before the thread spins again. */
+  #failedSpins = 0
+  #sleepsWithoutSpin = 0
+  /** How many long spins to skip now, and how many after the next failed long spin. */
   #skips = 0
   #nextSkips = 1
-  /** ms spent spinning. */
-  spun = 0
+  /** Total time in ms spent spinning. */
+  spinMs = 0
 
-  constructor(parts: EventLoopParts) {
-    this.#lanes = parts.lanes
-    this.#parts = parts
+  constructor(deps: EventLoopDeps) {
+    this.#lanes = deps.lanes
+    this.#deps = deps
     this.#prepare()
-    if (parts.lanes !== undefined && parts.ports !== undefined) {
-      parts.lanes.memory.board.ports = parts.ports
-      parts.ports.onWake = AsyncResource.bind(this.#onWoken)
+    if (deps.lanes !== undefined && deps.ports !== undefined) {
+      deps.lanes.memory.threadTable.ports = deps.ports
+      deps.ports.onWake = AsyncResource.bind(this.#onWoken)
     }
-    // Frames may have come while the thread was starting; and a thread without any must come to its rest.
+    // Frames may have arrived during start-up. If none has, the immediate puts the thread to sleep.
     if (this.#lanes !== undefined) this.#arm()
   }
 
-  /** Something became ready to run, or was posted outside of a slice: it is seen to within this macrotask. */
+  /** Schedules a slice in this macrotask, because an actor became ready or a frame was posted outside a slice. */
   wake(): void {
     if (this.#slicing) {
-      this.#again = true
+      this.#wakeRequested = true
       return
     }
     if (this.#queued) {
-      this.#again = true
+      this.#wakeRequested = true
       return
     }
     if (this.#closed) return
-    if (this.#state === ASLEEP) this.#turn(RUNNING)
+    if (this.#state === ASLEEP) this.#setState(RUNNING)
     this.#queued = true
-    this.#begin()
+    this.#startSlice()
   }
   #prepare(): void {
-    void new Promise<void>(this.#keep).then(this.#onWake)
+    void new Promise<void>(this.#storeResolver).then(this.#onWake)
   }
-  readonly #keep = (resolve: () => void): void => {
-    this.#begin = resolve
+  readonly #storeResolver = (resolve: () => void): void => {
+    this.#startSlice = resolve
   }
   readonly #onWake = (): void => {
     this.#prepare()
     this.#onMicrotask()
   }
   /**
-   * After a slice: whoever was answered in it may ask again at once. To look one microtask later is cheaper than to
-   * prepare another wake, and as many asks in a row take.
+   * Checks for new work one microtask after a slice, because a caller that got its reply may ask again at once. This is
+   * cheaper than preparing another wake-up, and adds no microtask to a series of asks.
    */
-  readonly #onLook = (): void => {
-    if (this.#again) return this.#onMicrotask()
+  readonly #checkAfterSlice = (): void => {
+    if (this.#wakeRequested) return this.#onMicrotask()
     this.#queued = false
   }
 
-  /** A slice runs: what is posted now goes out with it. */
+  /** True while a slice runs. Frames posted now are flushed with that slice. */
   get slicing(): boolean {
     return this.#slicing
   }
 
   /**
-   * Ends the loop and leaves nothing open. What fits into the lanes is flushed, and what was sent to this thread and
-   * not read stays in them. So whoever closes first waits until nothing waits for room (`lanes.stalled`).
+   * Ends the loop and releases its handles. Frames that fit into the lanes are flushed, and unread incoming frames stay
+   * in their lanes. The caller should first wait until `lanes.stalled` is false.
    */
   close(): void {
     if (this.#closed) return
     this.#closed = true
     clearInterval(this.#alive)
     clearImmediate(this.#immediate)
-    // Leaving the board wakes everybody, this thread too: so a pending wait resolves, into nothing.
+    // Ending a thread wakes all threads, including this one, so its pending wait resolves and does nothing.
     this.#lanes?.end()
-    this.#parts.ports?.close()
+    this.#deps.ports?.close()
   }
 
   readonly #onMicrotask = (): void => {
     this.#queued = false
     if (this.#closed) return
-    // Out of time: the microtasks of this macrotask have had their share.
+    // Once the microtasks of this macrotask have used up their budget, the work continues in an immediate.
     if (this.#until === 0 || this.#now < this.#until) return this.#slice()
-    this.#more = true
+    this.#hasMoreWork = true
     this.#arm()
   }
 
@@ -191,9 +188,9 @@ export class EventLoop {
     this.#immediate = undefined
     this.#until = 0
     if (this.#closed) return
-    this.#parts.turned?.()
-    if (this.#more || this.#lanes?.hasWork() === true) this.#slice()
-    else this.#rest()
+    this.#deps.turned?.()
+    if (this.#hasMoreWork || this.#lanes?.hasWork() === true) this.#slice()
+    else this.#spinOrSleep()
   }
 
   readonly #onNudged = (): void => {
@@ -204,25 +201,25 @@ export class EventLoop {
   readonly #onWoken = (): void => {
     if (this.#closed) return
     if (this.#state === ASLEEP) {
-      this.#turn(RUNNING) // also where nothing has come: a sender whose frame has been read before may have said so
-      if (!this.#lanes!.hasWork()) return this.#answer()
+      this.#setState(RUNNING) // Also without work: a sender whose frame was already read may have set the state.
+      if (!this.#lanes!.hasWork()) return this.#answerProbe()
     }
     this.#until = 0
     this.#slice()
-    if (this.#sleptAt !== 0 && this.#now - this.#sleptAt < SOON) this.#tryLongSpin()
+    if (this.#sleptAt !== 0 && this.#now - this.#sleptAt < QUICK_WAKE_MS) this.#tryLongSpin()
     this.#sleptAt = 0
   }
 
   #tryLongSpin(): void {
     if (this.#skips > 0) return void this.#skips--
-    this.#spin = LONG_SPIN
-    this.#doubts = 0
+    this.#spin = LONG_SPIN_MS
+    this.#sleepsWithoutSpin = 0
   }
 
-  /** Woken for nothing: somebody wants to know whether this thread goes on. */
-  #answer(): void {
-    this.#parts.pulse?.beat()
-    this.#parts.seldom?.()
+  /** Handles a wake-up without work, which is a liveness probe: beats, and goes back to sleep. */
+  #answerProbe(): void {
+    this.#deps.heartbeat?.beat()
+    this.#deps.housekeeping?.()
     if (!this.#queued && !this.#closed) this.#sleep(this.#lanes!)
   }
 
@@ -234,129 +231,129 @@ export class EventLoop {
     const lanes = this.#lanes
     if (lanes?.fenced === true) return this.close()
     this.#slicing = true
-    this.#parts.pulse?.beat()
+    this.#deps.heartbeat?.beat()
     if (this.#until === 0) {
-      this.#now = this.#parts.clock.now()
-      this.#until = this.#now + SLICE
-      if (this.#now >= this.#seldomAt) this.#seldom()
-    } else if (++this.#slices % CLOCK_EVERY === 0) {
-      this.#now = this.#parts.clock.now()
+      this.#now = this.#deps.clock.now()
+      this.#until = this.#now + SLICE_BUDGET_MS
+      if (this.#now >= this.#housekeepingAt) this.#housekeeping()
+    } else if (++this.#slices % SLICES_PER_CLOCK_READ === 0) {
+      this.#now = this.#deps.clock.now()
     }
     if (this.#spinUntil !== 0) {
-      this.#vain = 0
+      this.#failedSpins = 0
       this.#nextSkips = 1
       this.#stopSpinning(this.#now)
     }
     try {
-      lanes?.flush() // first, so that receivers wake while this thread goes on
-      do this.#more = this.#stint(lanes)
-      while (this.#more && !this.#closed && (this.#now = this.#parts.clock.now()) < this.#until)
+      lanes?.flush() // Flush first, so that receivers wake while this thread works.
+      do this.#hasMoreWork = this.#pollAndRun(lanes)
+      while (this.#hasMoreWork && !this.#closed && (this.#now = this.#deps.clock.now()) < this.#until)
     } finally {
       this.#arm()
       this.#slicing = false
-      this.#again = false
+      this.#wakeRequested = false
       if (!this.#queued) {
         this.#queued = true
-        void TICK.then(this.#onLook)
+        void TICK.then(this.#checkAfterSlice)
       }
     }
   }
 
-  #seldom(): void {
-    this.#seldomAt = this.#now + SELDOM
-    this.#parts.seldom?.()
+  #housekeeping(): void {
+    this.#housekeepingAt = this.#now + HOUSEKEEPING_INTERVAL_MS
+    this.#deps.housekeeping?.()
   }
 
-  /** Reads, runs and sends once; true when there is more to do. */
-  #stint(lanes: Lanes | undefined): boolean {
-    this.#again = false
-    this.#more = true // stays so if something throws, and the next turn of the event loop goes on
-    if (lanes === undefined) return this.#run(this.#until) || this.#again
-    const unread = lanes.poll(this.#parts.receive)
-    const unrun = this.#run(Math.min(this.#until, this.#now + STINT))
+  /** Polls the lanes, runs actors and flushes, once. Returns true if work remains. */
+  #pollAndRun(lanes: Lanes | undefined): boolean {
+    this.#wakeRequested = false
+    this.#hasMoreWork = true // Stays true if something throws, so that the next turn of the loop continues.
+    if (lanes === undefined) return this.#run(this.#until) || this.#wakeRequested
+    const unread = lanes.poll(this.#deps.receive)
+    const hasReady = this.#run(Math.min(this.#until, this.#now + POLL_INTERVAL_MS))
     lanes.flush()
-    return unread || unrun || this.#again || lanes.hasWork()
+    return unread || hasReady || this.#wakeRequested || lanes.hasWork()
   }
 
   #run(until: number): boolean {
-    const unrun = this.#parts.run(until)
-    this.#now = Math.max(this.#now, this.#parts.ranAt?.() ?? 0)
-    return unrun
+    const hasReady = this.#deps.run(until)
+    this.#now = Math.max(this.#now, this.#deps.ranAt?.() ?? 0)
+    return hasReady
   }
 
-  /** Nothing was ready when this macrotask began: spin a little longer, or sleep. */
-  #rest(): void {
+  /** Spins a little longer or sleeps. Called when a macrotask starts with no work ready. */
+  #spinOrSleep(): void {
     const lanes = this.#lanes
     if (lanes === undefined) return
-    if (!this.#parts.expecting() || this.#doubts > 0 || lanes.memory.board.crowded()) {
-      if (this.#doubts > 0) this.#doubts--
-      if (this.#spinUntil !== 0) this.#stopSpinning(this.#parts.clock.now())
+    if (!this.#deps.expecting() || this.#sleepsWithoutSpin > 0 || lanes.memory.threadTable.crowded()) {
+      if (this.#sleepsWithoutSpin > 0) this.#sleepsWithoutSpin--
+      if (this.#spinUntil !== 0) this.#stopSpinning(this.#deps.clock.now())
       return this.#sleep(lanes)
     }
-    this.#parts.pulse?.beat()
-    const now = this.#parts.clock.now()
+    this.#deps.heartbeat?.beat()
+    const now = this.#deps.clock.now()
     if (this.#spinUntil === 0) this.#spinUntil = now + this.#spin
     if (now >= this.#spinUntil) {
       return this.#sleepAfterSpin(lanes, now)
     }
-    this.#turn(SPINNING)
-    const stop = Math.min(now + INNER_SPIN, this.#spinUntil)
+    this.#setState(SPINNING)
+    const stop = Math.min(now + INNER_SPIN_MS, this.#spinUntil)
     do {
-      for (let i = 0; i < LOOKS; i++) {
+      for (let i = 0; i < POLLS_PER_CLOCK_READ; i++) {
         if (lanes.hasWork()) {
-          this.#turn(RUNNING)
+          this.#setState(RUNNING)
           return this.#slice()
         }
         pause()
       }
-    } while (this.#parts.clock.now() < stop)
+    } while (this.#deps.clock.now() < stop)
     this.#arm()
   }
 
   #stopSpinning(now: number): void {
-    this.spun += Math.max(0, now - (this.#spinUntil - this.#spin))
+    this.spinMs += Math.max(0, now - (this.#spinUntil - this.#spin))
     this.#spinUntil = 0
   }
 
   #sleepAfterSpin(lanes: Lanes, now: number): void {
     this.#stopSpinning(now)
-    const long = this.#spin === LONG_SPIN
-    if (++this.#vain >= VAIN || long) this.#doubts = DOUBTS
+    const long = this.#spin === LONG_SPIN_MS
+    if (++this.#failedSpins >= MAX_FAILED_SPINS || long) this.#sleepsWithoutSpin = SLEEPS_WITHOUT_SPIN
     if (long) {
       this.#skips = Math.min(this.#nextSkips, MAX_SKIPPED_LONG_SPINS)
       this.#nextSkips = 4 * this.#skips
     }
-    this.#spin = SPIN
+    this.#spin = SPIN_MS
     this.#sleptAt = long ? 0 : now
     this.#sleep(lanes)
   }
 
   #sleep(lanes: Lanes): void {
-    const { board } = lanes.memory
-    const at = board.wakeAt(lanes.slot)
-    const seen = Atomics.load(board.words, at)
-    this.#turn(ASLEEP)
+    const { threadTable } = lanes.memory
+    const at = threadTable.wakeAt(lanes.slot)
+    const seen = Atomics.load(threadTable.words, at)
+    this.#setState(ASLEEP)
     if (this.#closed) return
     if (lanes.hasWork()) {
-      this.#turn(RUNNING)
+      this.#setState(RUNNING)
       return this.#arm()
     }
     if (this.#waiting) return
-    const wait = Atomics.waitAsync(board.words, at, seen)
+    const wait = Atomics.waitAsync(threadTable.words, at, seen)
     if (!wait.async) {
-      this.#turn(RUNNING)
+      this.#setState(RUNNING)
       return this.#arm()
     }
     this.#waiting = true
     void wait.value.then(this.#onNudged)
   }
 
-  /** Says on the board what this thread does. A sender may have turned asleep to running first: then it is so. */
-  #turn(to: number): void {
+  /** Publishes this thread's state, and closes the loop if the thread is fenced. A sender may have woken it first. */
+  #setState(to: number): void {
     if (this.#state === to) return
     const from = this.#state
     this.#state = to
-    if (this.#lanes?.turn(from, to) === true || from === ASLEEP) return
+    if (this.#lanes?.setState(from, to) === true || from === ASLEEP) return
     this.close()
   }
 }

@@ -1,362 +1,362 @@
-// The host threads of a system, as its first thread sees them: starts them, notices their end, and replaces them.
-//   a life:  seated, its worker begins ─▶ entered, and heir of those before it ─▶ lost (crashed, or found blocked)
-//   then:    told ─▶ backoff ─▶ a successor is seated, so that frames can be sent to it ─▶ entered: the heir
-//   or:      another is seated beside it ─▶ entered ─▶ adopted: this one retires ─▶ ended, once nothing needs it
+// Manages a system's host threads from the first thread: starts them, detects their end, and replaces them.
+//
 // Invariants:
-// - A *line* is what users know as one thread: lives that follow each other. All lives of a line without an heir get
-//   the same one, or are told that there will be none.
-// - A lost thread is fenced on the board before its worker is ended, and nobody waits for that end. A worker that is
-//   stuck in a native call keeps its slot, and the successor takes another one.
-import { type NotedTurn, notedTurn } from '../../core/turns/current-turn.ts'
-import { Pulse, type Report } from '../lanes/pulse.ts'
+// - A logical thread is what users see as one thread: a series of incarnations. All of its unreplaced incarnations get
+//   the same replacement, or are all marked as having none.
+// - A lost thread is fenced in the thread table before its worker is terminated, and nothing waits for that exit.
+// - A worker that is stuck in a native call keeps its slot, and its replacement takes another slot.
+import { type PublishedTurn, readPublishedTurn } from '../../core/turns/current-turn.ts'
+import { ThreadHeartbeat, type BlockedReport } from '../lanes/heartbeat.ts'
 import type { SharedMemory } from '../lanes/shared-memory.ts'
-import { type HostTask, type PoolOptions, ThreadPool } from './workers.ts'
+import { type HostTask, type ThreadPoolOptions, ThreadPool } from './workers.ts'
 import type { WatchLimits } from '../watchdog/watch.ts'
 import { SystemClosed, UpgradeFailed } from '../../core/errors.ts'
-import type { Lines } from '../../core/upgrade/rollout.ts'
+import type { LogicalThreads } from '../../core/upgrade/rollout.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
-import { MOST_LIVES, NOBODY } from '../lanes/thread-board.ts'
-import { Reports } from './reports.ts'
+import { MAX_INCARNATIONS, NO_REPLACEMENT } from '../lanes/thread-table.ts'
+import { BlockedReports } from './reports.ts'
 import { emptyVault, isVaultOf } from '../lanes/vault.ts'
 import { Watchdog } from '../watchdog/watchdog.ts'
 
-// Invariant: whoever is told hears of each end, each successor and each report once, on the first thread.
-/** What is told of host threads, by their numbers. */
+// Invariant: each loss, replacement and report is emitted once, on the first thread.
+/** Lifecycle events of host threads, which are identified by thread id. */
 export interface ThreadEvents {
-  /** `turn`: in the middle of which it ended, if it was in one. */
-  lost(thread: number, error: unknown, turn: NotedTurn | undefined): void
+  /** The thread is lost. `turn` is the actor turn that it was running, if any. */
+  lost(thread: number, error: unknown, turn: PublishedTurn | undefined): void
   replaced(thread: number, by: number): void
   notReplaced(thread: number, why: string): void
-  blocked(thread: number, report: Report): void
+  blocked(thread: number, report: BlockedReport): void
   stuck(thread: number): void
   unwatched(error: Error): void
 }
 
-export interface HostThreadsParts {
+export interface HostThreadsDeps {
   readonly memory: SharedMemory
-  readonly pool: PoolOptions
-  readonly task: Omit<HostTask, 'thread' | 'inherits' | 'quarantined' | 'upgrades'>
-  /** The actors that are not to be revived. */
+  readonly pool: ThreadPoolOptions
+  readonly task: Omit<HostTask, 'thread' | 'replaces' | 'quarantined' | 'upgrades'>
+  /** Returns the ids of the actors that must not be revived. */
   quarantined(): readonly string[]
-  /** When they are blocked, and whether those that are lost are replaced. */
+  /** When a thread counts as blocked, and whether lost threads are replaced. */
   readonly rules: WatchLimits & { readonly replaceThreads: boolean }
   readonly events: ThreadEvents
-  /** In words, why a thread was found blocked. */
-  because(report: Report): Error
+  /** Creates the error that describes why a thread was found blocked. */
+  blockedError(report: BlockedReport): Error
 }
 
-/** ms before a line's next life begins: at once, then doubling as long as its lives are shorter than STEADY. */
-const FIRST_BACKOFF = 100
-const LONGEST_BACKOFF = 10_000
-const STEADY = 10_000
-/** ms until a slot is looked for again, when all are in use still. */
-const LOOK_AGAIN = 50
+/** The first restart is immediate. The backoff then doubles while incarnations last less than STABLE_LIFETIME_MS. */
+const FIRST_BACKOFF_MS = 100
+const MAX_BACKOFF_MS = 10_000
+const STABLE_LIFETIME_MS = 10_000
+/** Delay in ms before the next search for a free slot, when all slots are in use. */
+const SLOT_RETRY_DELAY_MS = 50
 
-export class HostThreads implements Lines {
-  readonly #parts: HostThreadsParts
+export class HostThreads implements LogicalThreads {
+  readonly #deps: HostThreadsDeps
   readonly #pool: ThreadPool
   readonly #watchdog: Watchdog | undefined
-  readonly #lines: Line[] = []
-  /** By number: lives that are not known to be lost. */
-  readonly #living = new Map<number, Line>()
-  /** Why lives were lost, until all that have to know have been told. */
+  readonly #logicalThreads: LogicalThread[] = []
+  /** Maps each incarnation that is not known to be lost to its logical thread. */
+  readonly #living = new Map<number, LogicalThread>()
+  /** The cause of each lost thread, kept until `reasonOf` takes it. */
   readonly #reasons = new Map<number, unknown>()
-  readonly #reports: Reports
+  readonly #reports: BlockedReports
   #closing = false
 
-  constructor(parts: HostThreadsParts) {
-    const { memory, rules, events } = parts
-    this.#parts = parts
-    this.#pool = new ThreadPool(parts.pool)
-    this.#reports = new Reports(memory.board, events)
-    for (let thread = 1; thread <= parts.pool.count; thread++) {
-      const line = new Line()
-      this.#lines.push(line)
-      this.#begin(line, thread)
+  constructor(deps: HostThreadsDeps) {
+    const { memory, rules, events } = deps
+    this.#deps = deps
+    this.#pool = new ThreadPool(deps.pool)
+    this.#reports = new BlockedReports(memory.threadTable, events)
+    for (let thread = 1; thread <= deps.pool.count; thread++) {
+      const logicalThread = new LogicalThread()
+      this.#logicalThreads.push(logicalThread)
+      this.#startIncarnation(logicalThread, thread)
     }
     if (Math.min(rules.blockedAfter, rules.endBlockedAfter) === Infinity) return
-    this.#watchdog = new Watchdog(memory.parts, rules, error => events.unwatched(error))
+    this.#watchdog = new Watchdog(memory.buffers, rules, error => events.unwatched(error))
   }
 
-  /** The numbers of those that live, or are about to. */
+  /** The ids of the threads that are running or starting. */
   get living(): number[] {
     return [...this.#living.keys()]
   }
 
-  /** All numbers that there have been, but the first thread's. */
+  /** All thread ids assigned so far, except that of the first thread. */
   get all(): number[] {
-    return Array.from({ length: this.#parts.memory.board.lives - 1 }, (_, i) => i + 1)
+    return Array.from({ length: this.#deps.memory.threadTable.incarnations - 1 }, (_, i) => i + 1)
   }
 
-  /** How many actors of a thread have a `stopping` hook that has not ended. It works for a blocked thread, too. */
+  /** Returns how many actors of a thread have an unfinished `stopping` hook. Works for a blocked thread, too. */
   hooksOn(thread: number): number {
-    const { board } = this.#parts.memory
-    return new Pulse(board, board.slotOf(thread)).hooks
+    const { threadTable } = this.#deps.memory
+    return new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).hooks
   }
 
-  /** Why a thread was lost; asked once. */
+  /** Returns the cause of a thread's loss and forgets it, so only the first call gets it. */
   reasonOf(thread: number): unknown {
-    this.#notice(thread)
+    this.#checkLost(thread)
     const reason = this.#reasons.get(thread)
     this.#reasons.delete(thread)
     return reason
   }
 
-  /** The board has changed: somebody has entered, was found blocked, or was declared lost for that. */
-  look(): void {
-    this.#reports.pass([0, ...this.#living.keys()])
-    for (const thread of this.living) this.#notice(thread)
-    for (const { retiring } of this.#lines) for (const thread of retiring) this.#noticeEnd(thread)
-    const { board } = this.#parts.memory
-    for (const line of this.#lines) {
-      const { life, entered, next } = line
-      if (life !== undefined && !entered) this.#welcome(line, life)
-      if (next !== undefined && board.entered(next.thread) && !board.gone(next.thread)) next.there(next.thread)
+  /** Handles a change in the thread table: a thread has started, was found blocked, or was declared lost. */
+  handleTableChange(): void {
+    this.#reports.forward([0, ...this.#living.keys()])
+    for (const thread of this.living) this.#checkLost(thread)
+    for (const { retiring } of this.#logicalThreads) for (const thread of retiring) this.#checkEnded(thread)
+    const { threadTable } = this.#deps.memory
+    for (const logicalThread of this.#logicalThreads) {
+      const { incarnation, entered, next } = logicalThread
+      if (incarnation !== undefined && !entered) this.#confirmIfEntered(logicalThread, incarnation)
+      if (next !== undefined && threadTable.entered(next.thread) && !threadTable.gone(next.thread)) next.started(next.thread)
     }
   }
 
-  /** From here on nobody is replaced. */
+  /** Stops replacing lost threads, and fails pending upgrades. */
   close(): void {
     this.#closing = true
-    for (const line of this.#lines) {
-      clearTimeout(line.timeout)
-      if (line.life === undefined) this.#leaveEmpty(line, undefined)
-      line.next?.failed(new SystemClosed('upgrade: the system is closed'))
-      line.changed()
+    for (const logicalThread of this.#logicalThreads) {
+      clearTimeout(logicalThread.timeout)
+      if (logicalThread.incarnation === undefined) this.#giveUpReplacing(logicalThread, undefined)
+      logicalThread.next?.failed(new SystemClosed('upgrade: the system is closed'))
+      logicalThread.changed()
     }
   }
-  /** From here on they end because they were asked to. */
+  /** Marks all later thread exits as expected, so that they are not reported as losses. */
   expectEnd(): void {
     this.#pool.expectEnd()
   }
-  /** Waits up to `ms` for all to end by themselves, and then ends them. */
+  /** Waits up to `ms` for all threads to exit, then terminates them. */
   async end(ms: number): Promise<void> {
     await this.#watchdog?.close()
     const stuck = await this.#pool.end(ms)
-    for (const thread of this.living) if (stuck.includes(this.#workerOf(thread))) this.#parts.events.stuck(thread)
+    for (const thread of this.living) if (stuck.includes(this.#workerOf(thread))) this.#deps.events.stuck(thread)
   }
 
-  // --- A life
+  // --- An incarnation: slot assigned ─▶ entered, replacing its predecessors ─▶ lost (crashed or blocked)
 
-  #begin(line: Line, thread: number): void {
-    line.life = thread
-    line.entered = false
-    line.kept = line.kept.filter(lost => this.#isKept(lost))
-    this.#run(line, thread, [...new Set([...line.kept, ...line.orphans])], line.upgrades)
+  #startIncarnation(logicalThread: LogicalThread, thread: number): void {
+    logicalThread.incarnation = thread
+    logicalThread.entered = false
+    logicalThread.withVault = logicalThread.withVault.filter(lost => this.#hasVault(lost))
+    this.#run(logicalThread, thread, [...new Set([...logicalThread.withVault, ...logicalThread.unreplaced])], logicalThread.upgrades)
   }
-  #run(line: Line, thread: number, inherits: readonly number[], upgrades: readonly Upgrade[]): void {
-    this.#living.set(thread, line)
-    const task = { ...this.#parts.task, thread, inherits, upgrades, quarantined: this.#parts.quarantined() }
-    this.#pool.start(task, error => this.#lost(thread, error))
-  }
-
-  /** Whether a lost thread's vault holds something. */
-  #isKept(lost: number): boolean {
-    const { memory, task } = this.#parts
-    return isVaultOf(task.parts.vaults[memory.board.slotOf(lost)]!, lost)
+  #run(logicalThread: LogicalThread, thread: number, replaces: readonly number[], upgrades: readonly Upgrade[]): void {
+    this.#living.set(thread, logicalThread)
+    const task = { ...this.#deps.task, thread, replaces, upgrades, quarantined: this.#deps.quarantined() }
+    this.#pool.start(task, error => this.#handleLoss(thread, error))
   }
 
-  #welcome(line: Line, life: number): void {
-    const { memory, events } = this.#parts
-    if (!memory.board.entered(life) || memory.board.gone(life)) return
-    line.entered = true
-    line.enteredAt = performance.now()
-    for (const lost of line.orphans.splice(0)) {
-      memory.board.confirm(lost)
-      events.replaced(lost, life)
+  /** True if a lost thread's vault has not been emptied yet. */
+  #hasVault(lost: number): boolean {
+    const { memory, task } = this.#deps
+    return isVaultOf(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
+  }
+
+  #confirmIfEntered(logicalThread: LogicalThread, incarnation: number): void {
+    const { memory, events } = this.#deps
+    if (!memory.threadTable.entered(incarnation) || memory.threadTable.gone(incarnation)) return
+    logicalThread.entered = true
+    logicalThread.enteredAt = performance.now()
+    for (const lost of logicalThread.unreplaced.splice(0)) {
+      memory.threadTable.confirm(lost)
+      events.replaced(lost, incarnation)
     }
-    line.changed()
+    logicalThread.changed()
   }
 
-  /** The watchdog may have declared it lost. */
-  #notice(thread: number): void {
-    const { memory, because } = this.#parts
-    const { board } = memory
-    if (!this.#living.has(thread) || board.state(thread) !== 'lost') return
-    this.#lost(thread, because(new Pulse(board, board.slotOf(thread)).report))
+  /** Handles the loss of a thread if the watchdog has declared it lost. */
+  #checkLost(thread: number): void {
+    const { memory, blockedError } = this.#deps
+    const { threadTable } = memory
+    if (!this.#living.has(thread) || threadTable.state(thread) !== 'lost') return
+    this.#handleLoss(thread, blockedError(new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).report))
   }
 
-  #lost(thread: number, error: unknown): void {
-    const line = this.#living.get(thread)
-    if (line === undefined) return
+  #handleLoss(thread: number, error: unknown): void {
+    const logicalThread = this.#living.get(thread)
+    if (logicalThread === undefined) return
     this.#living.delete(thread)
-    if (line.next?.thread === thread) return this.#lostNext(line, line.next, error)
-    if (line.retiring.delete(thread)) return this.#lostRetiring(line, thread, error)
+    if (logicalThread.next?.thread === thread) return this.#handleUpgradeLoss(logicalThread, logicalThread.next, error)
+    if (logicalThread.retiring.delete(thread)) return this.#handleRetiringLoss(logicalThread, thread, error)
     this.#reasons.set(thread, error)
-    const lasted = line.entered ? performance.now() - line.enteredAt : 0
-    if (lasted >= STEADY) line.failures = 0
-    line.life = undefined
-    line.entered = false
-    line.orphans.push(thread)
-    line.kept.push(thread)
+    const lasted = logicalThread.entered ? performance.now() - logicalThread.enteredAt : 0
+    if (lasted >= STABLE_LIFETIME_MS) logicalThread.failures = 0
+    logicalThread.incarnation = undefined
+    logicalThread.entered = false
+    logicalThread.unreplaced.push(thread)
+    logicalThread.withVault.push(thread)
     this.#declareLost(thread, error)
-    this.#replace(line)
+    this.#replace(logicalThread)
   }
   #declareLost(thread: number, error: unknown): void {
-    const { memory, events } = this.#parts
-    memory.board.declareLost(thread)
-    events.lost(thread, error, notedTurn(new Pulse(memory.board, memory.board.slotOf(thread)).turnWords, 0))
+    const { memory, events } = this.#deps
+    memory.threadTable.declareLost(thread)
+    events.lost(thread, error, readPublishedTurn(new ThreadHeartbeat(memory.threadTable, memory.threadTable.slotOf(thread)).turnWords, 0))
     void this.#end(thread)
   }
 
   async #end(thread: number): Promise<void> {
     const worker = this.#workerOf(thread)
     this.#pool.stop(thread)
-    if (!(await this.#pool.isOver(worker))) this.#parts.events.stuck(thread)
+    if (!(await this.#pool.waitForExit(worker))) this.#deps.events.stuck(thread)
   }
 
   #workerOf(thread: number): number {
-    const { board } = this.#parts.memory
-    return new Pulse(board, board.slotOf(thread)).worker
+    const { threadTable } = this.#deps.memory
+    return new ThreadHeartbeat(threadTable, threadTable.slotOf(thread)).worker
   }
 
-  // --- The next one
+  // --- Replacement: loss reported ─▶ backoff ─▶ slot assigned, so frames can be sent ─▶ entered ─▶ confirmed
 
-  #replace(line: Line): void {
-    if (this.#closing || !this.#parts.rules.replaceThreads) return this.#leaveEmpty(line, undefined)
-    const delay = line.failures === 0 ? 0 : Math.min(LONGEST_BACKOFF, FIRST_BACKOFF * 2 ** (line.failures - 1))
-    line.failures++
-    if (delay === 0) this.#succeed(line)
-    else line.timeout = setTimeout(() => this.#succeed(line), delay)
+  #replace(logicalThread: LogicalThread): void {
+    if (this.#closing || !this.#deps.rules.replaceThreads) return this.#giveUpReplacing(logicalThread, undefined)
+    const delay = logicalThread.failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (logicalThread.failures - 1))
+    logicalThread.failures++
+    if (delay === 0) this.#startReplacement(logicalThread)
+    else logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), delay)
   }
 
-  #succeed(line: Line): void {
-    const { board } = this.#parts.memory
-    if (board.lives >= MOST_LIVES) {
-      return this.#leaveEmpty(
-        line,
-        `a system can start ${MOST_LIVES} threads in its life, and this one has; create a new system`,
+  #startReplacement(logicalThread: LogicalThread): void {
+    const { threadTable } = this.#deps.memory
+    if (threadTable.incarnations >= MAX_INCARNATIONS) {
+      return this.#giveUpReplacing(
+        logicalThread,
+        `a system can start ${MAX_INCARNATIONS} threads in its life, and this one has; create a new system`,
       )
     }
     const slot = this.#findSlot()
-    if (slot === undefined) return void (line.timeout = setTimeout(() => this.#succeed(line), LOOK_AGAIN))
-    const thread = board.seat(slot)!
-    this.#reports.begin(slot)
-    for (const lost of line.orphans) board.follow(lost, thread)
-    this.#begin(line, thread)
+    if (slot === undefined) return void (logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), SLOT_RETRY_DELAY_MS))
+    const thread = threadTable.assignSlot(slot)!
+    this.#reports.reset(slot)
+    for (const lost of logicalThread.unreplaced) threadTable.setReplacement(lost, thread)
+    this.#startIncarnation(logicalThread, thread)
   }
   #findSlot(): number | undefined {
-    return this.#parts.memory.findSlot(old => this.#pool.exited(this.#workerOf(old)) && !this.#isKept(old))
+    return this.#deps.memory.findSlot(old => this.#pool.exited(this.#workerOf(old)) && !this.#hasVault(old))
   }
 
-  #leaveEmpty(line: Line, why: string | undefined): void {
-    const { memory, events, task } = this.#parts
-    for (const lost of line.orphans.splice(0)) {
-      memory.board.follow(lost, NOBODY)
+  #giveUpReplacing(logicalThread: LogicalThread, why: string | undefined): void {
+    const { memory, events, task } = this.#deps
+    for (const lost of logicalThread.unreplaced.splice(0)) {
+      memory.threadTable.setReplacement(lost, NO_REPLACEMENT)
       if (why !== undefined) events.notReplaced(lost, why)
     }
-    for (const lost of line.kept.splice(0)) emptyVault(task.parts.vaults[memory.board.slotOf(lost)]!, lost)
+    for (const lost of logicalThread.withVault.splice(0)) emptyVault(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
   }
 
-  // --- A fresh one beside it
+  // --- Upgrade: a new incarnation starts beside the old ─▶ entered ─▶ adopted ─▶ the old one retires, then ends
 
   get lines(): readonly number[] {
-    return this.#lines.map((_, index) => index + 1)
+    return this.#logicalThreads.map((_, index) => index + 1)
   }
 
   async start(number: number, upgrades: readonly Upgrade[]): Promise<number> {
-    const line = this.#lines[number - 1]!
-    const { board } = this.#parts.memory
-    await this.#settled(line)
+    const logicalThread = this.#logicalThreads[number - 1]!
+    const { threadTable } = this.#deps.memory
+    await this.#waitUntilEntered(logicalThread)
     const slot = this.#findSlot()
-    const thread = slot === undefined ? undefined : board.seat(slot)
+    const thread = slot === undefined ? undefined : threadTable.assignSlot(slot)
     if (thread === undefined) {
       const why =
         slot === undefined
           ? 'threads of earlier upgrades have not ended yet'
-          : `a system can start ${MOST_LIVES} in its life, and this one has`
+          : `a system can start ${MAX_INCARNATIONS} in its life, and this one has`
       throw new UpgradeFailed(`there is no room for another thread: ${why}`)
     }
-    this.#reports.begin(slot!)
-    const all = [...line.upgrades, ...upgrades]
+    this.#reports.reset(slot!)
+    const all = [...logicalThread.upgrades, ...upgrades]
     const { promise, resolve, reject } = Promise.withResolvers<number>()
-    line.next = { thread, upgrades: all, there: resolve, failed: reject }
-    this.#run(line, thread, [], all)
+    logicalThread.next = { thread, upgrades: all, started: resolve, failed: reject }
+    this.#run(logicalThread, thread, [], all)
     return promise
   }
 
   async adopt(number: number, thread: number): Promise<readonly number[]> {
-    const line = this.#lines[number - 1]!
-    const { memory, events } = this.#parts
-    await this.#settled(line)
-    const { life, next } = line
+    const logicalThread = this.#logicalThreads[number - 1]!
+    const { memory, events } = this.#deps
+    await this.#waitUntilEntered(logicalThread)
+    const { incarnation, next } = logicalThread
     if (next?.thread !== thread) throw new UpgradeFailed(`thread ${thread} has ended`)
-    line.life = thread
-    line.next = undefined
-    line.upgrades = next.upgrades
-    line.enteredAt = performance.now()
-    line.retiring.add(life!)
-    for (const old of line.retiring) {
-      memory.board.follow(old, thread)
-      memory.board.confirm(old)
+    logicalThread.incarnation = thread
+    logicalThread.next = undefined
+    logicalThread.upgrades = next.upgrades
+    logicalThread.enteredAt = performance.now()
+    logicalThread.retiring.add(incarnation!)
+    for (const old of logicalThread.retiring) {
+      memory.threadTable.setReplacement(old, thread)
+      memory.threadTable.confirm(old)
     }
-    events.replaced(life!, thread)
-    return [...line.retiring]
+    events.replaced(incarnation!, thread)
+    return [...logicalThread.retiring]
   }
 
   drop(thread: number): void {
-    const line = this.#living.get(thread)
-    if (line?.next?.thread === thread) this.#lost(thread, new Error('it is not needed'))
+    const logicalThread = this.#living.get(thread)
+    if (logicalThread?.next?.thread === thread) this.#handleLoss(thread, new Error('it is not needed'))
   }
 
-  async #settled(line: Line): Promise<void> {
-    while (!this.#closing && !line.entered) await line.change()
+  async #waitUntilEntered(logicalThread: LogicalThread): Promise<void> {
+    while (!this.#closing && !logicalThread.entered) await logicalThread.change()
     if (this.#closing) throw new SystemClosed('upgrade: the system is closed')
   }
 
-  #lostNext(line: Line, { thread, failed }: Next, error: unknown): void {
-    const { board } = this.#parts.memory
-    line.next = undefined
+  #handleUpgradeLoss(logicalThread: LogicalThread, { thread, failed }: PendingUpgrade, error: unknown): void {
+    const { threadTable } = this.#deps.memory
+    logicalThread.next = undefined
     failed(error)
-    board.declareLost(thread)
-    board.follow(thread, NOBODY)
+    threadTable.declareLost(thread)
+    threadTable.setReplacement(thread, NO_REPLACEMENT)
     void this.#end(thread)
   }
-  /** Who has taken its place is its heir. */
-  #lostRetiring(line: Line, thread: number, error: unknown): void {
-    if (this.#parts.memory.board.state(thread) === 'ended') return void this.#end(thread)
+  /** Handles the end of a retiring thread. It needs no new replacement, because the upgraded thread has taken over. */
+  #handleRetiringLoss(logicalThread: LogicalThread, thread: number, error: unknown): void {
+    if (this.#deps.memory.threadTable.state(thread) === 'ended') return void this.#end(thread)
     this.#reasons.set(thread, error)
-    line.kept.push(thread)
+    logicalThread.withVault.push(thread)
     this.#declareLost(thread, error)
   }
-  #noticeEnd(thread: number): void {
-    if (this.#parts.memory.board.state(thread) === 'ended') this.#lost(thread, undefined)
+  #checkEnded(thread: number): void {
+    if (this.#deps.memory.threadTable.state(thread) === 'ended') this.#handleLoss(thread, undefined)
   }
 }
 
-// ── a line ───────────────────────────────────────────────────────────────────────────────────────────────────
-// What users know as one thread, as data: lives that follow each other.
+// ── logical threads ──────────────────────────────────────────────────────────────────────────────────────────
+// The state of what users see as one thread: a series of incarnations.
 //
-// Invariant: `life` is the one that its number means; `next` and `retiring` are lives beside it, while an upgrade gives
-// it another. All that have no heir yet are in `orphans`.
-/** A life that is about to take the place of one that is there still. */
-export interface Next {
+// Invariants:
+// - `incarnation` is the current one. `next` and `retiring` run beside it during an upgrade.
+// - All lost incarnations that have no replacement yet are in `unreplaced`.
+/** An incarnation that an upgrade has started to replace a thread that is still running. */
+export interface PendingUpgrade {
   readonly thread: number
   readonly upgrades: readonly Upgrade[]
-  readonly there: (thread: number) => void
+  readonly started: (thread: number) => void
   readonly failed: (error: unknown) => void
 }
 
-export class Line {
-  /** The life that is there, or is about to be; undefined between two. */
-  life: number | undefined
+export class LogicalThread {
+  /** The id of the running or starting incarnation. Undefined between a loss and the next start. */
+  incarnation: number | undefined
   /**
-   * Those that have no heir yet; and those of which something is kept still, as an heir may be lost before it is done.
+   * `unreplaced`: lost incarnations without a replacement. `withVault`: lost incarnations whose vaults still hold
+   * records, because a replacement may be lost before it has taken them over.
    */
-  orphans: number[] = []
-  kept: number[] = []
+  unreplaced: number[] = []
+  withVault: number[] = []
   entered = false
   enteredAt = 0
   failures = 0
   timeout: NodeJS.Timeout | undefined
-  /** The newer code that its lives run. */
+  /** The code upgrades that each incarnation of this thread applies. */
   upgrades: readonly Upgrade[] = []
-  next: Next | undefined
-  /** Lives whose place has been taken, and that have not ended. */
+  next: PendingUpgrade | undefined
+  /** Incarnations that an upgrade has replaced and that have not ended yet. */
   readonly retiring = new Set<number>()
   readonly #waiting: (() => void)[] = []
 
-  /** Resolves when its life has entered, or nothing will any more. */
+  /** Resolves when the current incarnation has entered, or when the system closes. */
   change(): Promise<void> {
     return new Promise(done => this.#waiting.push(done))
   }

@@ -4,8 +4,8 @@ import { Core } from '../../core/thread/core.ts'
 import { defaultLimits } from '../../core/platform.ts'
 import { HostThreads } from './host-threads.ts'
 import { NodePlatform } from './node-platform.ts'
-import { createParts } from './system-parts.ts'
-import { MOST_LIVES, NOBODY } from '../lanes/thread-board.ts'
+import { createSharedSystem } from './shared-system.ts'
+import { MAX_INCARNATIONS, NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import { emptyVault } from '../lanes/vault.ts'
 
 const open: (() => Promise<void>)[] = []
@@ -15,13 +15,13 @@ afterEach(async () => {
 
 /** The first thread and one host thread; before that starts, numbers are used up to `lives`. */
 function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/worker.ts', import.meta.url) } = {}) {
-  const parts = createParts(2, 2)
+  const parts = createSharedSystem(2, 2)
   const platform = new NodePlatform(parts, 0, () => {})
   const core = new Core(platform, defaultLimits)
   const { memory } = platform.lanes!
-  const { board } = memory
-  while (board.lives < lives) {
-    const thread = board.seat(3)!
+  const { threadTable: board } = memory
+  while (board.incarnations < lives) {
+    const thread = board.assignSlot(3)!
     board.enter(thread)
     board.end(thread)
     board.vacate(3)
@@ -48,13 +48,13 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
       stuck: thread => tell(`${thread} stuck`),
       unwatched: error => tell(error.message),
     },
-    because: () => new Error('declared'),
+    blockedError: () => new Error('declared'),
   })
   const heirs: [number, number][] = []
   platform.onGone = thread => void hosts.reasonOf(thread)
-  platform.onHeir = (lost, heir) => heirs.push([lost, heir])
+  platform.onReplacement = (lost, heir) => heirs.push([lost, heir])
   platform.onChange = () => {
-    hosts.look()
+    hosts.handleTableChange()
     changed.resolve()
     changed = Promise.withResolvers()
   }
@@ -72,7 +72,7 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
 }
 
 test('when numbers are used up a lost thread is not replaced, and that is said', async () => {
-  const last = MOST_LIVES - 1
+  const last = MAX_INCARNATIONS - 1
   const { board, hosts, told, heirs, until } = hosted({ lives: last })
   await until(() => board.entered(1))
   board.declareLost(1)
@@ -88,7 +88,7 @@ test('when numbers are used up a lost thread is not replaced, and that is said',
   ])
   expect(heirs).toEqual([
     [1, last],
-    [last, NOBODY],
+    [last, NO_REPLACEMENT],
   ])
   expect([hosts.living, board.current(1)]).toEqual([[], last])
 })
@@ -97,7 +97,7 @@ test('a successor that is lost before it was there is no heir: who comes next is
   const { board, told, heirs, until } = hosted()
   await until(() => board.entered(1))
   board.declareLost(1)
-  await until(() => board.lives === 3)
+  await until(() => board.incarnations === 3)
   board.declareLost(2)
   await until(() => heirs.length === 2)
   expect(told.filter(line => line.includes('replaced'))).toEqual(['1 replaced by 3', '2 replaced by 3'])
@@ -136,6 +136,6 @@ test('nobody takes the place of one that is not to be replaced, nor of one that 
   closing.board.declareLost(1)
   await closing.until(() => closing.heirs.length === 1)
   for (const { heirs, told, hosts } of [not, closing]) {
-    expect([heirs, told, hosts.living]).toEqual([[[1, NOBODY]], ['1 lost: declared'], []])
+    expect([heirs, told, hosts.living]).toEqual([[[1, NO_REPLACEMENT]], ['1 lost: declared'], []])
   }
 })

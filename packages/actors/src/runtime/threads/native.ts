@@ -1,9 +1,9 @@
-// What the operating system and the debugger know of this thread.
+// Queries the operating system and the inspector about this thread.
 //
-// Invariant: nothing here throws; where something cannot be known, that is said.
+// Invariant: no function here throws. Missing information yields a neutral value.
 import { readlinkSync } from 'node:fs'
 
-/** The thread's number to the operating system; 0 where it does not say. */
+/** Returns the operating system's id of this thread, or 0 if it is unavailable. */
 export function nativeId(): number {
   try {
     return Number(readlinkSync('/proc/thread-self').split('/').at(-1)) || 0
@@ -12,7 +12,7 @@ export function nativeId(): number {
   }
 }
 
-/** Whether a debugger is attached to the process, or can attach itself. */
+/** True if the inspector is open, so that a debugger is attached or can attach. */
 export function isInspected(): boolean {
   return process.getBuiltinModule('node:inspector')?.url() !== undefined
 }

@@ -1,19 +1,19 @@
 // What the platform of a thread says of threads that are not this process's.
 import { expect, test } from 'vitest'
-import { FIRST_FAR } from '../../core/platform.ts'
+import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
 import { NodePlatform } from './node-platform.ts'
-import { createParts } from './system-parts.ts'
+import { createSharedSystem } from './shared-system.ts'
 
 test('no thread of another node is about to be replaced here, whatever number it has', () => {
-  const parts = createParts(2, 2, undefined, { id: 'a~1', dataDir: undefined, zone: '' })
+  const parts = createSharedSystem(2, 2, undefined, { id: 'a~1', dataDir: undefined, zone: '' })
   const platform = new NodePlatform(parts, 0, () => {})
   const awaited = (): number[] =>
-    Array.from({ length: 65_536 - FIRST_FAR }, (_, at) => FIRST_FAR + at).filter(one => platform.awaited(one))
+    Array.from({ length: 65_536 - FIRST_REMOTE_THREAD }, (_, at) => FIRST_REMOTE_THREAD + at).filter(one => platform.awaited(one))
   expect(awaited()).toEqual([])
 })
 
 test('a timer that is set after the end does not keep the process alive', () => {
-  const platform = new NodePlatform(createParts(1, 1, 0), 0, () => {})
+  const platform = new NodePlatform(createSharedSystem(1, 1, 0), 0, () => {})
   const timers = (): number => process.getActiveResourcesInfo().filter(kind => kind === 'Timeout').length
   const before = timers()
   platform.close()

@@ -1,21 +1,23 @@
 // The platform of a real thread: Node's event loop, clock and randomness, and the lanes to the other threads.
 //
-// Invariants: frames are flushed at the end of the slice, or microtask, in which they were posted; one timeout is armed
-// at most, for the earliest due time; a thread that is gone is noticed once, after all that it had sent has been read.
+// Invariants:
+// - Frames are flushed at the end of the slice or microtask in which they were posted.
+// - At most one timeout is armed, for the earliest due time.
+// - The end of another thread is reported once, after all frames from that thread have been read.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { performance } from 'node:perf_hooks'
 import { threadId } from 'node:worker_threads'
 import type { ThreadStatus } from '../../core/balance/thread.ts'
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
-import { HUB } from '../../core/peers/places.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
-import { FIRST_FAR, type NodeIdentity, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
+import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { FIRST_REMOTE_THREAD, type NodeIdentity, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
 import './bare-clock.ts'
 import { Clock } from './clock.ts'
 import { Codec } from '../codec/codec.ts'
 import { EventLoop } from './event-loop.ts'
-import { FarLanes, type PostToHub, receiveFar } from '../lanes/far-lanes.ts'
+import { RemoteLanes, type PostToHub, receiveRemote } from '../lanes/remote-lanes.ts'
 import { heapUse } from './heap.ts'
 import type { Receive } from '../lanes/lane.ts'
 import { Lanes } from '../lanes/lanes.ts'
@@ -25,26 +27,26 @@ import { isInspected, nativeId } from './native.ts'
 import type { Paths } from '../paths/paths.ts'
 import { PoolOffloading } from '../offload/offloading.ts'
 import type { OpenPaths } from './open-paths.ts'
-import { FULL_HEAP, Placement } from './placement.ts'
-import { Pulse } from '../lanes/pulse.ts'
+import { FULL_HEAP_RATIO, Placement } from './placement.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { SharedMemory } from '../lanes/shared-memory.ts'
 import { SharedTable } from '../codec/shared-table.ts'
-import type { NodeParts, SystemParts } from './system-parts.ts'
-import { NOBODY } from '../lanes/thread-board.ts'
+import type { SharedNode, SharedSystem } from './shared-system.ts'
+import { NO_REPLACEMENT } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { wireNames } from '../codec/wire-tables.ts'
 import { emptyVault, recordsIn, VaultWriter } from '../lanes/vault.ts'
 import { RELEASE_9 } from '../../core/peers/release.ts'
 
-/** Below this a heap that was full has room again, as far as events go. */
-const ROOMY_HEAP = 0.75
-/** ms for which code that never waits may keep the event loop waiting. */
-const LONG = 2
-/** Changes in the number of actors between two looks at the heap. */
-const HEAP_EVERY = 1024
+/** After a `threadFull` event, heap use must fall below this fraction before the event can fire again. */
+const RECOVERED_HEAP_RATIO = 0.75
+/** Longest time in ms for which code that never waits may block the event loop. */
+const MAX_BLOCKING_MS = 2
+/** The heap is measured after this many changes in the number of actors. */
+const CHANGES_PER_HEAP_CHECK = 1024
 
-/** How a thread opens its connections to threads of other nodes; undefined where its node is to have none. */
-export async function pathsFor(node: Pick<NodeParts, 'reach'> | undefined): Promise<OpenPaths | undefined> {
+/** Loads the function that opens direct connections to remote threads. Returns undefined if the node has paths off. */
+export async function loadPathOpener(node: Pick<SharedNode, 'reach'> | undefined): Promise<OpenPaths | undefined> {
   return node?.reach === undefined ? undefined : (await import('./open-paths.ts')).openPaths
 }
 
@@ -56,11 +58,11 @@ export class NodePlatform implements ThreadPlatform {
   readonly claims: Int32Array
   readonly seat: number
   readonly node: NodeIdentity | undefined
-  readonly #own: NodeParts | undefined
+  readonly #sharedNode: SharedNode | undefined
   #paths: Paths | undefined
   readonly leased: (() => boolean) | undefined
   readonly isReplaced: (() => boolean) | undefined
-  #far: FarLanes | undefined
+  #remoteLanes: RemoteLanes | undefined
   readonly turnWords: Int32Array | undefined
   readonly vault: VaultWriter | undefined
   readonly #vaults: readonly (SharedArrayBuffer | undefined)[]
@@ -71,7 +73,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly #clock: Clock
   #loader!: ModuleLoader
   readonly #shapes: SharedTable
-  readonly #pulse: Pulse | undefined
+  readonly #heartbeat: ThreadHeartbeat | undefined
   readonly #placement: Placement | undefined
   readonly #emit: ((event: string, data: unknown) => void) | undefined
   readonly #openPaths: OpenPaths | undefined
@@ -79,85 +81,87 @@ export class NodePlatform implements ThreadPlatform {
   #isClosed = false
   #loop: EventLoop | undefined
   #timeout: NodeJS.Timeout | undefined
-  #armed = Infinity
+  #armedAt = Infinity
   #changes = 0
   #full = false
-  /** The rest that is under way, and when the last one was over. */
-  #resting: Promise<void> | undefined = undefined
+  /** The pending yield to the event loop that all callers share, and the time at which the last yield ended. */
+  #pendingYield: Promise<void> | undefined = undefined
   #turnedAt = 0
   /**
-   * Runs something in the async context that was there when the system was made: a timer has that of whoever set it.
+   * Runs a function in the async context in which the system was created. A timer would inherit its setter's context.
    */
-  readonly #outside = AsyncLocalStorage.snapshot()
+  readonly #inSystemContext = AsyncLocalStorage.snapshot()
   readonly #watched = new FinalizationRegistry<() => void>(gone => gone())
-  /** Called when another thread is gone, when it is known who follows it, and after any change among the threads. */
+  /** Callbacks: another thread has ended or is lost; its replacement is known; the thread table has changed. */
   onGone: (thread: number, inOrder: boolean) => void = () => {}
-  onHeir: (lost: number, heir: number) => void = () => {}
+  onReplacement: (lost: number, replacement: number) => void = () => {}
   onChange: () => void = () => {}
 
-  /** `openPaths`: what `pathsFor` gives, where threads of this node may have connections of their own. */
+  /**
+   * `openPaths` is the result of `loadPathOpener`. Without it, the thread has no direct connections to remote threads.
+   */
   constructor(
-    parts: SystemParts,
+    shared: SharedSystem,
     thread: number,
     emit?: (event: string, data: unknown) => void,
     openPaths?: OpenPaths,
   ) {
     this.thread = thread
-    this.threads = parts.threads
-    this.methods = new SharedTable(parts.methods)
-    this.protocols = new SharedTable(parts.protocols)
-    this.#shapes = new SharedTable(parts.shapes)
-    this.lanes = parts.memory && new Lanes(new SharedMemory(parts.memory), thread)
+    this.threads = shared.threads
+    this.methods = new SharedTable(shared.methods)
+    this.protocols = new SharedTable(shared.protocols)
+    this.#shapes = new SharedTable(shared.shapes)
+    this.lanes = shared.memory && new Lanes(new SharedMemory(shared.memory), thread)
     this.seat = this.lanes?.slot ?? 0
     if (this.lanes !== undefined) {
-      const { board } = this.lanes.memory
-      this.#pulse = new Pulse(board, this.seat)
-      this.#pulse.introduce(threadId, nativeId())
-      this.#placement = new Placement(board, parts.threads - 1)
+      const { threadTable } = this.lanes.memory
+      this.#heartbeat = new ThreadHeartbeat(threadTable, this.seat)
+      this.#heartbeat.setIds(threadId, nativeId())
+      this.#placement = new Placement(threadTable, shared.threads - 1)
     }
-    this.past = new Set(this.lanes?.memory.board.allGone())
-    this.turnWords = this.#pulse?.turnWords
-    this.node = parts.node && { ...parts.node, places: new SharedTable(parts.node.places) }
-    this.#own = parts.node
-    this.leased = parts.node && leaseOf(parts.node.lease, () => this.awake())
-    const replaced = parts.node && new Int32Array(parts.node.replaced)
+    this.past = new Set(this.lanes?.memory.threadTable.allGone())
+    this.turnWords = this.#heartbeat?.turnWords
+    this.node = shared.node && { ...shared.node, places: new SharedTable(shared.node.places) }
+    this.#sharedNode = shared.node
+    this.leased = shared.node && leaseOf(shared.node.lease, () => this.awake())
+    const replaced = shared.node && new Int32Array(shared.node.replaced)
     this.isReplaced = replaced && (() => Atomics.load(replaced, 0) === 1)
-    this.claims = new Int32Array(parts.claims)
-    this.#vaults = parts.vaults
-    const vault = parts.vaults[this.seat]
+    this.claims = new Int32Array(shared.claims)
+    this.#vaults = shared.vaults
+    const vault = shared.vaults[this.seat]
     this.vault = vault && new VaultWriter(vault, thread)
-    this.#clock = new Clock(parts.origin)
+    this.#clock = new Clock(shared.origin)
     this.#emit = emit
     this.#openPaths = openPaths
     const stray = (error: Error): void => this.emit('unhandledRejection', { actor: undefined, thread, error })
     this.offloading = new PoolOffloading(this.#shapes, stray)
   }
 
-  /** Begins to serve the core. `ports`: by which this thread wakes others. */
+  /** Starts the event loop that drives `core`. This thread wakes other threads through `ports`. */
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
     const names = this.node && wireNames(core.places, this.protocols, () => this.now())
-    this.codec = new Codec(this.#shapes, travelKinds, core, names)
-    if (this.#own !== undefined) {
+    this.codec = new Codec(this.#shapes, systemSerializers, core, names)
+    if (this.#sharedNode !== undefined) {
       const { lanes } = this
-      const post: PostToHub = (bytes, length, system, kept) => lanes!.post(HUB, bytes, length, system, kept)
-      this.#far = new FarLanes(post, this.codec, this.#own.stops)
-      this.#paths = this.#openPaths?.(this, this.#own, core)
-      this.#far.paths = this.#paths
-      this.#far.readsTraceTail = thread => core.nodes.releaseOf(thread) >= RELEASE_9
+      const post: PostToHub = (bytes, length, system, mustDeliver) => lanes!.post(HUB, bytes, length, system, mustDeliver)
+      this.#remoteLanes = new RemoteLanes(post, this.codec, this.#sharedNode.stops)
+      this.#paths = this.#openPaths?.(this, this.#sharedNode, core)
+      this.#remoteLanes.paths = this.#paths
+      this.#remoteLanes.readsTraceTail = thread => core.nodes.releaseOf(thread) >= RELEASE_9
     }
     this.#loader = new ModuleLoader(this.codec)
     const { lanes } = this
     const receive: Receive = (bytes, words, start, length, from) => {
       if (from !== HUB) core.inbound.receive(bytes, words, start, length, from)
-      else if (this.#paths === undefined) receiveFar(core, bytes, words, start, length)
-      else this.#paths.hear(bytes, words, start, length)
+      else if (this.#paths === undefined) receiveRemote(core, bytes, words, start, length)
+      else this.#paths.receiveFromHub(bytes, words, start, length)
     }
     if (lanes !== undefined) {
-      lanes.onGone = (thread, how) => this.#gone(thread, how === 'ended')
-      lanes.onHeir = (lost, heir) => {
-        this.#paths?.mark()
-        this.onHeir(lost, heir)
+      lanes.onGone = (thread, how) => this.#handleThreadGone(thread, how === 'ended')
+      lanes.onReplacement = (lost, replacement) => {
+        this.#paths?.barrier()
+        this.onReplacement(lost, replacement)
       }
       lanes.onChange = () => this.onChange()
     }
@@ -166,21 +170,21 @@ export class NodePlatform implements ThreadPlatform {
       ports,
       clock: this.#clock,
       run: until => {
-        if (this.#far?.stalled === true) this.#far.flush()
+        if (this.#remoteLanes?.stalled === true) this.#remoteLanes.flush()
         const paths = this.#paths
         if (paths === undefined) return core.scheduler.run(until)
         const unread = paths.poll()
-        const unrun = core.scheduler.run(until)
+        const hasReady = core.scheduler.run(until)
         paths.flush()
-        return unread || unrun
+        return unread || hasReady
       },
       ranAt: () => core.scheduler.now,
       receive,
-      // a host thread's work comes in bursts; the first thread waits only where it has asked
+      // A host thread's work comes in bursts. The first thread expects a frame only while an ask or a channel waits.
       expecting: () => this.thread !== 0 || core.asks.size > 0 || core.channels.waiting > 0,
       turned: () => core.scheduler.settled(),
-      pulse: this.#pulse,
-      seldom: lanes && (() => this.#seldom()),
+      heartbeat: this.#heartbeat,
+      housekeeping: lanes && (() => this.#housekeeping()),
     })
   }
 
@@ -191,12 +195,12 @@ export class NodePlatform implements ThreadPlatform {
     return this.#paths?.inUse() ?? []
   }
 
-  /** All that this thread has to say to other nodes goes by the hub from now on, which is about to leave. */
+  /** Closes the paths and flushes all remote frames to the hub, because the node is about to leave the cluster. */
   part(): void {
     this.#paths?.close(true)
     this.lanes?.flush()
   }
-  /** Leaves nothing open. */
+  /** Closes the paths, the timer and the event loop. */
   close(): void {
     this.#paths?.close(false)
     this.#isClosed = true
@@ -220,35 +224,35 @@ export class NodePlatform implements ThreadPlatform {
   }
 
   wakeAt(at: number): void {
-    if (at >= this.#armed) return
+    if (at >= this.#armedAt) return
     clearTimeout(this.#timeout)
-    this.#armed = at
+    this.#armedAt = at
     this.#timeout = setTimeout(
       () => {
-        this.#armed = Infinity
-        this.#outside(() => this.#core.timers.advance())
+        this.#armedAt = Infinity
+        this.#inSystemContext(() => this.#core.timers.advance())
       },
       Math.min(2 ** 31 - 1, Math.max(1, Math.ceil(at - this.now()))),
     )
-    // calls that come after the end may set timers, but nothing of a closed system keeps its process alive
+    // A call after `close` may set a timer, but a closed system must not keep the process alive.
     if (this.#isClosed) this.#timeout.unref()
   }
 
-  post(to: number, frame: Uint8Array, length: number, system: boolean, alone = false, kept = false): boolean {
+  post(to: number, frame: Uint8Array, length: number, system: boolean, alone = false, mustDeliver = false): boolean {
     const lanes = this.lanes!
     const loop = this.#loop!
     if (to >= HUB) {
       if (to !== HUB && !this.#core.nodes.meet(to)) return false
       loop.wake()
-      return this.#far!.post(to, frame, length, system, kept)
+      return this.#remoteLanes!.post(to, frame, length, system, mustDeliver)
     }
     if (alone && !loop.slicing) {
       const sent = lanes.send(to, frame, length, system)
       if (lanes.stalledTo(to)) loop.wake()
       return sent
     }
-    const posted = lanes.post(to, frame, length, system, kept)
-    loop.wake() // flushes at the end of the slice
+    const posted = lanes.post(to, frame, length, system, mustDeliver)
+    loop.wake() // The loop flushes the lanes at the end of the slice.
     return posted
   }
 
@@ -260,7 +264,7 @@ export class NodePlatform implements ThreadPlatform {
     return this.#loader.module(url)
   }
   stalled(): boolean {
-    return this.lanes?.stalled === true || this.#far?.stalled === true || this.#paths?.stalled === true
+    return this.lanes?.stalled === true || this.#remoteLanes?.stalled === true || this.#paths?.stalled === true
   }
 
   place(): number {
@@ -276,60 +280,58 @@ export class NodePlatform implements ThreadPlatform {
     this.lanes?.flush()
   }
   get lives(): number {
-    return this.lanes?.memory.board.lives ?? 1
+    return this.lanes?.memory.threadTable.incarnations ?? 1
   }
   current(thread: number): number {
-    if (!(thread >= 0 && thread < this.lives)) return NOBODY
-    return this.lanes?.memory.board.current(thread) ?? thread
+    if (!(thread >= 0 && thread < this.lives)) return NO_REPLACEMENT
+    return this.lanes?.memory.threadTable.current(thread) ?? thread
   }
   awaited(thread: number): boolean {
-    const board = this.lanes?.memory.board
-    return board !== undefined && thread < board.lives && board.gone(thread) && board.heir(thread) !== NOBODY
+    const threadTable = this.lanes?.memory.threadTable
+    return threadTable !== undefined && thread < threadTable.incarnations && threadTable.gone(thread) && threadTable.replacementOf(thread) !== NO_REPLACEMENT
   }
   hosts(change: number): void {
-    if (this.#pulse === undefined) return
-    this.#pulse.addActors(change)
-    if (++this.#changes % HEAP_EVERY === 0) this.#measureHeap()
+    if (this.#heartbeat === undefined) return
+    this.#heartbeat.addActors(change)
+    if (++this.#changes % CHANGES_PER_HEAP_CHECK === 0) this.#measureHeap()
   }
 
   publishHooks(count: number): void {
-    this.#pulse?.setHooks(count)
+    this.#heartbeat?.setHooks(count)
   }
 
-  #seldom(): void {
+  #housekeeping(): void {
     this.#measureHeap()
-    if (this.thread === 0) this.lanes!.memory.board.inspected = isInspected()
+    if (this.thread === 0) this.lanes!.memory.threadTable.inspected = isInspected()
   }
   #measureHeap(): void {
     const { used, limit } = heapUse()
-    this.#pulse!.setHeap(used, limit)
+    this.#heartbeat!.setHeap(used, limit)
     const heap = used / limit
-    if (heap > FULL_HEAP && !this.#full && this.thread !== 0) this.emit('threadFull', { thread: this.thread, heap })
-    this.#full = heap > (this.#full ? ROOMY_HEAP : FULL_HEAP)
+    if (heap > FULL_HEAP_RATIO && !this.#full && this.thread !== 0) this.emit('threadFull', { thread: this.thread, heap })
+    this.#full = heap > (this.#full ? RECOVERED_HEAP_RATIO : FULL_HEAP_RATIO)
   }
 
   busy(): number {
-    return performance.eventLoopUtilization().active - (this.#loop?.spun ?? 0)
+    return performance.eventLoopUtilization().active - (this.#loop?.spinMs ?? 0)
   }
   heap(): number {
     const { used, limit } = heapUse()
     return used / limit
   }
 
-  /**
-   * All that rest go on together: each turn of the event loop lets them run for LONG ms in all, however many they are.
-   */
+  /** Yields to the event loop. All callers resume together and share MAX_BLOCKING_MS for each turn of the loop. */
   rest(): Promise<void> {
-    return (this.#resting ??= new Promise(done => {
+    return (this.#pendingYield ??= new Promise(done => {
       setImmediate(() => {
-        this.#resting = undefined
+        this.#pendingYield = undefined
         this.#turnedAt = this.now()
         done()
       })
     }))
   }
   overdue(): boolean {
-    return this.lanes?.hasWork() === true || this.now() - this.#turnedAt >= LONG
+    return this.lanes?.hasWork() === true || this.now() - this.#turnedAt >= MAX_BLOCKING_MS
   }
   watch(object: object, gone: () => void): void {
     this.#watched.register(object, gone)
@@ -340,8 +342,8 @@ export class NodePlatform implements ThreadPlatform {
     return vault === undefined ? [] : recordsIn(vault, thread)
   }
   #vaultOf(thread: number): SharedArrayBuffer | undefined {
-    // what was on another node has gone with its process
-    return thread < FIRST_FAR ? this.lanes && this.#vaults[this.lanes.memory.board.slotOf(thread)] : undefined
+    // A remote thread's vault is lost with its process.
+    return thread < FIRST_REMOTE_THREAD ? this.lanes && this.#vaults[this.lanes.memory.threadTable.slotOf(thread)] : undefined
   }
   emptyVault(thread: number): void {
     const vault = this.#vaultOf(thread)
@@ -354,26 +356,26 @@ export class NodePlatform implements ThreadPlatform {
   }
 
   room(): void {
-    this.#far?.flush()
+    this.#remoteLanes?.flush()
     this.#loop?.wake()
   }
   forsake(thread: number): void {
-    this.#paths?.forsake(thread, this.#core.nodes.isDown(thread), (bytes, words, how) =>
+    this.#paths?.abandon(thread, this.#core.nodes.isDown(thread), (bytes, words, how) =>
       this.#core.takeover.returned(bytes, words, 0, thread, how),
     )
-    this.#far?.forsake(thread, (bytes, words) => this.#core.takeover.returned(bytes, words, 0, thread, 'unsent'))
+    this.#remoteLanes?.reclaim(thread, (bytes, words) => this.#core.takeover.returned(bytes, words, 0, thread, 'unsent'))
   }
   bounce(thread: number, ticket: number): void {
-    this.#far?.bounce(thread, ticket)
+    this.#remoteLanes?.bounce(thread, ticket)
   }
   sentTo(thread: number): number {
-    return this.#far?.sentTo(thread) ?? 0
+    return this.#remoteLanes?.sentTo(thread) ?? 0
   }
 
-  #gone(thread: number, inOrder: boolean): void {
-    this.#paths?.mark()
+  #handleThreadGone(thread: number, inOrder: boolean): void {
+    this.#paths?.barrier()
     const report: Receive = (bytes, words, start) => this.#core.takeover.returned(bytes, words, start, thread)
-    this.lanes!.forsake(thread, report)
+    this.lanes!.reclaim(thread, report)
     if (this.thread === 0) this.lanes!.salvage(thread, report)
     this.onGone(thread, inOrder)
   }

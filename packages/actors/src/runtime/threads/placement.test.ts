@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest'
 import { Placement } from './placement.ts'
-import { Pulse } from '../lanes/pulse.ts'
-import { NOBODY, ThreadBoard } from '../lanes/thread-board.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import { NO_REPLACEMENT, ThreadTable } from '../lanes/thread-table.ts'
 
 const MB = 2 ** 20
 
 /** Threads 0 to 3, and room for four more. */
 function placed() {
-  const board = new ThreadBoard(ThreadBoard.reserve(8, 2), 8)
-  for (let slot = 0; slot < 4; slot++) board.seat(slot)
+  const board = new ThreadTable(ThreadTable.reserve(8, 2), 8)
+  for (let slot = 0; slot < 4; slot++) board.assignSlot(slot)
   const turns: (() => void)[] = []
   const placement = new Placement(board, 3, run => turns.push(run))
-  const pulse = (slot: number) => new Pulse(board, slot)
+  const pulse = (slot: number) => new ThreadHeartbeat(board, slot)
   /** Places so many actors, which stay; gives how many each thread got. */
   const place = (count: number): Record<number, number> => {
     const got: Record<number, number> = {}
@@ -25,8 +25,8 @@ function placed() {
   }
   /** Another one begins to take the place of a thread. */
   const follow = (lost: number): number => {
-    const next = board.seat(board.lives)!
-    board.follow(lost, next)
+    const next = board.assignSlot(board.incarnations)!
+    board.setReplacement(lost, next)
     return next
   }
   return { board, place, follow, pulse, placement }
@@ -70,13 +70,13 @@ test('with all threads gone it is one that will be replaced, or else the first',
     board.enter(thread)
     board.declareLost(thread)
   }
-  board.follow(1, NOBODY)
+  board.setReplacement(1, NO_REPLACEMENT)
   const next = follow(2)
   expect(place(1)).toEqual({ [next]: 1 })
   board.declareLost(next)
-  board.follow(3, NOBODY)
+  board.setReplacement(3, NO_REPLACEMENT)
   expect(place(1)).toEqual({ [next]: 1 })
-  board.follow(next, NOBODY)
+  board.setReplacement(next, NO_REPLACEMENT)
   expect(place(1)).toEqual({ 0: 1 })
 })
 

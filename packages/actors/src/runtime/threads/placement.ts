@@ -1,18 +1,20 @@
-// Which thread takes the next actor: the least loaded of those that users know, each as the life that is there now.
+// Chooses the thread for a new actor: the current incarnation of the logical thread that has the fewest actors.
 //
-// Invariants: the first thread takes none that it was not asked to while another can; a thread with a full heap takes
-// none while one has room; one that has yet to start in a lost one's place, none while one is there. Equals take turns.
-// Those that were placed in this turn of the event loop count, until their threads say that they have taken them, and
-// count them themselves.
+// Invariants:
+// - The first thread is chosen only if no other thread can take the actor.
+// - A thread with a full heap is not chosen while another has room.
+// - A replacement that has not started is not chosen while a running thread has room.
+// - Threads with equal load are chosen round-robin.
+// - An actor placed in this turn of the event loop counts as load until its thread confirms it and counts it itself.
 import { setImmediate } from 'node:timers'
 import type { ThreadStatus } from '../../core/balance/thread.ts'
-import { Pulse } from '../lanes/pulse.ts'
-import { NOBODY, type ThreadBoard } from '../lanes/thread-board.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import { NO_REPLACEMENT, type ThreadTable } from '../lanes/thread-table.ts'
 
-/** A heap fuller than this takes no new actors. */
-export const FULL_HEAP = 0.85
+/** A thread whose heap use is above this fraction gets no new actors. */
+export const FULL_HEAP_RATIO = 0.85
 
-// How willingly one is taken, the least first.
+// Ranks of threads for placement. The lowest rank is preferred.
 const FREE = 0
 const STARTING = 1
 const FULL = 2
@@ -20,83 +22,85 @@ const AWAITED = 3
 const NEVER = 4
 
 export class Placement {
-  readonly #board: ThreadBoard
-  /** How many there are beside the first. */
+  readonly #threadTable: ThreadTable
+  /** The number of logical threads, not counting the first thread. */
   readonly #count: number
-  /** By what users call it: its current life, as far as known. */
-  readonly #lives: number[]
-  /** By slot. */
-  readonly #pulses: Pulse[]
-  /** By what users call them: how many were placed there in this turn of the event loop. */
+  /** The last known incarnation of each logical thread. */
+  readonly #incarnations: number[]
+  /** The heartbeat of each slot. */
+  readonly #heartbeats: ThreadHeartbeat[]
+  /** The number of actors placed on each logical thread in this turn of the event loop. */
   readonly #placed: number[]
-  /** Which of these was taken last */
+  /** The logical thread that was chosen last. */
   #last = 0
-  #turning = false
+  #isResetScheduled = false
   readonly #later: (run: () => void) => void
 
-  /** `later`: runs something in the next turn of the event loop. */
-  constructor(board: ThreadBoard, count: number, later: (run: () => void) => void = setImmediate) {
-    this.#board = board
+  /** `later` schedules a function for the next turn of the event loop. */
+  constructor(threadTable: ThreadTable, count: number, later: (run: () => void) => void = setImmediate) {
+    this.#threadTable = threadTable
     this.#later = later
     this.#placed = Array.from({ length: count + 1 }, () => 0)
     this.#count = count
-    this.#pulses = Array.from({ length: board.slots }, (_, slot) => new Pulse(board, slot))
-    this.#lives = Array.from({ length: count + 1 }, (_, thread) => thread)
+    this.#heartbeats = Array.from({ length: threadTable.slots }, (_, slot) => new ThreadHeartbeat(threadTable, slot))
+    this.#incarnations = Array.from({ length: count + 1 }, (_, thread) => thread)
   }
 
-  /** Its number; of a lost thread, if only such are left and somebody is still to take over; 0 if not even that. */
+  /**
+   * Returns the thread id for the next actor. Falls back to a lost thread that awaits replacement, then to thread 0.
+   */
   next(): number {
     let best = 0
     let chosen = 0
     let lowest = NEVER
     let fewest = Infinity
     for (let i = 0; i < this.#count; i++) {
-      // starting with another one each time, so that equals take turns
-      const line = 1 + ((this.#last + i) % this.#count)
-      const life = (this.#lives[line] = this.#board.current(this.#lives[line]!))
-      const rank = this.#rank(life, line)
-      const actors = this.#pulseOf(life).actors + this.#placed[line]!
+      // Start after the last choice, so that equally loaded threads are chosen round-robin.
+      const logicalThread = 1 + ((this.#last + i) % this.#count)
+      const incarnation = (this.#incarnations[logicalThread] = this.#threadTable.current(this.#incarnations[logicalThread]!))
+      const rank = this.#rank(incarnation, logicalThread)
+      const actors = this.#heartbeatOf(incarnation).actors + this.#placed[logicalThread]!
       if (rank === NEVER || rank > lowest || (rank === lowest && actors >= fewest)) continue
-      best = life
-      chosen = line
+      best = incarnation
+      chosen = logicalThread
       lowest = rank
       fewest = actors
     }
     this.#last = chosen
     this.#placed[chosen]!++
-    if (!this.#turning) {
-      this.#turning = true
-      this.#later(this.#turned)
+    if (!this.#isResetScheduled) {
+      this.#isResetScheduled = true
+      this.#later(this.#resetPlaced)
     }
     return best
   }
-  /** Whether a thread takes actors, and if so, whether it has anything to do. */
-  status(life: number): ThreadStatus {
-    const board = this.#board
-    if (life === 0 || board.current(life) !== life) return 'unavailable'
-    const state = board.state(life)
+  /** Returns whether a thread accepts actors and, if so, whether it is idle or busy. */
+  status(incarnation: number): ThreadStatus {
+    const threadTable = this.#threadTable
+    if (incarnation === 0 || threadTable.current(incarnation) !== incarnation) return 'unavailable'
+    const state = threadTable.state(incarnation)
     const isIdle = state === 'asleep' || state === 'spinning'
-    if ((!isIdle && state !== 'running') || this.#pulseOf(life).heap > FULL_HEAP) return 'unavailable'
+    if ((!isIdle && state !== 'running') || this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO) return 'unavailable'
     return isIdle ? 'idle' : 'busy'
   }
-  /** One that was placed there has started. */
-  taken(life: number): void {
-    const line = this.#lives.indexOf(life)
-    if (line > 0 && this.#placed[line]! > 0) this.#placed[line]!--
+  /** Records that an actor placed on this thread has started. */
+  taken(incarnation: number): void {
+    const logicalThread = this.#incarnations.indexOf(incarnation)
+    if (logicalThread > 0 && this.#placed[logicalThread]! > 0) this.#placed[logicalThread]!--
   }
-  readonly #turned = (): void => {
-    this.#turning = false
+  readonly #resetPlaced = (): void => {
+    this.#isResetScheduled = false
     this.#placed.fill(0)
   }
 
-  #rank(life: number, line: number): number {
-    const board = this.#board
-    if (board.gone(life)) return board.heir(life) === NOBODY ? NEVER : AWAITED
-    // those that start with the system are all alike
-    if (life !== line && !board.entered(life)) return STARTING
-    return this.#pulseOf(life).heap > FULL_HEAP ? FULL : FREE
+  #rank(incarnation: number, logicalThread: number): number {
+    const threadTable = this.#threadTable
+    if (threadTable.gone(incarnation)) return threadTable.replacementOf(incarnation) === NO_REPLACEMENT ? NEVER : AWAITED
+    // The threads that start with the system rank alike, whether or not they are running yet.
+    if (incarnation !== logicalThread && !threadTable.entered(incarnation)) return STARTING
+    return this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO ? FULL : FREE
   }
-  #pulseOf(life: number): Pulse {
-    return this.#pulses[this.#board.slotOf(life)]!
+  #heartbeatOf(incarnation: number): ThreadHeartbeat {
+    return this.#heartbeats[this.#threadTable.slotOf(incarnation)]!
   }
 }

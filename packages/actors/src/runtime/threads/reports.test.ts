@@ -1,27 +1,27 @@
 import { expect, test } from 'vitest'
 import type { ThreadEvents } from './host-threads.ts'
-import { Pulse, type Report } from '../lanes/pulse.ts'
-import { Reports } from './reports.ts'
-import { ThreadBoard } from '../lanes/thread-board.ts'
+import { ThreadHeartbeat, type BlockedReport } from '../lanes/heartbeat.ts'
+import { BlockedReports } from './reports.ts'
+import { ThreadTable } from '../lanes/thread-table.ts'
 
 function watched() {
-  const board = new ThreadBoard(ThreadBoard.reserve(4, 1), 4)
-  for (const slot of [0, 1]) board.seat(slot)
+  const board = new ThreadTable(ThreadTable.reserve(4, 1), 4)
+  for (const slot of [0, 1]) board.assignSlot(slot)
   const told: number[] = []
-  const reports = new Reports(board, {
-    blocked: (_: number, { ms }: Report) => told.push(ms),
+  const reports = new BlockedReports(board, {
+    blocked: (_: number, { ms }: BlockedReport) => told.push(ms),
   } as unknown as ThreadEvents)
-  reports.begin(1)
-  return { board, told, pulse: new Pulse(board, 1), look: () => reports.pass([0, 1]) }
+  reports.reset(1)
+  return { board, told, pulse: new ThreadHeartbeat(board, 1), look: () => reports.forward([0, 1]) }
 }
 
 test('each report is told once, and that of a loss comes with the loss', () => {
   const { board, told, pulse, look } = watched()
-  pulse.tell(200)
+  pulse.publishReport(200)
   look()
   look()
   expect(told).toEqual([200])
-  pulse.tell(400)
+  pulse.publishReport(400)
   board.declareLost(1)
   look()
   expect(told).toEqual([200])
@@ -29,8 +29,8 @@ test('each report is told once, and that of a loss comes with the loss', () => {
 
 test('that a thread is blocked is told, though it is lost by the time that somebody looks', () => {
   const { board, told, pulse, look } = watched()
-  pulse.tell(200)
-  pulse.tell(400)
+  pulse.publishReport(200)
+  pulse.publishReport(400)
   board.declareLost(1)
   look()
   expect(told).toEqual([400])

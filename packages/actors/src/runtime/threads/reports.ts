@@ -1,36 +1,37 @@
-// What the watchdog reports of threads, as it is passed on: each report once.
+// Forwards each of the watchdog's reports of a blocked thread once.
 //
-// Invariants: reports are counted by slot, from 0 for each life that sits there. That a thread is blocked is told
-// before its loss, however late the first thread looks.
+// Invariants:
+// - Reports are counted by slot, from 0 for each incarnation in that slot.
+// - A thread is reported as blocked before it is reported as lost, however late the first thread checks.
 import type { ThreadEvents } from './host-threads.ts'
-import { Pulse } from '../lanes/pulse.ts'
-import type { ThreadBoard } from '../lanes/thread-board.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import type { ThreadTable } from '../lanes/thread-table.ts'
 
-export class Reports {
-  readonly #board: ThreadBoard
+export class BlockedReports {
+  readonly #threadTable: ThreadTable
   readonly #events: ThreadEvents
-  readonly #passed: number[] = []
+  readonly #forwarded: number[] = []
 
-  constructor(board: ThreadBoard, events: ThreadEvents) {
-    this.#board = board
+  constructor(threadTable: ThreadTable, events: ThreadEvents) {
+    this.#threadTable = threadTable
     this.#events = events
   }
 
-  /** A life begins there. */
-  begin(slot: number): void {
-    this.#passed[slot] = 0
+  /** Resets the count of reports, because a new incarnation starts in this slot. */
+  reset(slot: number): void {
+    this.#forwarded[slot] = 0
   }
 
-  /** Tells what is new of these threads. */
-  pass(threads: readonly number[]): void {
+  /** Emits `blocked` for each of these threads that has a new report. */
+  forward(threads: readonly number[]): void {
     for (const thread of threads) {
-      const slot = this.#board.slotOf(thread)
-      const { reports, report } = new Pulse(this.#board, slot)
-      const news = reports - (this.#passed[slot] ?? 0)
-      if (news === 0) continue
-      this.#passed[slot] = reports
-      // the last one of a thread that is lost comes with the loss
-      if (news > 1 || !this.#board.gone(thread)) this.#events.blocked(thread, report)
+      const slot = this.#threadTable.slotOf(thread)
+      const { reports, report } = new ThreadHeartbeat(this.#threadTable, slot)
+      const newReports = reports - (this.#forwarded[slot] ?? 0)
+      if (newReports === 0) continue
+      this.#forwarded[slot] = reports
+      // The last report of a lost thread is delivered with its loss.
+      if (newReports > 1 || !this.#threadTable.gone(thread)) this.#events.blocked(thread, report)
     }
   }
 }

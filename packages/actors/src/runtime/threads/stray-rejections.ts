@@ -1,38 +1,40 @@
-// Rejections that nobody handled, as the systems of one thread hear of them.
+// Offers unhandled rejections to the actor systems of one thread.
 //
-// Invariants: each system is asked once whether a rejection is its own. One that no system takes, and that nobody else
-// listens for, does what it would without any system, however many there are: it ends the process, unless
-// `--unhandled-rejections` says otherwise. One that some system takes does not, whatever the others say. Nothing here
-// holds a system: the process's own list of listeners does.
+// Invariants:
+// - Each system is asked once whether a rejection belongs to it.
+// - A rejection that no system claims and no other listener receives gets Node's default treatment: it ends the
+//   process, unless `--unhandled-rejections` sets another mode.
+// - A rejection that any system claims does not end the process.
+// - Only the process's list of listeners references a system; this module does not.
 import { nodeFlag } from '../modules/node-flags.ts'
 
 const EVENT = 'unhandledRejection'
 const ours = new WeakSet<object>()
 const taken = new WeakSet<Promise<unknown>>()
 
-/** `take` says whether it has dealt with the rejection. Returns how to end the listening. */
+/** Listens for unhandled rejections. `take` returns true if it handled one. Returns a function that unsubscribes. */
 export function onStrayRejection(take: (reason: unknown) => boolean): () => void {
   const listener = (reason: unknown, promise: Promise<unknown>): void => {
     if (take(reason)) taken.add(promise)
     const all = process.listeners(EVENT)
     const last = all.at(-1) === listener
-    if (last && !taken.has(promise) && all.every(one => ours.has(one))) unheard(reason)
+    if (last && !taken.has(promise) && all.every(other => ours.has(other))) applyNodeDefault(reason)
   }
   ours.add(listener)
   process.on(EVENT, listener)
-  moreListeners(1) // a warning of too many would be about those of others
+  adjustMaxListeners(1) // This listener must not count towards Node's warning about too many listeners.
   return () => {
     process.off(EVENT, listener)
-    moreListeners(-1)
+    adjustMaxListeners(-1)
   }
 }
 
-/** What Node.js does where nobody listens, and leaves to us as we do. */
-function unheard(reason: unknown): void {
+/** Applies Node's default for an unhandled rejection, which Node skips because this module has a listener. */
+function applyNodeDefault(reason: unknown): void {
   switch (nodeFlag('unhandled-rejections')) {
     case 'none':
-    case 'warn': // it has warned, whoever listens
-    case 'strict': // it has thrown it before, and somebody has caught it
+    case 'warn': // Node.js has already warned, with or without listeners.
+    case 'strict': // Node.js has already thrown it, and a handler has caught it.
       return
     case 'warn-with-error-code':
       process.exitCode = 1
@@ -45,7 +47,7 @@ function unheard(reason: unknown): void {
   }
 }
 
-function moreListeners(count: number): void {
-  const most = process.getMaxListeners()
-  if (most > 0) process.setMaxListeners(most + count)
+function adjustMaxListeners(count: number): void {
+  const max = process.getMaxListeners()
+  if (max > 0) process.setMaxListeners(max + count)
 }

@@ -1,14 +1,15 @@
-// The workers that host actors, each running one task that lasts as long as its thread lives.
+// The worker threads that host actors. Each runs one task, which lasts as long as the thread.
 //
-// Invariants: whoever started a thread hears of its end once, whatever ended it, unless the end was expected; also of
-// one that never began. Whether a worker has ended for good is known by its own `exit` event alone. A native call
-// cannot be ended, nor can the process before it has returned: a worker that is stuck in one is not waited for, and
-// keeps nothing but itself.
+// Invariants:
+// - The caller of `start` is notified once of an unexpected end, whatever the cause, even if the thread never started.
+// - Only a worker's `exit` event proves that it has ended.
+// - A native call cannot be interrupted, and the process cannot exit before it returns. The pool does not wait for a
+//   worker that is stuck in one.
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { TaskWorker } from '../offload/task-worker.ts'
-import type { SystemParts } from './system-parts.ts'
+import type { SharedSystem } from './shared-system.ts'
 import type { Limits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
 
@@ -19,53 +20,53 @@ export interface ResourceLimits {
   stackSizeMb?: number
 }
 
-export interface PoolOptions {
-  /** The module whose `host` they run. */
+export interface ThreadPoolOptions {
+  /** The module whose `host` function the workers run. */
   readonly url: URL
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined
-  /** The first thread's. Each thread that starts adds its own. */
+  /** The first thread's wake ports. The pool adds a port for each thread that it starts. */
   readonly wakePorts?: WakePorts
 }
 
-/** What a host thread is given to begin with. */
+/** The start-up data of a host thread. */
 export interface HostTask {
   readonly thread: number
-  /** Those lost threads whose place it takes. */
-  readonly inherits: readonly number[]
-  /** Actors that have ended their threads too often to be revived, by id. */
+  /** Ids of the lost threads that this thread replaces. */
+  readonly replaces: readonly number[]
+  /** Ids of actors that have crashed their threads too often to be revived. */
   readonly quarantined: readonly string[]
-  /** The newer code that it is to run. */
+  /** The code upgrades that the thread must apply. */
   readonly upgrades: readonly Upgrade[]
-  readonly parts: SystemParts
+  readonly parts: SharedSystem
   readonly limits: Limits
-  /** The module that makes its core, where that is not the plain one. */
+  /** The module that creates the thread's core. Undefined selects the default core. */
   readonly coreFrom?: string | undefined
-  /** By which it and the first thread wake each other. The pool adds it. */
+  /** The port through which this thread and the first thread wake each other. The pool sets it. */
   readonly wakePort?: MessagePort
 }
 
-/** ms after which a worker that was ended, and has not, is taken to be stuck in a native call. */
-const STUCK_AFTER = 3_000
+/** A worker that has not exited this many ms after its termination is considered stuck in a native call. */
+const STUCK_AFTER_MS = 3_000
 
 interface Running {
   readonly host: TaskWorker
-  /** Resolves with its end, which its starter has heard of then. */
-  readonly over: Promise<void>
+  /** Resolves once the thread has ended and the caller of `start` has been notified. */
+  readonly finished: Promise<void>
 }
 
 export class ThreadPool {
-  readonly #options: PoolOptions
+  readonly #options: ThreadPoolOptions
   readonly #running = new Map<number, Running>()
-  /** By Node's `threadId`: workers that have not exited, and how that is heard. */
+  /** Workers that have not exited, by Node's `threadId`, each with a promise of its exit. */
   readonly #workers = new Map<number, { readonly worker: Worker; readonly exit: Promise<void> }>()
   #ending = false
 
-  constructor(options: PoolOptions) {
+  constructor(options: ThreadPoolOptions) {
     this.#options = options
   }
 
-  /** Starts a host thread; `lost` hears of its end, unless that was expected, and never before this has returned. */
+  /** Starts a host thread. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
   start(task: HostTask, lost: (error: unknown) => void): void {
     const { url, resourceLimits, wakePorts } = this.#options
     const host = new TaskWorker({ url, name: 'host', resourceLimits, workerData: hostMark, idle: Infinity })
@@ -76,70 +77,65 @@ export class ThreadPool {
       (error: unknown) => error,
     )
     const { worker } = host
-    if (worker !== undefined) this.#meet(worker)
+    if (worker !== undefined) this.#track(worker)
     const over = ended.then(error => {
       void host.end()
-      // one that was stopped is none of these any more
+      // `stop` has already removed a thread that was stopped on purpose.
       if (this.#running.get(task.thread)?.host !== host) return
       this.#running.delete(task.thread)
       if (!this.#ending) lost(error)
     })
-    this.#running.set(task.thread, { host, over })
+    this.#running.set(task.thread, { host, finished: over })
   }
-  #meet(worker: Worker): void {
+  #track(worker: Worker): void {
     const id = worker.threadId
     const exit = new Promise<void>(done => worker.once('exit', () => done()))
     this.#workers.set(id, { worker, exit })
     void exit.then(() => this.#workers.delete(id))
   }
 
-  /** Ends a thread, whatever it does. */
+  /** Terminates a thread, even in the middle of its work. */
   stop(thread: number): void {
     const running = this.#running.get(thread)
     this.#running.delete(thread)
     void running?.host.end()
   }
 
-  /** Whether a worker has exited, by its `threadId`. */
+  /** True if the worker with this Node.js `threadId` has exited. */
   exited(worker: number): boolean {
     return !this.#workers.has(worker)
   }
 
-  /**
-   * Resolves when a worker that was stopped has exited; with false when it is stuck: it holds the process no longer.
-   */
-  async isOver(worker: number): Promise<boolean> {
+  /** Waits for a stopped worker to exit. If it is stuck, unrefs it and resolves with false. */
+  async waitForExit(worker: number): Promise<boolean> {
     const known = this.#workers.get(worker)
-    if (known === undefined || (await this.#exits([known.exit]))) return true
-    known.worker.unref() // ending it made it hold the process
+    if (known === undefined || (await this.#waitForExits([known.exit]))) return true
+    known.worker.unref() // Terminating the worker made it keep the process alive.
     return false
   }
 
-  /** From here on threads end because they were asked to. */
+  /** Marks all later thread exits as expected, so that they are not reported as losses. */
   expectEnd(): void {
     this.#ending = true
   }
 
-  /**
-   * Waits up to `ms` for the threads to end by themselves, then ends them. Gives the workers that are stuck, by
-   * `threadId`.
-   */
+  /** Waits up to `ms` for the threads to exit, then terminates them. Returns the `threadId`s of stuck workers. */
   async end(ms: number): Promise<number[]> {
     this.#ending = true
     let timeout: NodeJS.Timeout | undefined
-    const late = new Promise<void>(done => (timeout = setTimeout(done, ms)))
-    await Promise.race([Promise.all([...this.#running.values()].map(({ over }) => over)), late])
+    const timedOut = new Promise<void>(done => (timeout = setTimeout(done, ms)))
+    await Promise.race([Promise.all([...this.#running.values()].map(({ finished: over }) => over)), timedOut])
     clearTimeout(timeout)
     for (const thread of this.#running.keys()) this.stop(thread)
-    if (!(await this.#exits([...this.#workers.values()].map(({ exit }) => exit))))
+    if (!(await this.#waitForExits([...this.#workers.values()].map(({ exit }) => exit))))
       for (const { worker } of this.#workers.values()) worker.unref()
     return [...this.#workers.keys()]
   }
 
-  async #exits(exits: readonly Promise<void>[]): Promise<boolean> {
+  async #waitForExits(exits: readonly Promise<void>[]): Promise<boolean> {
     let timeout: NodeJS.Timeout | undefined
-    const late = new Promise<false>(done => (timeout = setTimeout(() => done(false), STUCK_AFTER)))
-    const all = await Promise.race([Promise.all(exits).then(() => true), late])
+    const timedOut = new Promise<false>(done => (timeout = setTimeout(() => done(false), STUCK_AFTER_MS)))
+    const all = await Promise.race([Promise.all(exits).then(() => true), timedOut])
     clearTimeout(timeout)
     return all
   }

@@ -2,35 +2,35 @@
 import { describe, expect, test } from 'vitest'
 import { METHOD_SHIFT } from '../../core/frames/message.ts'
 import { NO_TURN } from '../../core/turns/current-turn.ts'
-import { Pulse } from '../lanes/pulse.ts'
-import { ASLEEP, RUNNING, ThreadBoard } from '../lanes/thread-board.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import { ASLEEP, RUNNING, ThreadTable } from '../lanes/thread-table.ts'
 import { Watch, type WatchLimits } from './watch.ts'
 
 const LIMITS: WatchLimits = { blockedAfter: 2_000, endBlockedAfter: 10_000, endWhileInspected: false }
 
 class Stage {
-  readonly board = new ThreadBoard(ThreadBoard.reserve(6, 2), 6)
+  readonly board = new ThreadTable(ThreadTable.reserve(6, 2), 6)
   readonly watch: Watch
-  readonly pulses: Pulse[] = []
+  readonly pulses: ThreadHeartbeat[] = []
   /** ms that each thread has waited for a processor, by what the operating system calls it. */
   readonly waited = new Map<number, number>()
 
   constructor(limits: Partial<WatchLimits> = {}) {
     for (let slot = 0; slot < 3; slot++) {
-      this.board.seat(slot)
+      this.board.assignSlot(slot)
       this.board.enter(slot)
-      const pulse = new Pulse(this.board, slot)
-      pulse.introduce(slot, 100 + slot)
+      const pulse = new ThreadHeartbeat(this.board, slot)
+      pulse.setIds(slot, 100 + slot)
       this.pulses.push(pulse)
     }
     this.watch = new Watch(this.board, { ...LIMITS, ...limits }, native => this.waited.get(native) ?? 0)
   }
   /** Lets so much time pass, in which these threads go on. */
   pass(ms: number, beating: readonly number[], each: () => void = () => {}): void {
-    for (let left = ms; left > 0; left -= this.watch.rest) {
+    for (let left = ms; left > 0; left -= this.watch.intervalMs) {
       for (const slot of beating) this.pulses[slot]!.beat()
       each()
-      this.watch.look(this.watch.rest)
+      this.watch.check(this.watch.intervalMs)
     }
   }
   /** By slot: how many reports there have been. */
@@ -78,7 +78,7 @@ test('the first thread is reported when it goes on, with all of its time; it is 
 
 test('a thread may sleep as long as it likes, if it goes on when it is asked', () => {
   const on = new Stage()
-  on.board.turn(1, 1, RUNNING, ASLEEP)
+  on.board.setState(1, 1, RUNNING, ASLEEP)
   const wakes = () => Atomics.load(on.board.words, on.board.wakeAt(1))
   let seen = wakes()
   on.pass(60_000, [0, 2], () => {
@@ -93,7 +93,7 @@ test('a thread may sleep as long as it likes, if it goes on when it is asked', (
 
 test('one that does not is in a loop that no message began: as lost as any other', () => {
   const on = new Stage()
-  on.board.turn(1, 1, RUNNING, ASLEEP)
+  on.board.setState(1, 1, RUNNING, ASLEEP)
   on.pass(4_000, [0, 2])
   expect(on.reports).toEqual([0, 1, 0])
   on.pass(9_000, [0, 2])
@@ -113,8 +113,8 @@ test('the turn that it was in is kept with the report', () => {
 describe('time does not count', () => {
   test('in which the watch itself did not look', () => {
     const on = new Stage()
-    on.watch.look(0)
-    for (let i = 0; i < 3; i++) on.watch.look(60_000)
+    on.watch.check(0)
+    for (let i = 0; i < 3; i++) on.watch.check(60_000)
     expect(on.reports).toEqual([0, 0, 0])
     on.pass(1_000, [0, 1])
     expect(on.reports).toEqual([0, 0, 1])
@@ -123,7 +123,7 @@ describe('time does not count', () => {
   test('in which the thread waited for a processor', () => {
     const on = new Stage()
     // seven of eight parts
-    on.pass(14_000, [0, 1], () => on.waited.set(102, (on.waited.get(102) ?? 0) + (on.watch.rest * 7) / 8))
+    on.pass(14_000, [0, 1], () => on.waited.set(102, (on.waited.get(102) ?? 0) + (on.watch.intervalMs * 7) / 8))
     expect(on.reports).toEqual([0, 0, 0])
     on.pass(3_000, [0, 1])
     expect(on.reports).toEqual([0, 0, 1])
@@ -148,7 +148,7 @@ test('a successor in the same slot begins anew', () => {
   on.board.declareLost(2)
   on.pass(5_000, [0, 1])
   on.board.vacate(2)
-  on.board.seat(2)
+  on.board.assignSlot(2)
   on.pass(5_000, [0, 1])
   on.board.enter(3)
   on.pass(1_500, [0, 1])
@@ -166,7 +166,7 @@ test('either limit may be never, and short ones mean more looks', () => {
   const reportOnly = new Stage({ endBlockedAfter: Infinity })
   reportOnly.pass(60_000, [0, 1])
   expect([reportOnly.board.state(2), reportOnly.reports]).toEqual(['running', [0, 0, 1]])
-  expect([1, 400, 2_000, 60_000].map(blockedAfter => new Stage({ blockedAfter }).watch.rest)).toEqual([
+  expect([1, 400, 2_000, 60_000].map(blockedAfter => new Stage({ blockedAfter }).watch.intervalMs)).toEqual([
     10, 50, 250, 250,
   ])
 })
@@ -174,7 +174,7 @@ test('either limit may be never, and short ones mean more looks', () => {
 test('who sleeps is asked while a debugger is open too, as only then can it say that it has been closed', () => {
   const on = new Stage()
   on.board.inspected = true
-  on.board.turn(0, 0, RUNNING, ASLEEP)
+  on.board.setState(0, 0, RUNNING, ASLEEP)
   const before = Atomics.load(on.board.words, on.board.wakeAt(0))
   on.pass(1_500, [1, 2])
   expect(Atomics.load(on.board.words, on.board.wakeAt(0))).toBe(before + 1)

@@ -1,123 +1,124 @@
-// Whether threads still go on: looks at their pulses again and again, reports those that have not beaten for long, and
-// declares them lost after longer. On a thread of its own (watchdog-worker.ts); pure but for the words that all share.
+// Detects blocked threads: polls their heartbeats, reports a thread that has stalled, and later declares it lost. Runs
+// on its own thread (watchdog-worker.ts), and has no side effects beyond shared memory.
 //
 // Invariants:
-// - A thread that beats is never reported, however busy it is: it beats with each slice of work, every few ms.
-// - One that is asleep need not beat; it is asked to from time to time. So a loop that no message began is found too.
-// - Time counts against a thread only if this one looked, in looks of limited length, and if it could have run: what it
-//   waited for a processor is taken off, and while a debugger may hold it nothing counts.
-// - The first thread is reported when it goes on again, as nobody would hear of it before; it is never declared lost.
+// - A thread that beats is never reported, however busy it is. It beats on each slice of work, every few ms.
+// - A sleeping thread need not beat, but is probed periodically. This also finds a loop that no message started.
+// - Stall time counts only while the watchdog runs on schedule and the thread could run. Time spent waiting for a
+//   processor is subtracted, and no time counts while a debugger may pause the thread.
+// - The first thread is reported only when it resumes, because it emits the reports. It is never declared lost.
 
-import { HUB } from '../../core/peers/places.ts'
-import { Pulse } from '../lanes/pulse.ts'
-import type { ThreadBoard } from '../lanes/thread-board.ts'
+import { HUB } from '../../core/peers/thread-ids.ts'
+import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
+import type { ThreadTable } from '../lanes/thread-table.ts'
 
 export interface WatchLimits {
-  /** ms after which a thread that does not go on is reported, and after which it is lost; Infinity: never. */
+  /** Stall times in ms after which a thread is reported as blocked, and declared lost. Infinity means never. */
   readonly blockedAfter: number
   readonly endBlockedAfter: number
-  /** Whether time counts while a debugger is open. */
+  /** True if stall time also counts while the inspector is open. */
   readonly endWhileInspected: boolean
 }
 
-/** ms between two looks, at most and at least; and how many there are at least within a limit. */
-const LONGEST_REST = 250
-const SHORTEST_REST = 10
-const LOOKS = 8
-/** A look counts for so many times its interval at most: what is above that, this thread itself was not scheduled. */
-const LATENESS = 2
-/** ms after which a sleeping thread is asked. */
-const ASK_AFTER = 1_000
+/** The longest time between two checks of the heartbeats. */
+const MAX_CHECK_INTERVAL_MS = 250
+const MIN_CHECK_INTERVAL_MS = 10
+/** The watchdog aims to check this many times within the shorter of its two limits. */
+const CHECKS_PER_LIMIT = 8
+/** One check counts for at most this many intervals. Any more means that the watchdog itself was not scheduled. */
+const MAX_COUNTED_INTERVALS = 2
+/** A thread that has slept for this many ms is probed. */
+const PROBE_AFTER_MS = 1_000
 
-/** What is known of who sits in a slot. */
-class Sitter {
-  readonly pulse: Pulse
-  life = -1
+/** The watchdog's record of the thread in one slot. */
+class WatchedThread {
+  readonly heartbeat: ThreadHeartbeat
+  incarnation = -1
   beats = 0
-  /** ms without a beat: those that count, and all; and those since it fell asleep. */
-  still = 0
-  whole = 0
-  quiet = 0
-  asked = false
+  /** Time in ms since the last beat: the part that counts as a stall, the total, and the part spent asleep. */
+  stalledMs = 0
+  totalMs = 0
+  asleepMs = 0
+  probed = false
   reported = false
-  /** ms that it had waited for a processor when it was last looked at; NaN while it beats. */
-  waited = Number.NaN
-  constructor(pulse: Pulse) {
-    this.pulse = pulse
+  /** The thread's total wait for a processor at the last check, in ms. NaN while the thread beats. */
+  runQueueMs = Number.NaN
+  constructor(heartbeat: ThreadHeartbeat) {
+    this.heartbeat = heartbeat
   }
 }
 
 export class Watch {
-  /** ms until the next look. */
-  readonly rest: number
-  readonly #board: ThreadBoard
+  /** The time in ms between two checks. */
+  readonly intervalMs: number
+  readonly #threadTable: ThreadTable
   readonly #limits: WatchLimits
-  readonly #sitters: Sitter[]
-  readonly #waited: (native: number) => number
+  readonly #watched: WatchedThread[]
+  readonly #runQueueMs: (native: number) => number
 
-  /** `waited`: ms for which a thread, named as the operating system does, has been ready to run and did not. */
-  constructor(board: ThreadBoard, limits: WatchLimits, waited: (native: number) => number) {
-    this.#board = board
+  /** `runQueueMs` returns how long a thread, given by its native id, has been runnable without running. */
+  constructor(threadTable: ThreadTable, limits: WatchLimits, runQueueMs: (native: number) => number) {
+    this.#threadTable = threadTable
     this.#limits = limits
-    this.#waited = waited
-    this.#sitters = Array.from({ length: board.slots }, (_, slot) => new Sitter(new Pulse(board, slot)))
+    this.#runQueueMs = runQueueMs
+    this.#watched = Array.from({ length: threadTable.slots }, (_, slot) => new WatchedThread(new ThreadHeartbeat(threadTable, slot)))
     const first = Math.min(limits.blockedAfter, limits.endBlockedAfter)
-    this.rest = Math.max(SHORTEST_REST, Math.min(LONGEST_REST, first / LOOKS))
+    this.intervalMs = Math.max(MIN_CHECK_INTERVAL_MS, Math.min(MAX_CHECK_INTERVAL_MS, first / CHECKS_PER_LIMIT))
   }
 
-  /** `elapsed`: ms since the last look. */
-  look(elapsed: number): void {
-    const free = this.#board.inspected && !this.#limits.endWhileInspected
-    const counted = free ? 0 : Math.min(elapsed, this.rest * LATENESS)
-    this.#sitters.forEach((sitter, slot) => this.#lookAt(sitter, slot, elapsed, counted))
+  /** Checks the heartbeats of all slots. `elapsed` is the time in ms since the last check. */
+  check(elapsed: number): void {
+    const isDebugging = this.#threadTable.inspected && !this.#limits.endWhileInspected
+    const counted = isDebugging ? 0 : Math.min(elapsed, this.intervalMs * MAX_COUNTED_INTERVALS)
+    this.#watched.forEach((watched, slot) => this.#checkSlot(watched, slot, elapsed, counted))
   }
 
-  #lookAt(sitter: Sitter, slot: number, elapsed: number, counted: number): void {
-    const board = this.#board
-    const life = board.lifeIn(slot)
-    const state = board.stateIn(slot)
-    if (life === HUB) return
-    if (!(state === 'running' || state === 'spinning' || state === 'asleep')) return void (sitter.life = -1)
-    const { beats } = sitter.pulse
-    if (sitter.life !== life || sitter.beats !== beats) return this.#goesOn(sitter, life, beats)
-    if (state === 'asleep' && !sitter.asked) {
-      sitter.quiet += elapsed // also while nothing counts: the first thread is to say when that is over
-      if (sitter.quiet < ASK_AFTER) return
-      sitter.asked = true
-      return board.nudge(slot)
+  #checkSlot(watched: WatchedThread, slot: number, elapsed: number, counted: number): void {
+    const threadTable = this.#threadTable
+    const incarnation = threadTable.incarnationIn(slot)
+    const state = threadTable.stateIn(slot)
+    if (incarnation === HUB) return
+    if (!(state === 'running' || state === 'spinning' || state === 'asleep')) return void (watched.incarnation = -1)
+    const { beats } = watched.heartbeat
+    if (watched.incarnation !== incarnation || watched.beats !== beats) return this.#recordProgress(watched, incarnation, beats)
+    if (state === 'asleep' && !watched.probed) {
+      watched.asleepMs += elapsed // Also under a debugger: a probe makes the first thread refresh `inspected`.
+      if (watched.asleepMs < PROBE_AFTER_MS) return
+      watched.probed = true
+      return threadTable.nudge(slot)
     }
-    const waited = this.#waited(sitter.pulse.native)
-    const delay = Number.isNaN(sitter.waited) ? 0 : waited - sitter.waited
-    sitter.waited = waited
-    sitter.still += Math.max(0, counted - delay)
-    sitter.whole += elapsed
-    this.#judge(sitter, slot)
+    const runQueueMs = this.#runQueueMs(watched.heartbeat.native)
+    const delay = Number.isNaN(watched.runQueueMs) ? 0 : runQueueMs - watched.runQueueMs
+    watched.runQueueMs = runQueueMs
+    watched.stalledMs += Math.max(0, counted - delay)
+    watched.totalMs += elapsed
+    this.#applyLimits(watched, slot)
   }
 
-  #goesOn(sitter: Sitter, life: number, beats: number): void {
-    if (sitter.life === life && sitter.reported && life === 0) {
-      sitter.pulse.tell(sitter.whole)
-      this.#board.tellFirst()
+  #recordProgress(watched: WatchedThread, incarnation: number, beats: number): void {
+    if (watched.incarnation === incarnation && watched.reported && incarnation === 0) {
+      watched.heartbeat.publishReport(watched.totalMs)
+      this.#threadTable.notifyFirst()
     }
-    sitter.life = life
-    sitter.beats = beats
-    sitter.still = sitter.whole = sitter.quiet = 0
-    sitter.waited = Number.NaN
-    sitter.asked = sitter.reported = false
+    watched.incarnation = incarnation
+    watched.beats = beats
+    watched.stalledMs = watched.totalMs = watched.asleepMs = 0
+    watched.runQueueMs = Number.NaN
+    watched.probed = watched.reported = false
   }
 
-  #judge(sitter: Sitter, slot: number): void {
+  #applyLimits(watched: WatchedThread, slot: number): void {
     const { blockedAfter, endBlockedAfter } = this.#limits
-    const { life, pulse, still, whole } = sitter
-    if (still >= blockedAfter && !sitter.reported) {
-      sitter.reported = true
-      pulse.keepTurn()
-      if (life !== 0) pulse.tell(whole)
-      if (life !== 0) this.#board.tellFirst()
+    const { incarnation, heartbeat, stalledMs, totalMs } = watched
+    if (stalledMs >= blockedAfter && !watched.reported) {
+      watched.reported = true
+      heartbeat.saveTurn()
+      if (incarnation !== 0) heartbeat.publishReport(totalMs)
+      if (incarnation !== 0) this.#threadTable.notifyFirst()
     }
-    if (life === 0 || still < endBlockedAfter || this.#board.stateIn(slot) === 'lost') return
-    pulse.keepTurn()
-    pulse.tell(whole)
-    this.#board.declareLost(life)
+    if (incarnation === 0 || stalledMs < endBlockedAfter || this.#threadTable.stateIn(slot) === 'lost') return
+    heartbeat.saveTurn()
+    heartbeat.publishReport(totalMs)
+    this.#threadTable.declareLost(incarnation)
   }
 }

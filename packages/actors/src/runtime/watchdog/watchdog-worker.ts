@@ -1,28 +1,28 @@
-// The thread that watches all others of a system: it looks, rests, and ends when it is told to. Users' code cannot
-// block it, as none is ever loaded here.
+// The watchdog thread, which checks all other threads of a system periodically until it is stopped. It loads no user
+// code, so user code cannot block it.
 //
-// Invariant: it holds nothing and is waited for by nobody, so it may be ended at any moment.
+// Invariant: the thread holds no resource and no other thread depends on it, so it may be terminated at any time.
 import { workerData } from 'node:worker_threads'
 import { QueueTime } from './queue-time.ts'
-import { SharedMemory, type SharedParts } from '../lanes/shared-memory.ts'
+import { SharedMemory, type SharedBuffers } from '../lanes/shared-memory.ts'
 import { Watch, type WatchLimits } from './watch.ts'
 
-/** What it is given to begin with. */
+/** The start-up data of the watchdog thread. */
 export interface WatchTask {
-  readonly parts: SharedParts
+  readonly parts: SharedBuffers
   readonly limits: WatchLimits
-  /** One word: 0 as long as it shall watch. */
+  /** One word, which becomes nonzero to stop the watchdog. */
   readonly stop: SharedArrayBuffer
 }
 
 function watch({ parts, limits, stop }: WatchTask): void {
   const queued = new QueueTime()
-  const watching = new Watch(new SharedMemory(parts).board, limits, native => queued.of(native))
+  const watching = new Watch(new SharedMemory(parts).threadTable, limits, native => queued.of(native))
   const word = new Int32Array(stop)
   let last = performance.now()
-  while (Atomics.wait(word, 0, 0, watching.rest) === 'timed-out') {
+  while (Atomics.wait(word, 0, 0, watching.intervalMs) === 'timed-out') {
     const now = performance.now()
-    watching.look(now - last)
+    watching.check(now - last)
     last = now
   }
 }

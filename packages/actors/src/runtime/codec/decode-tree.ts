@@ -1,21 +1,20 @@
-// The way of a value out of a frame: from a plain tree with marks (`marks.ts`) back to what was sent.
+// Rebuilds a value from a decoded plain tree with marks (marks.ts). It works in place, because the tree has no other
+// owner. Binary data always lies inside a mark, and is a view of the frame until it is copied here. With `names`, the
+// tree is in the wire dialect, where the system's kinds use strings for ids (core/values/wire-form.ts).
 //
-// Works in place: the tree was made by decoding, so nobody else holds it, and plain parts of it are already the value.
-// Not so bytes, which are views of what was decoded, until they are copied here; they stand behind a mark always.
-// Invariants: objects are numbered in the order in which `lower.ts` entered them, each before what it holds, so a mark
-// that refers to one always finds it; a property is defined, never assigned, where its key could reach a prototype. The
-// tree is trusted, as it comes from this process or was scanned (wire-scan.ts): a mark that makes no sense is a bug
-// here, not an attack. With `names`, it is of the wire dialect, and the system's kinds stand in it in words
-// (core/values/wire-form.ts).
+// Invariants:
+// - Objects are numbered as in encode-tree.ts, each before its contents, so a back-reference always finds its target.
+// - A property whose key could reach a prototype is defined, never assigned.
+// - The tree is trusted, because it comes from this process or was scanned (wire-scan.ts). An invalid mark is a bug.
 
 import { BehaviorUnavailable } from '../../core/errors.ts'
 import { define, isName } from '../../core/values/names.ts'
 import { type Native, nativeTagged } from '../../core/values/natives.ts'
-import { sealedTravel } from '../../core/values/sealed.ts'
-import { codecNamed, type TravelKind } from '../../core/values/sendable.ts'
+import { sealedSerializer } from '../../core/values/sealed.ts'
+import { codecNamed, type Serializer } from '../../core/values/sendable.ts'
 import { fromWire, type WireNames } from '../../core/values/wire-form.ts'
 import {
-  AGAIN,
+  BACK_REFERENCE,
   BIG,
   ENTRIES,
   ESCAPED,
@@ -30,22 +29,22 @@ import {
 
 const BYTES = `${NATIVE}u8`
 
-type Kinds = readonly TravelKind<unknown>[]
+type Kinds = readonly Serializer<unknown>[]
 
-/** Whether a tree needs raising. Any other is the value itself. */
+/** True if a tree needs a `TreeDecoder`. A tree without marks is already the value. */
 export function hasMarks(tree: unknown): tree is [mark: string, root: unknown] {
   return Array.isArray(tree) && tree[0] === MARKED
 }
 
-/** Raises one tree; `to` gets the value. */
-export class Raising {
-  /** How many instances of classes it has made. */
+/** Rebuilds the value of one tree. `to` is the receiver, which is passed to each kind's `unpack`. */
+export class TreeDecoder {
+  /** The number of class instances created so far. */
   instances = 0
   readonly #kinds: Kinds
   readonly #to: unknown
   readonly #names: WireNames | undefined
-  /** By number: what each object of the value has become. */
-  readonly #made: unknown[] = []
+  /** The decoded objects by their number, for back-references. */
+  readonly #objects: unknown[] = []
 
   constructor(kinds: Kinds, to: unknown, names: WireNames | undefined) {
     this.#kinds = kinds
@@ -56,7 +55,7 @@ export class Raising {
   value(node: unknown): unknown {
     if (typeof node !== 'object' || node === null) return node
     if (Array.isArray(node)) return isMark(node[0]) ? this.#marked(node as [string, ...unknown[]]) : this.#items(node)
-    this.#made.push(node)
+    this.#objects.push(node)
     const object = node as Record<string, unknown>
     for (const key in object) {
       const value = object[key]
@@ -66,7 +65,7 @@ export class Raising {
   }
 
   #items(items: unknown[]): unknown[] {
-    this.#made.push(items)
+    this.#objects.push(items)
     return this.#each(items)
   }
 
@@ -84,8 +83,8 @@ export class Raising {
       case ESCAPED:
         node.shift()
         return this.#items(node)
-      case AGAIN:
-        return this.#made[first as number]
+      case BACK_REFERENCE:
+        return this.#objects[first as number]
       case KIND:
         return this.#kind(first as number | string, node[2])
       case ENTRIES:
@@ -98,7 +97,7 @@ export class Raising {
         return bigOf(first as string)
       default:
         node.shift()
-        return this.#native(known(mark.slice(NATIVE.length)), node)
+        return this.#native(nativeForTag(mark.slice(NATIVE.length)), node)
     }
   }
 
@@ -110,29 +109,29 @@ export class Raising {
       )
     }
     this.instances++
-    const number = this.#made.push(undefined) - 1
-    if (kind === sealedTravel && (packed as unknown[])[0] === BYTES) {
-      const sealed = sealedTravel.unpack((packed as unknown[])[1], this.#to) // a copy
-      this.#made.push(sealed.bytes)
-      return (this.#made[number] = sealed)
+    const number = this.#objects.push(undefined) - 1
+    if (kind === sealedSerializer && (packed as unknown[])[0] === BYTES) {
+      const sealed = sealedSerializer.unpack((packed as unknown[])[1], this.#to) // Copies the bytes.
+      this.#objects.push(sealed.bytes)
+      return (this.#objects[number] = sealed)
     }
     let plain = this.value(packed)
     if (this.#names !== undefined && kind.wire !== undefined) plain = fromWire(kind.wire, plain, this.#names)
-    return (this.#made[number] = kind.unpack(plain, this.#to))
+    return (this.#objects[number] = kind.unpack(plain, this.#to))
   }
 
   #entries(node: unknown[]): object {
     if (isNamedArray(node)) return this.#named(node)
     const object = {}
-    this.#made.push(object)
+    this.#objects.push(object)
     for (let i = 1; i < node.length; i += 2) define(object, this.value(node[i]) as string, this.value(node[i + 1]))
     return object
   }
 
-  /** Another process may have written what no array is: no index makes it longer than it has items. */
+  /** Decodes an array with named properties. Out-of-order indices are ignored, so a peer cannot create a huge array. */
   #named(node: unknown[]): unknown[] {
     const items: unknown[] = []
-    this.#made.push(items)
+    this.#objects.push(items)
     for (let i = 3; i < node.length - 2; i += 2) {
       const key = this.value(node[i]) as string
       const value = this.value(node[i + 1])
@@ -143,25 +142,25 @@ export class Raising {
   }
 
   #native(native: Native, parts: unknown[]): object {
-    const number = this.#made.push(undefined) - 1
+    const number = this.#objects.push(undefined) - 1
     if (!native.deep) {
       const [first] = parts
       if (ArrayBuffer.isView(first)) parts[0] = new Uint8Array(first as Uint8Array)
-      return (this.#made[number] = native.make(parts))
+      return (this.#objects[number] = native.make(parts))
     }
     const empty = native.empty?.(parts, textOf)
-    this.#made[number] = empty
-    return (this.#made[number] = native.fill(empty, this.#each(parts)))
+    this.#objects[number] = empty
+    return (this.#objects[number] = native.fill(empty, this.#each(parts)))
   }
 }
 
-/** A text among parts that have not been raised. */
+/** Returns the string for a part that is not decoded yet, or '' if the part is not a string. */
 function textOf(part: unknown): string {
   if (Array.isArray(part) && part[0] === ODD_STRING) return JSON.parse(part[1] as string) as string
   return typeof part === 'string' ? part : ''
 }
 
-function known(tag: string): Native {
+function nativeForTag(tag: string): Native {
   const native = nativeTagged(tag)
   if (native !== undefined) return native
   throw new BehaviorUnavailable(`this Node.js has no kind of value that is sent as '${tag}': a newer one has sent it`)

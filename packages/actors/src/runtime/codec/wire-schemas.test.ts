@@ -1,51 +1,51 @@
 // The arguments of calls between nodes, as they are and as they should not be.
 import { describe, expect, test } from 'vitest'
-import { callForms, callNames } from '../../core/thread/actor-calls.ts'
-import { snapshotForm, errorForm, type Form, knowersForm } from '../../core/thread/call-forms.ts'
+import { callSchemas, callNames } from '../../core/thread/actor-calls.ts'
+import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-forms.ts'
 import { packError, TroupeError } from '../../core/errors.ts'
-import { Places } from '../../core/peers/places.ts'
+import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { Moment, ThreadNumber } from '../../core/values/local-numbers.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/travel-kinds.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
-import { WireForms } from './wire-forms.ts'
+import { SchemaValidator } from './wire-schemas.ts'
 import { wireNames } from './wire-tables.ts'
 
 const table = (): SharedTable => SharedTable.create({ entries: 64, units: 4096 })
 const protocols = table()
-const places = new Places({ id: 'a~1', places: table() })
+const places = new ThreadIds({ id: 'a~1', places: table() })
 const codec = new Codec(
   table(),
-  travelKinds,
+  systemSerializers,
   undefined,
   wireNames(places, protocols, () => 0),
 )
-const forms = new WireForms(travelKinds)
-const check = (form: Form, value: unknown) => () => {
+const forms = new SchemaValidator(systemSerializers)
+const check = (form: Schema, value: unknown) => () => {
   const { bytes, start, end } = codec.packWire(value)
   forms.check(form, bytes, start, end, { place: () => true, protocol: text => text === protocol }, 24)
 }
 const protocol = JSON.stringify({ name: 'x', version: 1, methods: ['m'] })
 const behavior = [{ name: 'x' }, protocol]
 const composed = [{ name: 'cached', options: [{ ttl: 5 }], inner: { name: 'x' } }, protocol]
-const formOf = (name: string): Form => callForms[callNames.indexOf(name)]!
+const formOf = (name: string): Schema => callSchemas[callNames.indexOf(name)]!
 const [spawn, move, find, spoken, childFault, piped] = 'spawn move find spoken childFault piped'.split(' ').map(formOf)
 const thread = (): ThreadNumber => new ThreadNumber(0)
 const at = new Moment(5)
 const error = new TroupeError('odd', 'something')
 
 describe('what is right passes', () => {
-  test.each<[string, Form, unknown]>([
+  test.each<[string, Schema, unknown]>([
     ['a spawn', spawn!, [behavior, 1, 1, { any: [thing()] }, undefined, undefined, undefined]],
     ['one of a composed behavior, with a name', spawn!, [composed, 1, 1, undefined, undefined, 'name', true]],
     ['a text that looks like a mark', find!, ['\0k']],
     ['half a surrogate', find!, ['\ud800']],
     ['threads', spoken!, [[thread(), thread()], []]],
-    ['baggage of an actor', snapshotForm, [behavior, undefined, 3, 0, 0]],
+    ['baggage of an actor', snapshotSchema, [behavior, undefined, 3, 0, 0]],
     [
       'all that it may take along',
-      snapshotForm,
+      snapshotSchema,
       [
         ...[behavior, undefined, 3, 0, 0, true, 'init', undefined, 'name', [new Moment(4)], undefined, undefined],
         {
@@ -57,8 +57,8 @@ describe('what is right passes', () => {
         },
       ],
     ],
-    ['who knows an actor', knowersForm, [thread()]],
-    ['an error', errorForm, packError(error)],
+    ['who knows an actor', subscribersSchema, [thread()]],
+    ['an error', errorSchema, packError(error)],
   ])('%s', (_, form, value) => {
     expect(check(form, value)).not.toThrow()
   })
@@ -68,7 +68,7 @@ function thing(): unknown {
 }
 
 describe('what is not is refused', () => {
-  test.each<[string, Form, unknown]>([
+  test.each<[string, Schema, unknown]>([
     ['a primitive', find!, 5],
     ['an object instead of a list', find!, { 0: 'name' }],
     ['a Map', find!, new Map([[0, 'name']])],
@@ -95,10 +95,10 @@ describe('what is not is refused', () => {
     ],
     ['a text as an error', childFault!, [thread(), 'wrong']],
     ['a call without arguments', piped!, [thread(), 0, 'm']],
-    ['baggage of a thread of one process', snapshotForm, [undefined, 3, 3, 0, 0]],
+    ['baggage of a thread of one process', snapshotSchema, [undefined, 3, 3, 0, 0]],
     [
       'timers that are none',
-      snapshotForm,
+      snapshotSchema,
       [
         behavior,
         undefined,
@@ -115,8 +115,8 @@ describe('what is not is refused', () => {
         { timers: [5], watching: [], calls: [], heard: [] },
       ],
     ],
-    ['an error of another kind', errorForm, { ...packError(error), kind: 'error' }],
-    ['an error with more to it', errorForm, { ...packError(error), url: 'file:///x' }],
+    ['an error of another kind', errorSchema, { ...packError(error), kind: 'error' }],
+    ['an error with more to it', errorSchema, { ...packError(error), url: 'file:///x' }],
   ])('%s', (_, form, value) => {
     expect(check(form, value)).toThrow(BadFrame)
   })

@@ -1,45 +1,43 @@
-// The way of a value into a frame: one walk turns anything that may travel into tokens (`tokens.ts`) of a plain tree
-// with marks (`marks.ts`).
+// Encodes any sendable value, in one walk, as the tokens (tokens.ts) of a plain tree with marks (marks.ts).
 //
-// Refuses exactly what the copy within a thread refuses, with the same path, because both are a Walk. Each getter runs
-// once. msgpackr meets nothing but primitives and bytes: no class of the user's, no toJSON, and none of its own
-// extensions, which are global to the module and could be somebody else's.
-//
-// Invariant: objects are numbered in the order of `enter`, which is the order in which `raise.ts` meets them again.
+// Invariants:
+// - It refuses exactly what the same-thread copy refuses, with the same path, because both are a Walk.
+// - Each getter runs once.
+// - msgpackr sees only primitives and bytes: no user class, no toJSON, and none of its extensions, which are global and
+//   could belong to other code.
+// - Objects are numbered in the order of `enter`, which is the order in which decode-tree.ts meets them.
 
 import type { Native } from '../../core/values/natives.ts'
 import { Sealed } from '../../core/values/sealed.ts'
-import { codecNamed, describe, type TravelKind } from '../../core/values/sendable.ts'
+import { codecNamed, describe, type Serializer } from '../../core/values/sendable.ts'
 import { isPlainText } from '../../core/values/texts.ts'
 import { Walk } from '../../core/values/walk.ts'
 import { toWire, type WireNames } from '../../core/values/wire-form.ts'
 import { type Fields, fieldsOf, isPlainKey } from './fields.ts'
-import { AGAIN, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
+import { BACK_REFERENCE, BIG, ENTRIES, ESCAPED, isMark, KIND, MINUS_ZERO, NATIVE, ODD_STRING } from './marks.ts'
 import type { RecordShapes } from './record-shapes.ts'
 import { Tokens } from './tokens.ts'
 
-/** What the tokens are for: the threads of this process, which share shapes, or another process. */
+/** The target encoding: local, for threads that share record shapes, or wire, for another process. */
 export type Dialect = { readonly shapes: RecordShapes } | { readonly names: WireNames }
 
-/** Stands between two walks, so that no value is kept alive. */
+/** The placeholder between two walks, so that the encoder keeps no value alive. */
 const NO_TOKENS = new Tokens()
 
-export class Lowering extends Walk {
-  readonly #kinds: readonly TravelKind<unknown>[]
+export class TreeEncoder extends Walk {
+  readonly #kinds: readonly Serializer<unknown>[]
   readonly #from: unknown
   readonly #dialect: Dialect
   readonly #shapes: RecordShapes | undefined
   readonly #names: WireNames | undefined
   #tokens = NO_TOKENS
-  /**
-   * How many sealed values are within each other in what was lowered last, at most; or in what that was lowered within.
-   */
+  /** The deepest nesting of sealed values in the last encoded value, including values encoded during its walk. */
   sealed = 0
-  /** Whether it has what another node's scan bounds by more than its bytes: patterns, large bigints. */
-  delicate = false
+  /** True if the last value has RegExps or large bigints, which the receiver's scan limits regardless of size. */
+  needsScan = false
 
-  /** `from` is handed to each kind's `pack`: whose values these are. */
-  constructor(kinds: readonly TravelKind<unknown>[], from: unknown, dialect: Dialect) {
+  /** `from` is the sender of the values. It is passed to each kind's `pack`. */
+  constructor(kinds: readonly Serializer<unknown>[], from: unknown, dialect: Dialect) {
     super()
     this.#kinds = kinds
     this.#from = from
@@ -48,12 +46,12 @@ export class Lowering extends Walk {
     this.#names = 'names' in dialect ? dialect.names : undefined
   }
 
-  /** The tokens of `value`. `fields`: it is a plain object, and has been read already. Throws NotSendable. */
-  lower(value: unknown, fields?: Fields): Tokens {
-    if (this.#tokens !== NO_TOKENS) return this.#lowerWithin(value, fields)
+  /** Returns the tokens of `value`. Pass `fields` if it is a plain object that was already read. Throws NotSendable. */
+  encodeTree(value: unknown, fields?: Fields): Tokens {
+    if (this.#tokens !== NO_TOKENS) return this.#encodeNested(value, fields)
     const tokens = (this.#tokens = new Tokens())
     this.sealed = 0
-    this.delicate = false
+    this.needsScan = false
     this.depth = 0
     try {
       if (fields === undefined) this.visit(value)
@@ -65,12 +63,12 @@ export class Lowering extends Walk {
     }
   }
 
-  /** A getter or a codec of the user's packs another value, as it sends something. */
-  #lowerWithin(value: unknown, fields: Fields | undefined): Tokens {
-    const within = new Lowering(this.#kinds, this.#from, this.#dialect)
-    const tokens = within.lower(value, fields)
+  /** Encodes a value reentrantly, when a getter or a user's codec sends a message during a walk. */
+  #encodeNested(value: unknown, fields: Fields | undefined): Tokens {
+    const within = new TreeEncoder(this.#kinds, this.#from, this.#dialect)
+    const tokens = within.encodeTree(value, fields)
     this.sealed = Math.max(this.sealed, within.sealed)
-    this.delicate ||= within.delicate
+    this.needsScan ||= within.needsScan
     return tokens
   }
 
@@ -78,7 +76,7 @@ export class Lowering extends Walk {
     if (isLeaf(value)) this.#tokens.leaf(value)
     else this.#other(value)
   }
-  /** The same one step down. A leaf cannot be refused, so it needs no path. */
+  /** Visits a child value. A leaf cannot be refused, so its path is not recorded. */
   #child(depth: number, at: string | number, value: unknown): void {
     if (isLeaf(value)) return this.#tokens.leaf(value)
     this.step(depth, at)
@@ -93,7 +91,7 @@ export class Lowering extends Walk {
     throw this.refusal(describe(value))
   }
 
-  /** A mark with one leaf. */
+  /** Adds a mark that has a single leaf as its part. */
   #mark(name: string, part: unknown): void {
     this.#tokens.mark(name, 1)
     this.#tokens.leaf(part)
@@ -101,23 +99,23 @@ export class Lowering extends Walk {
 
   #bigint(value: bigint): void {
     if (BigInt.asIntN(64, value) === value || BigInt.asUintN(64, value) === value) return this.#tokens.leaf(value)
-    this.delicate = true
+    this.needsScan = true
     this.#mark(BIG, value.toString(16))
   }
 
   #object(value: object): void {
-    const known = this.met(value)
-    if (known !== undefined) return this.#mark(AGAIN, known)
+    const known = this.resultOf(value)
+    if (known !== undefined) return this.#mark(BACK_REFERENCE, known)
     const prototype = Object.getPrototypeOf(value) as object | null
     if (prototype === Object.prototype || prototype === null) this.plain(value)
     else if (prototype === Array.prototype && Array.isArray(value)) this.array(value)
     else this.special(value, prototype)
   }
 
-  protected override plain(from: object, given?: Fields): void {
+  protected override plain(from: object, knownFields?: Fields): void {
     this.enter(from, this.count)
     const { depth } = this
-    const fields = given ?? fieldsOf(from)
+    const fields = knownFields ?? fieldsOf(from)
     const tokens = this.#tokens
     const shape = this.#shapes?.assign(fields) ?? -1
     if (shape >= 0) tokens.record(shape)
@@ -132,7 +130,7 @@ export class Lowering extends Walk {
     }
   }
 
-  /** Each key travels like any string. */
+  /** Encodes fields as alternating keys and values. Each key is encoded like any other string. */
   #entries(depth: number, fields: Fields): void {
     for (let i = 0; i < fields.length; i += 2) {
       this.visit(fields[i])
@@ -151,7 +149,7 @@ export class Lowering extends Walk {
     for (let i = 0; i < items.length; i++) this.#child(depth, i, items[i])
   }
 
-  /** An array with names, as entries: an earlier release reads an object of them, which has all that the array has. */
+  /** Encodes an array with named properties as ENTRIES. A reader without this case gets an object of equal content. */
   #named(depth: number, items: unknown[], named: Fields): void {
     const length = ['length', items.length]
     this.#tokens.mark(ENTRIES, 2 * length.length + 2 * items.length + named.length)
@@ -164,9 +162,9 @@ export class Lowering extends Walk {
     this.#entries(depth, length)
   }
 
-  protected override kind(value: object, kind: TravelKind<unknown>): void {
+  protected override kind(value: object, kind: Serializer<unknown>): void {
     const number = this.#kinds.indexOf(kind)
-    // what no frame can carry says so itself
+    // A kind with an empty tag is never sendable, and its `pack` throws its own error.
     if (number < 0 && kind.tag !== '' && codecNamed(kind.tag) !== kind) {
       throw this.refusal(`a ${kind.tag} (there is no system where this goes)`)
     }
@@ -187,8 +185,8 @@ export class Lowering extends Walk {
   }
 
   protected override native(value: object, native: Native): void {
-    const parts = this.apart(value, native.name, native.parts)
-    if (native.name === 'RegExp') this.delicate = true
+    const parts = this.takeApart(value, native.name, native.parts)
+    if (native.name === 'RegExp') this.needsScan = true
     const ordinal = this.count
     if (native.deep && native.empty === undefined) this.enterPending(value)
     else this.enter(value, ordinal)
@@ -208,7 +206,7 @@ export class Lowering extends Walk {
   }
 }
 
-/** Whether msgpack carries it as it is, with no mark. */
+/** True if msgpack can encode the value as it is, without a mark. */
 function isLeaf(value: unknown): boolean {
   if (typeof value === 'string') return isPlainText(value)
   if (typeof value === 'number') return value !== 0 || 1 / value > 0

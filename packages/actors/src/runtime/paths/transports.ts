@@ -1,9 +1,8 @@
-// What carries the paths of one thread: its Unix socket (a named pipe on Windows) on one machine, and TCP between
-// machines where its node says `listen`.
+// The transports for one thread's paths: a Unix socket (a named pipe on Windows) within a machine, and TCP between
+// machines if the node has the option `listen`.
 //
-// Invariant: the Unix socket is told first, as it is the shorter way. Nobody has to know whether two nodes share a
-// machine, or a file system: whoever finds no one at that path, or somebody who does not know the key, tries the next
-// address.
+// Invariant: the Unix socket is advertised first, because it is faster. Nodes need not know whether they share a
+// machine or file system: a client that finds no listener, or one that does not know the key, tries the next address.
 import { InvalidCall } from '../../core/errors.ts'
 import type { Reach } from '../../core/peers/node-settings.ts'
 import { windowsPipes } from '../net/local.ts'
@@ -13,17 +12,17 @@ import { PathPipes } from './pipes.ts'
 import { PathSockets } from './sockets.ts'
 import { TcpPaths } from './tcp.ts'
 
-export class PathRoads implements PathTransport {
+export class PathTransports implements PathTransport {
   readonly #sockets: PathSockets | PathPipes
   readonly #tcp: TcpPaths
 
-  /** `seat`: which of the node's ports is the thread's. */
-  constructor({ socket, tcp }: Reach, thread: number, seat: number) {
+  /** `slot` is the thread's slot, which selects its TCP port. */
+  constructor({ socket, tcp }: Reach, thread: number, slot: number) {
     this.#sockets =
       process.platform === 'win32'
         ? new PathPipes(windowsPipes({ unref: true }), socket, thread)
         : new PathSockets(socket, thread)
-    this.#tcp = new TcpPaths(tcp, seat)
+    this.#tcp = new TcpPaths(tcp, slot)
   }
 
   async listen(accept: (connection: Connection) => void): Promise<readonly string[]> {

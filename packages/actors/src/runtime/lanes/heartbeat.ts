@@ -1,0 +1,117 @@
+// The status that a thread publishes in shared memory: its load for placement, and its heartbeat and current turn for
+// the watchdog. The watchdog's reports about the thread are stored here too.
+//
+// Invariants:
+// - Only the thread itself writes its status, on cache lines that no other thread writes. A beat is a plain store.
+// - Only the watchdog writes reports. It increments their count last, so a reader that sees the count finds the report.
+// - Status and reports last until the slot is given to another incarnation.
+import { type PublishedTurn, readPublishedTurn, TURN_WORDS } from '../../core/turns/current-turn.ts'
+import type { ThreadTable } from './thread-table.ts'
+
+// Word offsets. The load (read by all threads), the beat (written constantly) and reports have separate cache lines.
+const ACTORS = 0
+const HEAP_USED = 1
+const HEAP_LIMIT = 2
+const HOOKS = 3
+const BEAT = 32
+const TURN = BEAT + 1
+const WORKER = TURN + TURN_WORDS
+const NATIVE = WORKER + 1
+const REPORTS = 64
+const MS = REPORTS + 1
+const CULPRIT = MS + 1
+
+/** The watchdog's report that a thread has been blocked for `ms`, with the turn that it was in, if known. */
+export interface BlockedReport {
+  readonly ms: number
+  readonly turn: PublishedTurn | undefined
+}
+
+export class ThreadHeartbeat {
+  readonly #words: Int32Array<SharedArrayBuffer>
+  readonly #at: number
+  #beats: number
+
+  /** Creates a view of the heartbeat of the thread in `slot`. */
+  constructor(threadTable: ThreadTable, slot: number) {
+    this.#words = threadTable.words
+    this.#at = threadTable.heartbeatAt(slot)
+    this.#beats = this.beats
+  }
+
+  // --- Written by the thread itself
+
+  /** Signals that the thread is making progress. Only the slot's own thread may call this. */
+  beat(): void {
+    this.#words[this.#at + BEAT] = ++this.#beats
+  }
+
+  /** The words in which the thread records its current turn (core/turns/current-turn.ts). */
+  get turnWords(): Int32Array {
+    return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
+  }
+
+  /** Publishes the thread's Node.js `threadId` and its operating system id. 0 means unknown. */
+  setIds(worker: number, native: number): void {
+    Atomics.store(this.#words, this.#at + WORKER, worker)
+    Atomics.store(this.#words, this.#at + NATIVE, native)
+  }
+
+  addActors(count: number): void {
+    Atomics.add(this.#words, this.#at + ACTORS, count)
+  }
+  setHooks(count: number): void {
+    Atomics.store(this.#words, this.#at + HOOKS, count)
+  }
+  /** Publishes heap use and limit, given in bytes. They are stored in KiB, so that a word can hold terabytes. */
+  setHeap(used: number, limit: number): void {
+    Atomics.store(this.#words, this.#at + HEAP_LIMIT, limit / 1024)
+    Atomics.store(this.#words, this.#at + HEAP_USED, used / 1024)
+  }
+
+  // --- Used by other threads
+
+  get actors(): number {
+    return Atomics.load(this.#words, this.#at + ACTORS)
+  }
+  /** The number of the thread's actors that have an unfinished `stopping` hook. */
+  get hooks(): number {
+    return Atomics.load(this.#words, this.#at + HOOKS)
+  }
+  /** The used fraction of the thread's heap, from 0 to 1. It is 0 until the thread has published it. */
+  get heap(): number {
+    const limit = Atomics.load(this.#words, this.#at + HEAP_LIMIT)
+    return limit === 0 ? 0 : Atomics.load(this.#words, this.#at + HEAP_USED) / limit
+  }
+  get beats(): number {
+    return Atomics.load(this.#words, this.#at + BEAT)
+  }
+  get worker(): number {
+    return Atomics.load(this.#words, this.#at + WORKER)
+  }
+  get native(): number {
+    return Atomics.load(this.#words, this.#at + NATIVE)
+  }
+
+  /** The number of reports that the watchdog has made about this thread. */
+  get reports(): number {
+    return Atomics.load(this.#words, this.#at + REPORTS)
+  }
+  get report(): BlockedReport {
+    return {
+      ms: Atomics.load(this.#words, this.#at + MS),
+      turn: readPublishedTurn(this.#words, this.#at + CULPRIT),
+    }
+  }
+
+  /** Saves the thread's current turn for a report. The copy is consistent only while the thread is blocked. */
+  saveTurn(): void {
+    const from = this.#at + TURN
+    this.#words.copyWithin(this.#at + CULPRIT, from, from + TURN_WORDS)
+  }
+  /** Publishes a report that the thread has been blocked for `ms`, in the turn that `saveTurn` saved. */
+  publishReport(ms: number): void {
+    Atomics.store(this.#words, this.#at + MS, Math.min(Math.round(ms), 2 ** 31 - 1))
+    Atomics.add(this.#words, this.#at + REPORTS, 1)
+  }
+}

@@ -1,0 +1,94 @@
+// The state that all threads of one system share. The first thread creates it and passes it on as plain data.
+//
+// Invariants:
+// - Claims and vaults are indexed by slot (runtime/lanes/thread-table.ts), because they may outlive a thread.
+// - An interned string has the same number on all threads.
+import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
+import type { NodeTransport, Reach } from '../../core/peers/node-settings.ts'
+import { MAX_REMOTE_THREADS } from '../../core/peers/thread-ids.ts'
+import { defaultLimits } from '../../core/platform.ts'
+import { Clock, type ClockOrigin } from './clock.ts'
+import { MAX_SHAPES } from '../codec/record-shapes.ts'
+import { SharedMemory, type SharedBuffers } from '../lanes/shared-memory.ts'
+import { SharedTable } from '../codec/shared-table.ts'
+import { PathMemory, pathSize } from '../paths/memory.ts'
+import { reserveVault } from '../lanes/vault.ts'
+
+/** The shared state of a system, as plain data for workerData or a task. */
+export interface SharedSystem {
+  readonly origin: ClockOrigin
+  /** The number of threads that run at a time. */
+  readonly threads: number
+  /** Undefined in a single-threaded system. */
+  readonly memory: SharedBuffers | undefined
+  readonly methods: SharedArrayBuffer
+  readonly protocols: SharedArrayBuffer
+  readonly shapes: SharedArrayBuffer
+  /** Defined only if the process is a node of a cluster. */
+  readonly node: SharedNode | undefined
+  /** The claim words of selects that wait on channels of several threads. */
+  readonly claims: SharedArrayBuffer
+  /** Each slot's vault, which survives the loss of its thread. Thread 0 has none. */
+  readonly vaults: readonly (SharedArrayBuffer | undefined)[]
+}
+
+export interface SharedNode {
+  /** The node's id, in the form `name~incarnation`. */
+  readonly id: string
+  readonly dataDir: string | undefined
+  /** The node's failure zone. Empty if none is configured. */
+  readonly zone: string
+  readonly cluster?: string
+  /** The transport between the cluster's nodes. Undefined means sockets. */
+  readonly over?: NodeTransport | undefined
+  /** The interned names of remote threads (core/peers/thread-ids.ts). */
+  readonly places: SharedArrayBuffer
+  /** One word for each remote thread: 1 while backpressure forbids sending it user frames. */
+  readonly stops: SharedArrayBuffer
+  /** One word: the time until which this node holds leases from a majority (runtime/lanes/lease.ts). */
+  readonly lease: SharedArrayBuffer
+  /** One word: 1 while another node hosts the name registry. */
+  readonly replaced: SharedArrayBuffer
+  /** For each slot, the frames and sequence numbers of its thread's paths (runtime/paths/memory.ts). */
+  readonly paths: readonly SharedArrayBuffer[]
+  /** One byte of flags for each remote thread (runtime/paths/remote-flags.ts). */
+  readonly remoteFlags: SharedArrayBuffer
+  /** Where remote threads can connect to this node's threads. If undefined, all frames go through the hubs. */
+  readonly reach: Reach | undefined
+}
+type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'cluster' | 'over'> & Partial<Pick<SharedNode, 'reach'>>
+
+/**
+ * Reserves a spare slot for each thread, so that a replacement can start while a lost thread is stuck or not cleared.
+ */
+export function createSharedSystem(threads: number, cores: number, vault = defaultLimits.vault, node?: NodeDescription): SharedSystem {
+  const hub = node !== undefined
+  const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads, hub })
+  const slots = memory?.slots ?? 1
+  return {
+    origin: new Clock().origin,
+    threads,
+    memory: memory?.buffers,
+    methods: SharedTable.create({ entries: 65_536, units: 2 ** 20 }).memory,
+    protocols: SharedTable.create({ entries: 65_536, units: 2 ** 23 }).memory,
+    shapes: SharedTable.create({ entries: MAX_SHAPES, units: 2 ** 18 }).memory,
+    node: node === undefined ? undefined : createNode(node, slots),
+    claims: new SharedArrayBuffer(4 * CLAIMS_PER_THREAD * slots),
+    vaults: Array.from({ length: slots }, (_, slot) => (slot === 0 ? undefined : reserveVault(vault))),
+  }
+}
+
+function createNode(node: NodeDescription, slots: number): SharedNode {
+  const { reach } = node
+  const size = pathSize(slots)
+  return {
+    ...node,
+    reach,
+    paths: reach === undefined ? [] : Array.from({ length: slots }, () => PathMemory.create(size)),
+    remoteFlags: new SharedArrayBuffer(MAX_REMOTE_THREADS),
+    places: SharedTable.create({ entries: MAX_REMOTE_THREADS, units: 2 ** 22 }).memory,
+    stops: new SharedArrayBuffer(4 * MAX_REMOTE_THREADS),
+    lease: new SharedArrayBuffer(4),
+    replaced: new SharedArrayBuffer(4),
+  }
+}
