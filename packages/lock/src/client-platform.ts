@@ -1,34 +1,36 @@
-// What the client needs from the world: a clock that only goes on, timers, names that nobody else has.
+// The lock client's dependencies on its platform: a monotonic clock, timers and unique ids.
 //
-// Invariant: the clock says nothing about the time of day, so nobody who sets that one can make a lease look longer
-// than it is; and it goes on while the machine sleeps. A timer of ours keeps no process alive.
+// Invariants:
+// - The clock is independent of the wall clock, so setting the time cannot make a lease look longer than it is.
+// - The clock keeps running while the machine sleeps.
+// - The timers keep no process alive.
 import type { AnyRef } from '@troupe/actors'
 import { clockOf, simulatedTime } from '@troupe/actors/hosting'
 
 /** The clock, timers and ids of a lock client: `LockOptions.platform`. */
 export interface LockPlatform {
-  /** ms, from whenever. It must go on while the machine sleeps, or a lease is trusted that is over. */
+  /** Returns ms since any fixed moment. The clock must run while the machine sleeps, or an expired lease is trusted. */
   now(): number
-  /** Calls `run` in so many ms; what it gives prevents that. */
+  /** Calls `run` after `ms`. Returns a function that cancels the call. */
   after(ms: number, run: () => void): () => void
-  /** Resolves in so many ms: where somebody has to know who waits. `after` does, where there is none. */
+  /** Resolves after `ms`. For platforms that must track who is waiting; without it, the client uses `after`. */
   sleep?(ms: number): Promise<void>
-  /** A text that no other call, anywhere, has given. */
+  /** Returns a globally unique id. */
   id(): string
 }
 
-/** What a timeout of Node.js can be, in ms. */
-const LONGEST_TIMEOUT = 2 ** 31 - 1
+/** The longest delay that `setTimeout` accepts. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
 const timers: Omit<LockPlatform, 'now'> = {
   after(ms, run) {
-    const timeout = setTimeout(run, Math.min(ms, LONGEST_TIMEOUT))
+    const timeout = setTimeout(run, Math.min(ms, MAX_TIMEOUT_MS))
     timeout.unref()
     return () => clearTimeout(timeout)
   },
   id: () => crypto.randomUUID(),
 }
-/** That of whoever has a ref of the lock server: the machine's, or of a simulation. */
+/** Returns the platform for a lock server's ref: the simulation's if there is one, otherwise the machine's. */
 export function platformOf(locks: AnyRef): LockPlatform {
   return simulatedTime(locks) ?? { ...timers, now: clockOf(locks) ?? (() => performance.now()) }
 }

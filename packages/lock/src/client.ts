@@ -1,15 +1,16 @@
-// What users hold: `mutex`, `semaphore`, `readWrite`. Each is a name at a lock server, and plain enough to be made anew
-// for each use.
+// The lock client: `mutex`, `semaphore` and `readWrite`. Each is a name at a lock server, cheap enough to create per
+// use.
 //
-// Invariants: a request has one id, however often it is sent, so that a lost reply costs no permit; whoever stops
-// waiting, for whatever reason, says so, and the server takes back what it may have granted meanwhile. The lease of a
-// lock that is given out counts from an ask that did not wait. Nobody is asked to wait longer than STAY at a time: a
-// client that has died leaves the queue when it has not asked again for as long.
+// Invariants:
+// - A request keeps its id across retries, so a lost reply leaks no permit.
+// - A client that stops waiting withdraws its request, and the server revokes a grant that it made meanwhile.
+// - The lease of a returned lock counts from an ask that did not wait.
+// - One ask waits at most POLL_INTERVAL_MS, so a dead client leaves the queue when it fails to ask again.
 import { Expired, InvalidCall, MailboxFull, MoveInDoubt, NodeLost, type Ref, ThreadLost } from '@troupe/actors'
-import { lasting, lifeOf, localNodeOf } from '@troupe/actors/hosting'
+import { detached, lifeOf, localNodeOf } from '@troupe/actors/hosting'
 import type { AcquireMore, Grant } from './lock-server.ts'
 import { type LockPlatform, platformOf } from './client-platform.ts'
-import { HeldLock, RENEWAL } from './held-lock.ts'
+import { HeldLock, RENEWAL_SHARE } from './held-lock.ts'
 import { ALL } from './lock.ts'
 import { requestId, type ServerReport } from './lock-report.ts'
 import { Busy, checkOptions, lockErrorOf, LockLost, WaitTimeout } from './lock-errors.ts'
@@ -45,7 +46,7 @@ export interface AcquireOptions {
   /** Aborting it ends the wait, with Aborted. @default none */
   signal?: AbortSignal
 }
-/** The same for a semaphore. */
+/** The options of a semaphore's `acquire`, `tryAcquire` and `using`. */
 export interface PermitOptions extends AcquireOptions {
   /** How many permits to take at once. @default 1 */
   permits?: number
@@ -54,7 +55,7 @@ export interface PermitOptions extends AcquireOptions {
 /** The last argument of `mutex`, `semaphore` and `readWrite`. */
 export interface LockOptions {
   /**
-   * Who asks, for the search for deadlocks. Set it if one actor runs several turns at a time.
+   * The owner of the requests, for deadlock detection. Set it if one actor runs several turns at a time.
    * @default the actor or goroutine that holds the ref; elsewhere each request by itself
    */
   owner?: string
@@ -79,7 +80,7 @@ export interface Mutex<Options extends AcquireOptions = AcquireOptions> {
    * LockMismatch, LockTableFull or Aborted, or with what happened to the lock server.
    */
   acquire(options?: Options): Promise<HeldLock>
-  /** The lock, or `undefined` if somebody else has it. */
+  /** Acquires the lock without waiting. Returns `undefined` if the lock is taken. */
   tryAcquire(options?: Omit<Options, 'wait'>): Promise<HeldLock | undefined>
   /**
    * Runs `work` while it holds the lock, then gives it back. Rejects with LockLost if the lock was lost before `work`
@@ -125,23 +126,22 @@ interface Target extends LockOptions {
   readonly locks: Ref<LockServer>
   readonly name: string
   readonly permits: number
-  /** Whether a request wants all of them. */
+  /** True if each request takes all permits, as a writer's does. */
   readonly all: boolean
 }
 
-const LEASE = 10_000
+const DEFAULT_LEASE_MS = 10_000
 /**
- * ms for which a request waits at the server before it is asked again; a server without news of it forgets it after
- * twice that.
+ * How long one ask waits at the server before the client repeats it. The server drops a request after twice this time.
  */
-const STAY = 15_000
-/** ms that a reply may be under way. */
-const SLACK = 1_000
-/** ms before a server that was lost is asked again. */
-const PAUSE = 50
+const POLL_INTERVAL_MS = 15_000
+/** The time added to an ask's deadline for the reply to arrive. */
+const REPLY_MARGIN_MS = 1_000
+/** The delay before a lost server is asked again. */
+const RETRY_DELAY_MS = 50
 
-const ACQUIRE = ['wait', 'lease', 'signal', 'permits'] satisfies (keyof PermitOptions)[]
-const LOCK = ['owner', 'delay', 'renew', 'platform'] satisfies (keyof LockOptions)[]
+const ACQUIRE_OPTIONS = ['wait', 'lease', 'signal', 'permits'] satisfies (keyof PermitOptions)[]
+const LOCK_OPTIONS = ['owner', 'delay', 'renew', 'platform'] satisfies (keyof LockOptions)[]
 
 class Acquirer implements Mutex<PermitOptions> {
   readonly name: string
@@ -151,14 +151,14 @@ class Acquirer implements Mutex<PermitOptions> {
       throw new InvalidCall(`a lock's name must be a string that is not empty, and not ${String(target.name)}`)
     if (typeof target.locks?.ask !== 'object')
       throw new InvalidCall(`lock '${target.name}': the first argument must be the ref of a lock server`)
-    checkOptions(`lock '${target.name}'`, options, LOCK)
+    checkOptions(`lock '${target.name}'`, options, LOCK_OPTIONS)
     this.name = target.name
     this.#target = target
   }
 
   async acquire(options: PermitOptions = {}): Promise<HeldLock> {
-    checkOptions(`lock '${this.name}'`, options, ACQUIRE)
-    const { wait = Infinity, lease = LEASE, signal, permits = 1 } = options
+    checkOptions(`lock '${this.name}'`, options, ACQUIRE_OPTIONS)
+    const { wait = Infinity, lease = DEFAULT_LEASE_MS, signal, permits = 1 } = options
     if (!(wait >= 0)) throw new InvalidCall(`lock '${this.name}': wait is ${String(wait)}; it must be a number of ms`)
     const target = this.#target
     const wants = target.all ? target.permits : permits
@@ -188,46 +188,46 @@ class Acquirer implements Mutex<PermitOptions> {
   }
 }
 
-/** One request, until it is granted or given up. */
+/** One attempt to acquire a lock, with all its retries, until it is granted or abandoned. */
 class Acquisition {
   readonly #target: Target
   readonly #wants: number
   readonly #lease: number
   readonly #wait: number
   readonly #signal: AbortSignal | undefined
-  readonly #life: AbortSignal | undefined
+  readonly #actorSignal: AbortSignal | undefined
   readonly #platform: LockPlatform
   readonly #id: string
-  readonly #begun: number
+  readonly #startedAt: number
 
   constructor(target: Target, wants: number, wait: number, lease: number, signal: AbortSignal | undefined) {
     this.#target = target
     this.#wants = wants
     this.#wait = wait
     this.#lease = lease
-    const life = lifeOf(target.locks)
-    this.#life = life
-    this.#signal = signal && life ? AbortSignal.any([signal, life]) : (signal ?? life)
+    const actorSignal = lifeOf(target.locks)
+    this.#actorSignal = actorSignal
+    this.#signal = signal && actorSignal ? AbortSignal.any([signal, actorSignal]) : (signal ?? actorSignal)
     this.#platform = target.platform ?? platformOf(target.locks)
     this.#id = requestId(this.#platform.id(), localNodeOf(target.locks))
-    this.#begun = this.#platform.now()
+    this.#startedAt = this.#platform.now()
   }
 
   async run(): Promise<HeldLock> {
     let retried = false
     for (let known: bigint | undefined; ;) {
       const sent = this.#platform.now()
-      const left = Math.max(0, this.#begun + this.#wait - sent)
-      const deadline = Math.min(left, STAY) + SLACK
+      const left = Math.max(0, this.#startedAt + this.#wait - sent)
+      const deadline = Math.min(left, POLL_INTERVAL_MS) + REPLY_MARGIN_MS
       try {
         const grant = await this.#ask(left, deadline)
-        // who has waited cannot know for how long it has had the lock: asked for again, that has a new lease, and the
-        // answer comes at once
-        const atOnce = left === 0 || grant.token === known || this.#platform.now() < sent + this.#lease * RENEWAL
-        if (atOnce) return this.#held(grant, sent, retried)
+        // after a wait, the client cannot know when its lease began; asking again renews the lease and is answered at
+        // once
+        const atOnce = left === 0 || grant.token === known || this.#platform.now() < sent + this.#lease * RENEWAL_SHARE
+        if (atOnce) return this.#toHeldLock(grant, sent, retried)
         known = grant.token
       } catch (error) {
-        if (!this.#mayAskAgain(error, sent + deadline)) throw this.#failed(error)
+        if (!this.#mayRetry(error, sent + deadline)) throw this.#withdraw(error)
         retried = true
         if (!(error instanceof Expired)) await this.#pause()
       }
@@ -239,40 +239,40 @@ class Acquisition {
     const more: AcquireMore = { id: this.#id, permits, wants: this.#wants }
     if (owner !== undefined) more.owner = owner
     if (delay !== undefined) more.delay = delay
-    return locks.with({ deadline, signal: this.#signal }).ask.acquire(name, Math.min(left, 2 * STAY), this.#lease, more)
+    return locks.with({ deadline, signal: this.#signal }).ask.acquire(name, Math.min(left, 2 * POLL_INTERVAL_MS), this.#lease, more)
   }
-  #held(grant: Grant, sent: number, retried: boolean): HeldLock {
+  #toHeldLock(grant: Grant, sent: number, retried: boolean): HeldLock {
     const { name, delay = 0, renew: renews = true } = this.#target
-    const [id, lease, platform, life] = [this.#id, this.#lease, this.#platform, this.#life]
-    const locks = lasting(this.#target.locks)
-    return new HeldLock({ ...grant, locks, name, id, retried, lease, delay, sent, renews, platform, life })
+    const [id, lease, platform, actorSignal] = [this.#id, this.#lease, this.#platform, this.#actorSignal]
+    const locks = detached(this.#target.locks)
+    return new HeldLock({ ...grant, locks, name, id, retried, lease, delay, sent, renews, platform, actorSignal })
   }
   /**
-   * Whether nobody has said no, and there is time left. An ask that ended early ended with the ask that it was made
-   * for.
+   * True if the failure was no refusal and time remains. An ask that expired early was cut short by the caller's own
+   * deadline, and is not retried.
    */
-  #mayAskAgain(error: unknown, until: number): boolean {
+  #mayRetry(error: unknown, until: number): boolean {
     const now = this.#platform.now()
-    if (now >= this.#begun + this.#wait) return false
+    if (now >= this.#startedAt + this.#wait) return false
     if (error instanceof Expired) return now >= until
-    // of a thread or a node that was gone before it was asked nothing comes back
+    // a thread or node that was lost before the ask was sent will not come back
     if (error instanceof NodeLost || error instanceof ThreadLost) return error.ran !== 'no'
     return error instanceof MoveInDoubt || error instanceof MailboxFull
   }
-  #failed(error: unknown): unknown {
+  #withdraw(error: unknown): unknown {
     const known = lockErrorOf(error)
     if (known !== error) return known
     try {
       this.#target.locks.tell.giveUp(this.#id)
     } catch {
-      // the system is closed, and so is the server's watch of this client
+      // the system is closed, so the server's watch ends this client's requests
     }
-    const waited = this.#platform.now() - this.#begun
+    const waited = this.#platform.now() - this.#startedAt
     return error instanceof Expired && waited >= this.#wait
       ? new WaitTimeout({ lock: this.#target.name, waited }, { cause: error })
       : error
   }
   #pause(): Promise<void> {
-    return this.#platform.sleep?.(PAUSE) ?? new Promise(done => void this.#platform.after(PAUSE, done))
+    return this.#platform.sleep?.(RETRY_DELAY_MS) ?? new Promise(done => void this.#platform.after(RETRY_DELAY_MS, done))
   }
 }

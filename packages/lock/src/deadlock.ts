@@ -1,12 +1,10 @@
-// Finds deadlocks: requests that could never be granted, because their owner would wait for itself, directly or through
-// others. With semaphores, a cycle of waits does not prove that, as any of several holders may release a permit. So the
-// search reduces the graph (Holt: Some Deadlock Properties of Computer Systems, 1972). Owners that wait for nothing are
-// assumed to release everything that they hold. Then so are those whose requests can be granted by that, and so on. The
-// owners that remain wait for ever. An owner that waits is assumed to do nothing else meanwhile.
+// Finds deadlocks: requests that can never be granted, because their owner waits for itself, directly or through
+// others.
 //
-// Invariants: a request waits only for earlier ones of its lock. So only a new request can begin a deadlock, and only
-// if its owner keeps somebody waiting: nothing is searched for anybody else. Each queue is gone through once, as a
-// request that can be granted stays so.
+// With semaphores a cycle of waits is no proof, as any of several holders may release a permit. So the search reduces
+// the graph (Holt: Some Deadlock Properties of Computer Systems, 1972). Owners that wait for nothing are assumed to
+// release all that they hold, then the owners that this unblocks, and so on. The remaining owners wait forever. A
+// waiting owner is assumed to do nothing else meanwhile.
 import type { RequestIndex } from './request-index.ts'
 import type { Lock, Request } from './lock.ts'
 
@@ -19,30 +17,37 @@ export interface WaitStep {
   readonly lock: string
 }
 
-/** How the owner of a waiting request waits for itself; undefined where it need not wait for ever. */
+/**
+ * Returns the cycle through which a waiting request's owner waits for itself, or undefined if there is no deadlock.
+ *
+ * Invariants:
+ * - A request waits only for earlier requests of its lock. So only a new request can create a deadlock, and only if its
+ *   owner blocks another request. No other case is searched.
+ * - Each queue is traversed once, as a request that can be granted stays so.
+ */
 export function deadlockOf({ owner }: Request, byOwner: RequestIndex): WaitStep[] | undefined {
-  if (owner === undefined || !byOwner.of(owner).some(keepsWaiting)) return undefined
+  if (owner === undefined || !byOwner.of(owner).some(blocksOthers)) return undefined
   const reduction = new Reduction(owner, byOwner)
   return reduction.isStuck(owner) ? reduction.pathFrom(owner) : undefined
 }
-/** Whether anybody stands behind it. */
-const keepsWaiting = ({ lock, ticket }: Request): boolean => (lock.waiters.last?.ticket ?? 0n) > ticket
+/** True if a later request waits for the same lock. */
+const blocksOthers = ({ lock, ticket }: Request): boolean => (lock.waiters.last?.ticket ?? 0n) > ticket
 
-/** How far the queue of a lock comes. */
+/** How far the reduction has advanced in the queue of one lock. */
 interface Front {
-  /** The first that cannot be granted. */
+  /** The first request that cannot be granted. */
   next: Request | undefined
-  /** What those before it have, or get, and keep, as their owners are stuck. */
+  /** The permits of earlier requests that are not released, because their owners are blocked. */
   kept: number
 }
 
-/** Everybody who has to go on for one owner to go on; and who of them never will. */
+/** Reduces the wait-for graph that is reachable from one owner, to find the owners that are blocked forever. */
 class Reduction {
   readonly #byOwner: RequestIndex
-  /** By owner: for how many more of its requests it waits. */
+  /** By owner: how many of its requests are still blocked. */
   readonly #stuck = new Map<string, number>()
   readonly #fronts = new Map<Lock, Front>()
-  /** Those that go on, in this order. */
+  /** The owners that became unblocked, in order. */
   readonly #free: string[] = []
 
   constructor(owner: string, byOwner: RequestIndex) {
@@ -52,7 +57,7 @@ class Reduction {
       for (const holder of lock.holders) if (this.isStuck(holder.owner)) front.kept += holder.wants
     }
     for (const [lock, front] of this.#fronts) this.#advance(lock, front)
-    for (const one of this.#free) this.#giveBack(one)
+    for (const current of this.#free) this.#releaseAll(current)
   }
 
   isStuck(owner: string | undefined): boolean {
@@ -69,7 +74,7 @@ class Reduction {
       const blocking = [...wait.lock.holders, ...wait.lock.waiters].filter(
         other => other.ticket < wait.ticket && this.isStuck(other.owner),
       )
-      // one that leads on, if there is one: that it has the lock itself says less
+      // prefer a request of `owner`, which closes the cycle
       next = (blocking.find(other => other.owner === owner) ?? blocking[0])!.owner!
     }
     return path.slice(at.get(next))
@@ -81,10 +86,10 @@ class Reduction {
 
   #reach(owner: string): void {
     const open = [owner]
-    for (const one of open) {
-      const waits = this.#byOwner.of(one).filter(({ granted }) => granted === undefined)
-      if (waits.length === 0 || this.#stuck.has(one)) continue
-      this.#stuck.set(one, waits.length)
+    for (const current of open) {
+      const waits = this.#byOwner.of(current).filter(({ granted }) => granted === undefined)
+      if (waits.length === 0 || this.#stuck.has(current)) continue
+      this.#stuck.set(current, waits.length)
       for (const { lock } of waits) {
         if (this.#fronts.has(lock)) continue
         this.#fronts.set(lock, { next: lock.waiters.first, kept: 0 })
@@ -92,7 +97,7 @@ class Reduction {
       }
     }
   }
-  /** Grants what fits. */
+  /** Grants the requests at the front of a queue while they fit. */
   #advance({ permits }: Lock, front: Front): void {
     for (; front.next !== undefined && front.kept + front.next.wants <= permits; front.next = front.next.behind) {
       const { owner, wants } = front.next
@@ -105,7 +110,7 @@ class Reduction {
       this.#free.push(owner)
     }
   }
-  #giveBack(owner: string): void {
+  #releaseAll(owner: string): void {
     for (const { lock, wants } of this.#byOwner.of(owner)) {
       const front = this.#fronts.get(lock)
       if (front === undefined) continue

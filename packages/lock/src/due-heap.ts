@@ -1,8 +1,10 @@
-// What is due when: a binary heap that knows where each of its members stands, so that one can be taken out, or get
-// another time, without a search. A released grant leaves nothing behind, however long its lease was.
+// A binary heap ordered by due time. Each member stores its index, so it can be removed or rescheduled without a
+// search. A released grant therefore leaves nothing behind, however long its lease was.
 //
-// Invariants: no member is due before its parent; `place` is a member's index, and -1 while it is in no heap. Members
-// that are due at one time come in the order of their numbers, so that the same calls always give the same order.
+// Invariants:
+// - No member is due before its parent.
+// - `place` is a member's index, and -1 while it is in no heap.
+// - Members with the same due time are ordered by `number`, so the same calls always give the same order.
 
 export interface HeapMember {
   due: number
@@ -16,12 +18,12 @@ export class DueHeap<Member extends HeapMember> {
   get size(): number {
     return this.#members.length
   }
-  /** The one that is due first. */
+  /** The member that is due first. */
   get first(): Member | undefined {
     return this.#members[0]
   }
 
-  /** Puts it in, or moves it to where it belongs now that it is due at `due`. */
+  /** Inserts a member with the time `due`, or reschedules it. */
   set(member: Member, due: number): void {
     member.due = due
     if (member.place < 0) {
@@ -59,7 +61,7 @@ export class DueHeap<Member extends HeapMember> {
       this.#swap(member, child)
     }
   }
-  /** `lower` takes the place of `upper`, which stood above it. */
+  /** Swaps a parent (`upper`) with its child (`lower`). */
   #swap(upper: Member, lower: Member): void {
     const { place } = upper
     upper.place = lower.place

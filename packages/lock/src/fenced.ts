@@ -1,16 +1,18 @@
-// The side that is protected: who comes with a token that is older than the newest seen is refused, by name. It is
-// this, and not the lock, that makes sure that a holder who has paused beyond its lease changes nothing (docs/lock.md).
+// Fencing: a protected resource refuses a token that is older than the newest it has seen. This check, and not the
+// lock, ensures that a holder that was paused beyond its lease changes nothing (docs/lock.md).
 //
-// Invariant: `seen` only grows, and with it who is refused, also when a fault makes the actor begin anew. Of a mutex or
-// a writer each pass has just its token. Where several hold at a time, a pass also says who of those that hold is the
-// oldest: nobody that holds is refused, and whoever is older than all of them is.
+// Invariants:
+// - `seen`, the oldest token that is still admitted, only grows, even across a restart after a fault.
+// - The pass of a mutex or a writer is only its token.
+// - The pass of a shared lock also has the oldest holder's token. So all current holders are admitted, and any token
+//   older than all of theirs is refused.
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
 /** What a holder shows to a guard: its token; for locks with several holders also the `oldest` token. */
 export type Pass = bigint | { readonly token: bigint; readonly oldest: bigint }
 
-/** The oldest token that is let in after this pass. Throws StaleToken, NoToken. */
+/** Checks a pass against `seen`, and returns the oldest token to admit from now on. Throws StaleToken or NoToken. */
 function admit(seen: bigint, pass: unknown, what: string): bigint {
   const { token, oldest } = typeof pass === 'bigint' ? { token: pass, oldest: pass } : ((pass ?? {}) as Partial<{ token: bigint; oldest: bigint }>) // prettier-ignore
   if (typeof token !== 'bigint' || typeof oldest !== 'bigint' || oldest > token) throw new NoToken({ what })
@@ -47,7 +49,7 @@ interface FenceOptions {
 const fencing = wrapper(import.meta, {
   name: 'fenced',
   state: ({ open }: FenceOptions, before?: { seen: bigint }) => ({ open, seen: before?.seen ?? 0n }),
-  // to let a reader in is to shut out all who are older
+  // a fenced read is not readonly, because admitting it shuts out all older tokens
   readonly: (method, { open }) => open.includes(method),
   around(ctx, call, next) {
     if (ctx.state.open.includes(call.method)) return next(call)

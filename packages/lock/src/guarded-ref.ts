@@ -1,7 +1,8 @@
-// A ref to a fenced actor in the hands of a holder: each call carries its pass, and ends with its lock.
+// A lock holder's ref to a fenced actor. Each call carries the lock's pass, and is aborted when the lock is lost.
 //
-// Invariants: what is asked once the lock cannot be trusted any more is not sent; what is under way then is aborted. It
-// is the holder's own, and cannot travel: whoever gets it elsewhere would have no lock.
+// Invariants:
+// - No call is sent once the lock cannot be trusted, and asks in flight are then aborted.
+// - The ref cannot be sent to another actor, which would not hold the lock.
 import type { AskOptions, ProtocolOf, Ref } from '@troupe/actors'
 import type { Pass } from './fenced.ts'
 
@@ -12,8 +13,8 @@ export type Unfenced<B> = {
     : never
 }
 
-/** What guards: a lock. */
-export interface Passer {
+/** The parts of a held lock that a guarded ref needs. */
+export interface GuardingLock {
   readonly pass: Pass
   readonly signal: AbortSignal
 }
@@ -21,7 +22,7 @@ export interface Passer {
 type Method = (...args: unknown[]) => unknown
 type AnyMethods = Readonly<Record<string, Method>>
 
-export function guardedRef<B>(ref: Ref<B>, lock: Passer, limits: AskOptions = {}): Ref<Unfenced<B>> {
+export function guardedRef<B>(ref: Ref<B>, lock: GuardingLock, limits: AskOptions = {}): Ref<Unfenced<B>> {
   const ask = methods(name => (...args) => {
     const { signal } = lock
     if (signal.aborted) return Promise.reject(signal.reason as Error)
@@ -44,14 +45,14 @@ export function guardedRef<B>(ref: Ref<B>, lock: Passer, limits: AskOptions = {}
   return guarded as unknown as Ref<Unfenced<B>>
 }
 
-/** An object that has every method. */
+/** Returns a proxy that creates each method on first use. */
 function methods(make: (name: string) => Method): object {
-  const made = new Map<string, Method>()
+  const cache = new Map<string, Method>()
   return new Proxy(Object.create(null) as object, {
     get(_, name) {
       if (typeof name === 'symbol' || name === 'then') return undefined
-      let method = made.get(name)
-      if (method === undefined) made.set(name, (method = make(name)))
+      let method = cache.get(name)
+      if (method === undefined) cache.set(name, (method = make(name)))
       return method
     },
   })

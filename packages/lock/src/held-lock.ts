@@ -1,11 +1,11 @@
-// A lock that is held, as its holder has it: how long it can be trusted, and that it is renewed until it is given back.
+// The holder's side of a lock: tracks how long the lock can be trusted, and renews it until it is released.
 //
-// Invariants: the lease counts from before the request that brought it, or renewed it, was sent, on the holder's own
-// clock; so it is over here before it is there, as long as the two clocks do not differ in speed by more than MARGIN.
-// `signal` is aborted then, and never before without a reason. A process that was stopped finds out with the first look
-// at `signal`, `remaining` or a guarded ref, timers or not. A lock ends with the life of the actor that has acquired
-// it, as nobody is left then who could give it back. The signal, and the error that it is aborted with, are made when
-// somebody asks for them: most locks are given back before, and the two took longer than all else that a holder does.
+// Invariants:
+// - The lease counts on the holder's clock from before its request or renewal was sent. So it ends here before it ends
+//   on the server, if the clock rates differ by at most CLOCK_DRIFT_MARGIN.
+// - `signal` is aborted when the lease ends, and never earlier without a reason.
+// - A suspended process detects the loss at its first use of `signal`, `remaining` or a guarded ref, without timers.
+// - A lock ends with the incarnation of the actor that acquired it, as no other actor would release it.
 import type { Ref } from '@troupe/actors'
 import type { Grant, LockServer } from './client.ts'
 import type { LockPlatform } from './client-platform.ts'
@@ -13,31 +13,31 @@ import type { Pass } from './fenced.ts'
 import { guardedRef, type Unfenced } from './guarded-ref.ts'
 import { LockLost, StaleToken } from './lock-errors.ts'
 
-/** Of the lease, for clocks that differ. */
-const MARGIN = 0.05
-/** Of the lease: when it is renewed, and after how long once more if nothing has come of that. */
-export const RENEWAL = 1 / 3
-const AGAIN = 1 / 10
+/** The share of the lease that the holder does not trust, to allow for clock drift. */
+const CLOCK_DRIFT_MARGIN = 0.05
+/** A lease is renewed after this share of its length. A failed renewal is retried after RENEWAL_RETRY_SHARE of it. */
+export const RENEWAL_SHARE = 1 / 3
+const RENEWAL_RETRY_SHARE = 1 / 10
 
-/** See LockLost. */
-type Why = LockLost['data']['why']
+/** The reason why a lock is no longer held; see LockLost. */
+type LossReason = LockLost['data']['why']
 
-/** What is known of a grant. */
+/** A grant, with all that its holder needs to renew and release it. */
 export interface Granted extends Grant {
-  /** Its asks do not end with the ask that a turn is for. */
+  /** A detached ref to the server: its asks outlive the turn that acquired the lock. */
   readonly locks: Ref<LockServer>
   readonly name: string
   readonly id: string
-  /** Whether the request may still be under way a second time. */
+  /** True if the request was retried, so a duplicate may still be in flight. */
   readonly retried: boolean
   readonly lease: number
   readonly delay: number
-  /** On the client's clock, before the request was sent. */
+  /** The time just before the request was sent, in ms on the client's clock. */
   readonly sent: number
   readonly renews: boolean
   readonly platform: LockPlatform
-  /** Of the actor that has acquired it, if one has: aborted when that is over. */
-  readonly life: AbortSignal | undefined
+  /** Aborted when the incarnation of the acquiring actor ends. Undefined outside an actor. */
+  readonly actorSignal: AbortSignal | undefined
 }
 
 /**
@@ -53,24 +53,24 @@ export class HeldLock implements AsyncDisposable {
   readonly pass: Pass
   readonly #granted: Granted
   #controller: AbortController | undefined = undefined
-  /** Why it is held no longer; undefined while it is. */
-  #over: Why | undefined = undefined
+  /** Why the lock is no longer held; undefined while it is held. */
+  #lossReason: LossReason | undefined = undefined
   #trustedUntil: number
   #clearEnd: (() => void) | undefined
   #clearRenewal: (() => void) | undefined
   #releasing: Promise<boolean> | undefined
 
   constructor(granted: Granted) {
-    const { name, token, oldest, sent, lease, life } = granted
+    const { name, token, oldest, sent, lease, actorSignal } = granted
     this.#granted = granted
     this.name = name
     this.token = token
     this.pass = token === oldest ? token : { token, oldest }
-    this.#trustedUntil = sent + lease * (1 - MARGIN)
+    this.#trustedUntil = sent + lease * (1 - CLOCK_DRIFT_MARGIN)
     this.#awaitEnd()
-    if (granted.renews) this.#renewIn(sent + lease * RENEWAL - granted.platform.now())
-    if (this.#over === undefined) life?.addEventListener('abort', this.#outlive)
-    if (life?.aborted) this.#outlive()
+    if (granted.renews) this.#renewIn(sent + lease * RENEWAL_SHARE - granted.platform.now())
+    if (this.#lossReason === undefined) actorSignal?.addEventListener('abort', this.#onActorEnd)
+    if (actorSignal?.aborted) this.#onActorEnd()
   }
 
   /**
@@ -87,7 +87,7 @@ export class HeldLock implements AsyncDisposable {
   }
   /** For how many more ms the lock can be trusted if it is not renewed; 0: it is lost. */
   remaining(): number {
-    if (this.#over !== undefined) return 0
+    if (this.#lossReason !== undefined) return 0
     const left = this.#trustedUntil - this.#granted.platform.now()
     if (left > 0) return left
     this.#end('lease')
@@ -118,32 +118,38 @@ export class HeldLock implements AsyncDisposable {
     try {
       return await (retried ? locks.ask.release(name, token, id) : locks.ask.release(name, token))
     } catch (error) {
-      // somebody else has it already, or nobody answers; the lease ends in either case
+      // another client holds the lock already, or the server does not answer; the lease ends in either case
       if (StaleToken.is(error)) return false
       locks.tell.giveUp(id)
       return false
     }
   }
-  /** What its actor has begun may still go on: that is what a delay is for, which a release would cut short. */
-  readonly #outlive = (): void => {
+  /** Ends the lock when its actor ends. With a `delay` it is not released, as the actor's work may still be running. */
+  readonly #onActorEnd = (): void => {
     const { locks, name, token, id, delay } = this.#granted
     this.#end('ended')
-    if (delay === 0) locks.ask.release(name, token, id).catch(() => {}) // then it is free when its lease is over
+    // on failure, the lock is freed when its lease ends
+    if (delay === 0) locks.ask.release(name, token, id).catch(() => {})
   }
-  #end(why: Why): void {
-    if (this.#over !== undefined) return
-    this.#over = why
+  #end(why: LossReason): void {
+    if (this.#lossReason !== undefined) return
+    this.#lossReason = why
     this.#clearEnd?.()
     this.#clearRenewal?.()
-    this.#granted.life?.removeEventListener('abort', this.#outlive)
+    this.#granted.actorSignal?.removeEventListener('abort', this.#onActorEnd)
     this.#abort()
   }
-  /** Whoever has the signal hears why. */
+  /**
+   * Aborts the signal if the lock has ended. The signal and its error are created lazily, as they cost more than all
+   * the rest of holding a lock.
+   */
   #abort(): void {
-    if (this.#over === undefined) return
-    this.#controller?.abort(new LockLost({ lock: this.name, token: this.token, why: this.#over }))
+    if (this.#lossReason === undefined) return
+    this.#controller?.abort(new LockLost({ lock: this.name, token: this.token, why: this.#lossReason }))
   }
-  /** Renewals make the end later without a word to the timer: it looks when its time has come. */
+  /**
+   * Sets a timer for the end of the lease. Renewals do not reset it: when it fires, it checks and sets itself again.
+   */
   #awaitEnd(): void {
     const left = this.remaining()
     if (left > 0) this.#clearEnd = this.#granted.platform.after(left, () => this.#awaitEnd())
@@ -156,14 +162,14 @@ export class HeldLock implements AsyncDisposable {
     const deadline = this.remaining()
     if (deadline === 0) return
     const sent = platform.now()
-    let next = RENEWAL
+    let next = RENEWAL_SHARE
     try {
       const held = await locks.with({ deadline, signal: this.signal }).ask.renew(name, token, lease)
       if (!held) return this.#end('taken')
-      this.#trustedUntil = sent + lease * (1 - MARGIN)
+      this.#trustedUntil = sent + lease * (1 - CLOCK_DRIFT_MARGIN)
     } catch {
-      next = AGAIN // as long as it can be trusted
+      next = RENEWAL_RETRY_SHARE // retry while the lock can still be trusted
     }
-    if (this.#over === undefined) this.#renewIn(sent + lease * next - platform.now())
+    if (this.#lossReason === undefined) this.#renewIn(sent + lease * next - platform.now())
   }
 }

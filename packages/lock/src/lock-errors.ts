@@ -1,7 +1,8 @@
-// What goes wrong with locks. All are refusals: a handler that lets one out rejects its ask and harms nobody.
+// The errors of locks. All are refusals: a handler that throws one rejects its ask, and causes no fault.
 //
-// Invariant: known everywhere by `code`. On the thread that has asked, the client makes them instances of their class;
-// one that has crossed threads since is a plain Refusal with the same code and data, which `Busy.is(error)` finds too.
+// Invariant: an error is identified by its `code` everywhere. The client makes it an instance of its class on the
+// calling thread. After crossing threads again it is a plain Refusal with the same code and data, which
+// `Busy.is(error)` also recognizes.
 import { InvalidCall, Refusal } from '@troupe/actors'
 import type { WaitStep } from './deadlock.ts'
 
@@ -21,7 +22,7 @@ interface OfLock {
   readonly lock: string
 }
 
-/** Somebody else has the lock, and the request was not to wait. */
+/** The lock is taken, and the request had `wait: 0`. */
 export class Busy extends lockError('lock-busy', ({ lock }: OfLock) => `lock '${lock}' is held by somebody else`) {}
 
 /** The lock was not free within the time to wait. */
@@ -38,7 +39,7 @@ const LOST = {
   ended: 'the actor that acquired it has stopped, restarted or moved',
 }
 /**
- * The lock is not held any more, or nobody can be sure that it is. `data.why` is `'lease'`, `'taken'`, `'released'` or
+ * The lock is no longer held, or can no longer be trusted. `data.why` is `'lease'`, `'taken'`, `'released'` or
  * `'ended'`.
  */
 export class LockLost extends lockError(
@@ -54,11 +55,11 @@ export class LockReentered extends lockError(
     `lock '${lock}': ${owner} holds it already, and would wait for itself; pass the held lock to the code that needs it`,
 ) {}
 
-/** The request would wait for itself by way of others: a deadlock. `data.path` shows it. */
+/** The request would deadlock: its owner would wait for itself through other owners. `data.path` shows the cycle. */
 export class LockCycle extends lockError(
   'lock-cycle',
   ({ lock, path }: OfLock & { path: readonly WaitStep[] }) =>
-    `lock '${lock}': this wait would never end: ${inWords(path)}; ask for locks in the same order everywhere`,
+    `lock '${lock}': this wait would never end: ${describeCycle(path)}; ask for locks in the same order everywhere`,
 ) {}
 
 /** The lock is in use with another number of permits. */
@@ -68,7 +69,7 @@ export class LockMismatch extends lockError(
     `lock '${lock}' is in use with ${kindOf(permits)}, and was requested with ${kindOf(asked)}; give one of the two locks another name`,
 ) {}
 
-/** The lock server has as many requests as it takes. */
+/** The lock server has reached its limit of requests (`most`). */
 export class LockTableFull extends lockError(
   'lock-table-full',
   ({ lock, most }: OfLock & { most: number }) =>
@@ -81,7 +82,7 @@ export class LockGivenUp extends lockError(
   ({ lock }: OfLock) => `lock '${lock}': this request was withdrawn`,
 ) {}
 
-/** An argument makes no sense. */
+/** An argument of a lock request is invalid. */
 export class LockRequestInvalid extends lockError('lock-request-invalid', ({ what }: { what: string }) => what) {}
 
 /** The protected resource has seen a newer holder of the lock. */
@@ -101,7 +102,7 @@ export class NoToken extends lockError(
 const kindOf = (permits: number): string =>
   permits === 1 ? 'one permit' : permits === 2 ** 30 ? 'readers and writers' : `${permits} permits`
 
-function inWords(path: readonly WaitStep[]): string {
+function describeCycle(path: readonly WaitStep[]): string {
   return path
     .map(({ owner, lock }, at) => `${owner} waits for '${lock}' of ${path[(at + 1) % path.length]!.owner}`)
     .join(', ')
@@ -113,16 +114,18 @@ const byCode = new Map<string, new (data: never, about: { cause?: unknown }) => 
   [...classes, ...more].map(Class => [Class.code, Class as never]),
 )
 
-/** A misspelt option would be as if nothing had been said, and a wait without an end. Throws InvalidCall. */
+/**
+ * Throws InvalidCall for an unknown option. A misspelt `wait` would otherwise be ignored, and the caller wait forever.
+ */
 export function checkOptions(what: string, options: object, known: readonly string[]): void {
   const isObject = typeof options === 'object' && options !== null
   const wrong = isObject ? Object.keys(options).find(name => !known.includes(name)) : undefined
   if (isObject && wrong === undefined) return
-  const given = isObject ? `there is no option '${wrong}'` : `${String(options)} is not an object with options`
-  throw new InvalidCall(`${what}: ${given}; there are ${known.join(', ')}`)
+  const problem = isObject ? `there is no option '${wrong}'` : `${String(options)} is not an object with options`
+  throw new InvalidCall(`${what}: ${problem}; there are ${known.join(', ')}`)
 }
 
-/** The error as an instance of its class, where it is one of these. */
+/** Converts a plain Refusal with a lock error's code into an instance of that class. Returns other errors unchanged. */
 export function lockErrorOf(error: unknown): unknown {
   const Class = error instanceof Refusal && error.constructor === Refusal ? byCode.get(error.code) : undefined
   return Class === undefined ? error : new Class((error as Refusal).data as never, { cause: error })

@@ -1,7 +1,8 @@
-// What a lock server tells of itself: who holds and who waits, and for how long.
+// The report of a lock server: the holders and waiters of its locks, with their ages.
 //
-// Invariants: what is listed is a copy, of one moment. A request's node is a part of its id, so that servers and replicas of
-// every release keep it, and store the same state.
+// Invariants:
+// - A report is a copy, taken at one moment.
+// - A request's node is part of its id, so servers and replicas of every release keep it, and store the same state.
 import type { Lock, Request } from './lock.ts'
 
 /**
@@ -11,7 +12,7 @@ import type { Lock, Request } from './lock.ts'
 export interface LockReport {
   readonly name: string
   readonly permits: number
-  /** In the order of their tokens, or of their tickets. */
+  /** The holders in token order. `waiters` are in ticket order. */
   readonly holders: readonly {
     token: bigint
     permits: number
@@ -28,7 +29,7 @@ export interface LockReport {
     age: number
   }[]
 }
-/** What `locks.ask.inspect()` gives. */
+/** The result of `locks.ask.inspect()`. */
 export interface ServerReport {
   /** How many locks are in use. */
   readonly locks: number
@@ -49,11 +50,11 @@ function nodeIn(id: unknown): { node?: string } {
 }
 
 export function reportOf({ name, permits, holders, waiters }: Lock, now: number): LockReport {
-  const one = ({ id, ticket, wants, owner, granted, asked, until }: Request) => ({ ticket, permits: wants, owner, ...nodeIn(id), age: now - (granted ?? asked), left: until - now }) // prettier-ignore
+  const describeRequest = ({ id, ticket, wants, owner, granted, asked, until }: Request) => ({ ticket, permits: wants, owner, ...nodeIn(id), age: now - (granted ?? asked), left: until - now }) // prettier-ignore
   return {
     name,
     permits,
-    holders: [...holders].map(one).map(({ ticket, ...rest }) => ({ token: ticket, ...rest })),
-    waiters: [...waiters].map(one).map(({ left: _left, ...rest }) => rest),
+    holders: [...holders].map(describeRequest).map(({ ticket, ...rest }) => ({ token: ticket, ...rest })),
+    waiters: [...waiters].map(describeRequest).map(({ left: _left, ...rest }) => rest),
   }
 }

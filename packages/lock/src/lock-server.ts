@@ -1,11 +1,13 @@
-// `lockServer`: the lock table as a behavior. Who waits gets a late reply; leases are one timer, by name.
+// `lockServer`: the lock table as a behavior. A waiting request gets a deferred reply, and one timer serves all leases.
+// Handlers are synchronous and use only state, arguments and context, so the server can be replicated. Leases are
+// measured by `ctx.elapsed()`, because the wall clock can be set.
 //
-// Handlers are synchronous, and all that they know is in the state, the arguments and the context. So it can be
-// replicated. Leases are measured by `ctx.elapsed()`, as the time of day can be set.
-// Invariants: each open request has one open reply, its latest; the timer is set for what is due first, or earlier;
-// each client with a request is watched. A server that begins anew knows nobody: its tokens begin at the time of day in
-// ms × 65,536, above all that an earlier one gave, and it grants nothing until the leases that the earlier one gave are
-// over. So does one whose replicated group was recovered from one disk, as it may have forgotten grants.
+// Invariants:
+// - Each waiting request has one open reply, its latest. Each client with a request is watched.
+// - The timer is set for the earliest due time, or earlier.
+// - A restarted server has no requests. Its tokens start at the wall clock in ms × 65,536, above all earlier tokens,
+//   and it grants nothing until all earlier leases have ended.
+// - A server that was recovered from one disk behaves like a restarted one, as it may have lost grants.
 import { type AnyRef, behavior, type Context, type Ended, type Later, Refusal, type Timer } from '@troupe/actors'
 import { recoveredAt } from '@troupe/actors/hosting'
 import {
@@ -40,26 +42,26 @@ export interface LockServerOptions {
 
 /** The last argument of a lock server's `acquire`, which `mutex` and its like fill in. */
 export interface AcquireMore {
-  /** How many permits the lock has, and how many of them are wanted; 1 and 1. */
+  /** How many permits the lock has; `wants` is how many to take. Both are 1 by default. */
   permits?: number
   wants?: number
-  /** The same request asked again has the same id; without one it is asked once. */
+  /** Identifies the request across retries. Without an id, each call is a new request. */
   id?: string
-  /** Whose it is; the actor that asks, where nothing is said. */
+  /** The request's owner, for deadlock detection. By default the calling actor. */
   owner?: string
-  /** ms after a lapse, or the death of a holder, in which nobody else gets it; 0. */
+  /** For how many ms the lock stays blocked after its lease expires or its holder dies. 0 by default. */
   delay?: number
 }
 
 /** What a lock server answers when it grants a lock. */
 export interface Grant {
-  /** Greater than all that were granted for this lock before. */
+  /** The fencing token: greater than all earlier tokens of this lock. */
   readonly token: bigint
-  /** The token of the first of those who hold it now; of a mutex the same. */
+  /** The token of the oldest current holder. For a mutex it equals `token`. */
   readonly oldest: bigint
 }
 
-interface Open {
+interface OpenReply {
   readonly reply: Later<Grant>
   readonly lock: string
   readonly since: number
@@ -68,25 +70,25 @@ interface State {
   readonly longest: number
   readonly quiet: boolean
   table: LockTable
-  /** By the request's id. */
-  readonly open: Map<string, Open>
+  /** The open replies of waiting requests, by request id. */
+  readonly open: Map<string, OpenReply>
   readonly clients: WatchedClients<AnyRef>
   timer: Timer | undefined
   timerDue: number
   unnamed: number
-  /** The recovery from one disk that the table has taken into account. */
+  /** The time of the last recovery from one disk that the table was reset for. */
   recoveredAt?: number
 }
 type Server = Context<State, 'gone' | 'lapse'>
-type Plain = Omit<State, 'table' | 'clients'> & {
+type SnapshotWire = Omit<State, 'table' | 'clients'> & {
   readonly table: TableSnapshot
   readonly clients: ReturnType<WatchedClients<AnyRef>['snapshot']>
 }
 
-/** More tokens than a group can have granted beyond what one of its replicas knows. */
+/** A jump in tokens, larger than a group can have granted without the knowledge of one replica. */
 const TOKENS_SKIPPED = 2n ** 32n
-const LISTED = 1_000
-const LONGEST_NAME = 1_024
+const MAX_LISTED_LOCKS = 1_000
+const MAX_NAME_LENGTH = 1_024
 
 function stateOf(options: LockServerOptions): State {
   checkOptions('lock server', options, ['longest', 'most', 'quiet'])
@@ -107,8 +109,8 @@ function stateOf(options: LockServerOptions): State {
 export const lockServer = behavior(import.meta, {
   name: 'lock server',
   state: (options: LockServerOptions = {}): State => stateOf(options),
-  snapshot: (state): Plain => ({ ...state, table: snapshotOf(state.table), clients: state.clients.snapshot() }),
-  restore: (plain: Plain): State => ({
+  snapshot: (state): SnapshotWire => ({ ...state, table: snapshotOf(state.table), clients: state.clients.snapshot() }),
+  restore: (plain: SnapshotWire): State => ({
     ...plain,
     table: tableOf(plain.table),
     clients: WatchedClients.restore(plain.clients),
@@ -130,7 +132,7 @@ export const lockServer = behavior(import.meta, {
       const { permits = 1, wants = 1, delay = 0, id = `#${++state.unnamed}`, owner = sender?.id } = more
       checkRequest({ name, wait, lease, permits, wants, delay }, state.longest)
       const now = ctx.elapsed()
-      // what is over ends first: of a request that comes again too late the end would be taken for this one's answer
+      // expire first: otherwise the timeout of a request that is retried too late would be taken for the retry's answer
       carryOut(ctx, state.table.expire(now))
       const asked = { id, name, permits, wants, wait, lease, delay, owner, client: sender?.id }
       const answer = carryOut(ctx, state.table.acquire(asked, now), { ...asked, sender })
@@ -141,7 +143,7 @@ export const lockServer = behavior(import.meta, {
       state.open.set(id, { reply, lock: name, since: state.open.get(id)?.since ?? now })
       return reply
     },
-    /** Makes the lease end `lease` ms from now. False: nobody holds the lock with this token any more. */
+    /** Makes the lease end `lease` ms from now. Returns false if this token no longer holds the lock. */
     renew(ctx, name: string, token: bigint, lease: number): boolean {
       resetIfRecovered(ctx)
       const { table, longest } = ctx.state
@@ -151,9 +153,8 @@ export const lockServer = behavior(import.meta, {
       return held
     },
     /**
-     * Gives back. False: nobody holds it with this token any more, as after a first release. Refused with stale-token
-     * where somebody else has got it since. With `id`, that request is given up as well, for it may still be under way
-     * a second time.
+     * Releases a lock. Returns false if this token no longer holds it, as on a second release. Refused with
+     * stale-token if a later token holds it. With `id`, also withdraws that request, as a duplicate may be in flight.
      */
     release(ctx, name: string, token: bigint, id?: string): boolean {
       resetIfRecovered(ctx)
@@ -163,43 +164,43 @@ export const lockServer = behavior(import.meta, {
       const newest = ctx.state.table.locks.get(name)?.holders.last?.ticket ?? token
       throw new StaleToken({ what: `release of lock '${name}'`, token, newest })
     },
-    /** The request is not wanted any more, whether it waits, was granted, or is still to come. */
+    /** Withdraws a request, whether it waits, was granted, or has not arrived yet. */
     giveUp(ctx, id: string): void {
       resetIfRecovered(ctx)
       carryOut(ctx, ctx.state.table.giveUp(id, ctx.elapsed()))
     },
-    /** A client has ended. */
+    /** Ends the requests of a client that has stopped. */
     gone(ctx, client: string, _how?: Ended): void {
       resetIfRecovered(ctx)
       ctx.state.clients.gone(client)
       carryOut(ctx, ctx.state.table.gone(client, ctx.elapsed()))
     },
-    /** Something may be due. */
+    /** The timer's handler: ends the leases and waits that are due. */
     lapse(ctx): void {
       resetIfRecovered(ctx)
       ctx.state.timer = undefined
       carryOut(ctx, ctx.state.table.expire(ctx.elapsed()))
     },
-    /** Who holds and who waits, and for how long: of one lock, or of all. */
+    /** Reports the holders and waiters of one lock, or of the first 1,000 locks. */
     inspect(ctx, name?: string): ServerReport {
       resetIfRecovered(ctx)
       const { table } = ctx.state
       carryOut(ctx, table.expire(ctx.elapsed()))
-      const named = name === undefined ? table.locksInOrder().take(LISTED) : [table.locks.get(name)]
+      const named = name === undefined ? table.locksInOrder().take(MAX_LISTED_LOCKS) : [table.locks.get(name)]
       const listed = [...named].filter(lock => lock !== undefined).map(lock => reportOf(lock, ctx.elapsed()))
       const waiters = ctx.state.open.size
       return { locks: table.locks.size, holders: table.requests.size - waiters, waiters, listed }
     },
   },
-  // what a lock table knows is worth more than a turn that went wrong: arguments are checked before anything is changed
+  // a fault must not discard the table; arguments are checked before anything is changed
   supervision: { onFault: 'resume' },
 })
 
 const counterAt = (now: number): bigint => BigInt(Math.floor(now)) << 16n
 
 /**
- * After a recovery from one disk, the table may lack grants and releases. So it ends all requests, as a waiter's ticket
- * could be below a token that was granted, and goes on like a server that begins again.
+ * Resets the table after a recovery from one disk, which may have lost grants and releases. Ends all requests, as a
+ * waiter's ticket could be below a granted token, and continues like a restarted server.
  */
 function resetIfRecovered(ctx: Server): void {
   const at = recoveredAt(ctx)
@@ -219,11 +220,11 @@ function resetIfRecovered(ctx: Server): void {
   )
 }
 
-/** Does the effects, in order; gives the answer for the request of this turn, if there is one. */
+/** Carries out the table's effects in order. Returns the answer to this turn's `current` request, if there is one. */
 function carryOut(
   ctx: Server,
   effects: readonly Effect[],
-  own?: { id: string; name: string; permits: number; owner: string | undefined; sender: AnyRef | undefined },
+  current?: { id: string; name: string; permits: number; owner: string | undefined; sender: AnyRef | undefined },
 ): Grant | Refusal | undefined {
   let answer: Grant | Refusal | undefined
   const { open, clients } = ctx.state
@@ -231,25 +232,25 @@ function carryOut(
     switch (effect.do) {
       case 'grant': {
         const grant: Grant = { token: effect.token, oldest: effect.oldest }
-        if (effect.id === own?.id) answer = grant
-        else answered(open, effect.id)?.reply.resolve(grant)
+        if (effect.id === current?.id) answer = grant
+        else takeOpenReply(open, effect.id)?.reply.resolve(grant)
         break
       }
       case 'refuse': {
-        if (effect.id === own?.id) {
-          answer = errorOf(effect.because, own.name, 0, ctx.state, own)
+        if (effect.id === current?.id) {
+          answer = errorOf(effect.because, current.name, 0, ctx.state, current)
           break
         }
-        const waiting = answered(open, effect.id)
+        const waiting = takeOpenReply(open, effect.id)
         waiting?.reply.reject(errorOf(effect.because, waiting.lock, ctx.elapsed() - waiting.since, ctx.state))
         break
       }
       case 'watch':
-        if (own?.sender !== undefined && clients.wants(effect.client, own.sender))
-          ctx.watch(own.sender, 'gone', effect.client)
+        if (current?.sender !== undefined && clients.markActive(effect.client, current.sender))
+          ctx.watch(current.sender, 'gone', effect.client)
         break
       case 'unwatch': {
-        const forgotten = clients.rests(effect.client)
+        const forgotten = clients.markIdle(effect.client)
         if (forgotten !== undefined) ctx.unwatch(forgotten)
         break
       }
@@ -257,11 +258,11 @@ function carryOut(
         return effect satisfies never
     }
   }
-  arm(ctx)
+  armTimer(ctx)
   return answer
 }
 
-function answered(open: Map<string, Open>, id: string): Open | undefined {
+function takeOpenReply(open: Map<string, OpenReply>, id: string): OpenReply | undefined {
   const found = open.get(id)
   open.delete(id)
   return found
@@ -272,7 +273,7 @@ function errorOf(
   lock: string,
   waited: number,
   { table }: State,
-  own?: { permits: number; owner: string | undefined },
+  current?: { permits: number; owner: string | undefined },
 ): Refusal {
   switch (because.why) {
     case 'busy':
@@ -284,7 +285,7 @@ function errorOf(
     case 'full':
       return new LockTableFull({ lock, most: table.most })
     case 'mismatch':
-      return new LockMismatch({ lock, asked: own?.permits ?? 1, permits: because.permits })
+      return new LockMismatch({ lock, asked: current?.permits ?? 1, permits: because.permits })
     case 'cycle':
       return because.path.length === 1
         ? new LockReentered({ lock, owner: because.path[0]!.owner })
@@ -295,9 +296,9 @@ function errorOf(
 }
 
 /**
- * Sees to it that `lapse` is called when something is due. A timer that is too early finds nothing, and is set again.
+ * Sets the timer that calls `lapse` when something is due. A timer that fires too early is harmless, and is set again.
  */
-function arm(ctx: Server): void {
+function armTimer(ctx: Server): void {
   const { state } = ctx
   const { due } = state.table
   if (due === Infinity || (state.timer !== undefined && state.timerDue <= due)) return
@@ -315,8 +316,8 @@ interface Checked {
   delay: number
 }
 function checkRequest({ name, wait, lease, permits, wants, delay }: Checked, longest: number): void {
-  if (typeof name !== 'string' || name === '' || name.length > LONGEST_NAME)
-    throw invalid(`a lock's name must be a string of 1 to ${LONGEST_NAME} characters`)
+  if (typeof name !== 'string' || name === '' || name.length > MAX_NAME_LENGTH)
+    throw invalid(`a lock's name must be a string of 1 to ${MAX_NAME_LENGTH} characters`)
   if (!(wait >= 0)) throw invalid(`lock '${name}': wait is ${String(wait)}; it must be a number of ms, 0 or more`)
   checkLease(name, lease, longest)
   if (!(Number.isInteger(permits) && permits >= 1 && permits <= 2 ** 30))

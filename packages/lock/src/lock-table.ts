@@ -1,26 +1,27 @@
-// All locks of one server: `(event, now) → effects`, in the order in which they are to be done. Whoever hosts it has
-// the clock, the replies and the watches.
+// All locks of one server, as a pure protocol: `(event, now) → effects`. The host has the clock, replies and watches.
+// One counter issues the tickets of all locks, and a granted ticket is the fencing token. So each lock's tokens grow
+// even though an unused lock leaves no record.
 //
-// A counter for the whole table hands out tickets, and a granted ticket is the fencing token. So tokens grow for each
-// lock, also after nobody had it and its record is gone, and there is nothing to keep of it.
-// Invariants: within a lock, grants are in the order of tickets; what has come due by `now` is done before anything
-// else; a request asked again by its id is the same request, and is granted with the same token; one that was given up
-// is never granted, also if it comes after that; nothing is left of a request that has ended but, for REMEMBERED ms,
-// the id of one that was given up.
+// Invariants:
+// - Within a lock, requests are granted in ticket order.
+// - Each call first expires everything that is due by `now`.
+// - A request repeated with the same id is the same request, and gets the same token.
+// - A withdrawn request is never granted, even if it arrives after its withdrawal.
+// - An ended request leaves nothing behind, except that a withdrawn id is kept for WITHDRAWAL_RETENTION_MS.
 import { RequestIndex } from './request-index.ts'
 import { DueHeap, type HeapMember } from './due-heap.ts'
 import { TombstoneMap } from './tombstone-map.ts'
 import { Lock, type Request } from './lock.ts'
 import { deadlockOf, type WaitStep } from './deadlock.ts'
 
-/** What `LockTable.acquire` takes. */
+/** The argument of `LockTable.acquire`. */
 export interface Asked {
   readonly name: string
   readonly id: string
-  /** How many the lock has: all who ask for it must say the same. */
+  /** How many permits the lock has. All requests for one lock must give the same number. */
   readonly permits: number
   readonly wants: number
-  /** ms; 0: it is granted at once, or not at all. */
+  /** How long the request may wait, in ms. With 0 it is granted at once or refused. */
   readonly wait: number
   readonly lease: number
   readonly delay: number
@@ -31,40 +32,40 @@ export interface Asked {
 /** Why a request was refused. */
 export type RefusedBecause =
   | { readonly why: 'busy' | 'timeout' | 'given-up' | 'full' }
-  /** The lock is in use, with so many permits. */
+  /** The lock is in use with this other number of permits. */
   | { readonly why: 'mismatch'; readonly permits: number }
   | { readonly why: 'cycle'; readonly path: readonly WaitStep[] }
 
 /** What the host of a `LockTable` does after a call: grant, refuse, or watch a client. */
 export type Effect =
-  /** `oldest`: the first of those who hold the lock with it; all before have ended. */
+  /** Grants a request. `oldest` is the token of the lock's oldest holder; all earlier tokens have ended. */
   | { readonly do: 'grant'; readonly id: string; readonly token: bigint; readonly oldest: bigint }
   | { readonly do: 'refuse'; readonly id: string; readonly because: RefusedBecause }
-  /** From now on, or no longer, call `gone` when that client has ended. */
+  /** Starts or stops watching a client. While it is watched, the host calls `gone` if the client ends. */
   | { readonly do: 'watch' | 'unwatch'; readonly client: string }
 
-/** The id of a request that was given up. */
+/** The id of a withdrawn request, kept until it is due. */
 export interface Remembered extends HeapMember {
   readonly givenUp: string
 }
 type Due = Request | Remembered
 
-/** A request but for its place among the others. */
+/** A request without its links to the lock, the queue and the heap. */
 export type RequestData = Omit<Request, 'lock' | 'number' | 'place' | 'before' | 'behind'>
 
-/** ms for which a message may be under way. */
-const REMEMBERED = 60_000
+/** How long a withdrawn id is kept: the longest time that its request may still be in flight. */
+const WITHDRAWAL_RETENTION_MS = 60_000
 
 /**
  * The options of `new LockTable`: `counter` (the first ticket is the next number), `most` (how many requests it takes),
  * `quietUntil` (grants nothing before; 0 for no such time).
  */
 export interface TableOptions {
-  /** The first ticket is the next one. */
+  /** The last ticket issued. The first request gets the next number. */
   readonly counter: bigint
-  /** How many requests there may be at a time. */
+  /** The maximum number of requests, held and waiting. */
   readonly most: number
-  /** Nothing is granted before; 0: no such time. */
+  /** The table grants nothing before this time; 0 for no quiet period. */
   readonly quietUntil: number
 }
 
@@ -78,7 +79,7 @@ export class LockTable {
   #quietUntil: number
   readonly #locks = new TombstoneMap<Lock>()
   readonly #requests = new Map<string, Request>()
-  /** Those that were granted, by their token. */
+  /** The granted requests, by token. */
   readonly #granted = new Map<bigint, Request>()
   readonly #givenUp = new Map<string, Remembered>()
   readonly #byOwner = new RequestIndex()
@@ -114,44 +115,43 @@ export class LockTable {
   get givenUp(): ReadonlyMap<string, Remembered> {
     return this.#givenUp
   }
-  /** Nothing is granted before. */
+  /** The table grants nothing before this time; 0 if there is no quiet period. */
   get quietUntil(): number {
     return this.#quietUntil
   }
-  /** When `expire` is to be called next; Infinity: only after something else. */
+  /** When the host must call `expire` next; Infinity if nothing is due. */
   get due(): number {
     const quiet = this.#quietUntil > 0 && this.#requests.size > 0 ? this.#quietUntil : Infinity
     return Math.min(this.#due.first?.due ?? Infinity, quiet)
   }
-  /** How much it holds, for tests of what is left behind. */
+  /** The total number of entries in all indexes. Tests use it to find leaks. */
   get size(): number {
     const { size } = this.#locks
     const requests = this.#requests.size + this.#granted.size + this.#byOwner.size + this.#byClient.size
     return size + requests + this.#givenUp.size + this.#due.size
   }
 
-  /**
-   * A request, or the same one once more: then it gets the answer that it had, or goes on waiting, for `wait` ms from
-   * now.
-   */
+  /** Handles a request. A repeat with the same id gets its grant again, or continues to wait for `wait` ms from now. */
   acquire(asked: Asked, now: number): readonly Effect[] {
     this.#expire(now)
     const known = this.#requests.get(asked.id)
-    if (known !== undefined) this.#again(known, asked, now)
-    else this.#come(asked, now)
-    return this.#done()
+    if (known !== undefined) this.#acquireRepeated(known, asked, now)
+    else this.#acquireNew(asked, now)
+    return this.#takeEffects()
   }
-  /** Makes the lease of a grant end `lease` ms from now, if that is later. False: nobody holds it with this token. */
+  /**
+   * Extends a lease to `lease` ms from now, if that is later. `held` is false if this token no longer holds the lock.
+   */
   renew(name: string, token: bigint, lease: number, now: number): { held: boolean; effects: readonly Effect[] } {
     this.#expire(now)
     const request = this.#holder(name, token)
     const held = request !== undefined && now < request.until
     if (held) this.#prolong(request, lease, now)
-    return { held, effects: this.#done() }
+    return { held, effects: this.#takeEffects() }
   }
   /**
-   * Gives back. `lapsed`: nobody holds it with this token, which is so after a first release too; `stale`: and somebody
-   * has got it since. With `id`, that request is given up as well: it may have been asked more than once.
+   * Releases a lock. `was` is `lapsed` if this token no longer holds it, as on a second release, and `stale` if a
+   * later token holds it. With `id`, also withdraws that request, which may have been sent more than once.
    */
   release(
     name: string,
@@ -163,21 +163,19 @@ export class LockTable {
     const request = this.#holder(name, token)
     const isHeld = request !== undefined && now < request.until
     const isStale = (this.#locks.get(name)?.holders.last?.ticket ?? 0n) > token
-    if (id !== undefined) this.#remember(id, now)
+    if (id !== undefined) this.#rememberWithdrawn(id, now)
     if (request !== undefined) this.#end(request, now)
-    return { was: isHeld ? 'held' : isStale ? 'stale' : 'lapsed', effects: this.#done() }
+    return { was: isHeld ? 'held' : isStale ? 'stale' : 'lapsed', effects: this.#takeEffects() }
   }
-  /**
-   * Whoever asked does not want it any more, whatever has become of it, also if the request itself is still to come.
-   */
+  /** Withdraws a request, whether it waits, was granted, or has not arrived yet. */
   giveUp(id: string, now: number): readonly Effect[] {
     this.#expire(now)
     const request = this.#requests.get(id)
-    this.#remember(id, now)
+    this.#rememberWithdrawn(id, now)
     if (request !== undefined) this.#drop(request, now)
-    return this.#done()
+    return this.#takeEffects()
   }
-  /** A client has ended: so has all that it waits for, and what it holds, after the lock's delay. */
+  /** Ends the requests of a client that has ended: waiting ones at once, and granted ones after their delay. */
   gone(client: string, now: number): readonly Effect[] {
     this.#expire(now)
     for (const request of this.#byClient.of(client)) {
@@ -188,15 +186,15 @@ export class LockTable {
       request.until = Math.min(request.until, now)
       this.#due.set(request, Math.min(request.due, now + request.delay))
     }
-    return this.#done()
+    return this.#takeEffects()
   }
-  /** So late it is: leases end, and waits. */
+  /** Ends the leases and waits that are due by `now`. */
   expire(now: number): readonly Effect[] {
     this.#expire(now)
-    return this.#done()
+    return this.#takeEffects()
   }
 
-  /** Puts back what a snapshot tells of; in the order of tickets. */
+  /** Restores one request from a snapshot. Call it in ticket order. */
   restore(request: RequestData, name: string, permits: number): void {
     const put = this.#enter(request, this.#lockOf(name, permits))
     if (put.granted !== undefined) {
@@ -207,10 +205,10 @@ export class LockTable {
     this.#effects = []
   }
   restoreGivenUp(id: string, due: number): void {
-    this.#remember(id, due - REMEMBERED)
+    this.#rememberWithdrawn(id, due - WITHDRAWAL_RETENTION_MS)
   }
 
-  #come(asked: Asked, now: number): void {
+  #acquireNew(asked: Asked, now: number): void {
     const { id, name, permits, wants, wait, owner, client, lease, delay } = asked
     if (this.#givenUp.has(id)) return this.#refuse(id, { why: 'given-up' })
     const known = this.#locks.get(name)
@@ -221,19 +219,19 @@ export class LockTable {
     if (mustWait && wait <= 0) return this.#refuse(id, { why: 'busy' })
     if (this.#requests.size >= this.most) return this.#refuse(id, { why: 'full' })
     const until = { granted: undefined, until: Infinity, due: now + wait }
-    const made = { id, ticket: ++this.counter, wants, owner, client, lease, delay, asked: now, ...until }
-    const request = this.#enter(made, this.#lockOf(name, permits))
+    const data = { id, ticket: ++this.counter, wants, owner, client, lease, delay, asked: now, ...until }
+    const request = this.#enter(data, this.#lockOf(name, permits))
     if (!mustWait) return this.#grant(request, now)
     const path = deadlockOf(request, this.#byOwner)
     if (path === undefined) return this.#due.set(request, request.due)
     this.#end(request, now)
     this.#refuse(id, { why: 'cycle', path })
   }
-  #again(request: Request, { id, wait, lease }: Asked, now: number): void {
+  #acquireRepeated(request: Request, { id, wait, lease }: Asked, now: number): void {
     if (request.granted === undefined) return this.#due.set(request, now + wait)
     if (now >= request.until) return this.#refuse(id, { why: 'given-up' })
     this.#prolong(request, lease, now)
-    this.#tell(request)
+    this.#emitGrant(request)
   }
 
   #lockOf(name: string, permits: number): Lock {
@@ -241,9 +239,9 @@ export class LockTable {
     if (lock === undefined) this.#locks.set(name, (lock = new Lock(name, permits)))
     return lock
   }
-  #enter(made: RequestData, lock: Lock): Request {
+  #enter(data: RequestData, lock: Lock): Request {
     const request: Request = {
-      ...made,
+      ...data,
       lock,
       number: ++this.#numbers,
       place: -1,
@@ -268,26 +266,26 @@ export class LockTable {
     request.granted = now
     request.until = now
     this.#prolong(request, request.lease, now)
-    this.#tell(request)
+    this.#emitGrant(request)
   }
   #prolong(request: Request, lease: number, now: number): void {
     request.lease = lease
     request.until = Math.max(request.until, now + lease)
     this.#due.set(request, request.until + request.delay)
   }
-  #tell({ id, ticket, lock }: Request): void {
+  #emitGrant({ id, ticket, lock }: Request): void {
     this.#effects.push({ do: 'grant', id, token: ticket, oldest: lock.holders.first!.ticket })
   }
   #refuse(id: string, because: RefusedBecause): void {
     this.#effects.push({ do: 'refuse', id, because })
   }
 
-  /** Ends what nobody wants any more. */
+  /** Ends a withdrawn request, and refuses it if it was still waiting. */
   #drop(request: Request, now: number): void {
     if (request.granted === undefined) this.#refuse(request.id, { why: 'given-up' })
     this.#end(request, now)
   }
-  /** Takes a request out, and grants what has room then. */
+  /** Removes a request, and grants the waiting requests that then fit. */
   #end(request: Request, now: number): void {
     const { id, lock, owner, client } = request
     this.#requests.delete(id)
@@ -296,23 +294,23 @@ export class LockTable {
     lock.end(request)
     if (owner !== undefined) this.#byOwner.delete(owner, request)
     if (client !== undefined && this.#byClient.delete(client, request)) this.#effects.push({ do: 'unwatch', client })
-    this.#serve(lock, now)
+    this.#grantWaiters(lock, now)
     if (lock.idle) this.#locks.delete(lock.name)
   }
-  #serve(lock: Lock, now: number): void {
+  #grantWaiters(lock: Lock, now: number): void {
     if (now < this.#quietUntil) return
     for (let next = lock.next; next !== undefined; next = lock.next) this.#grant(next, now)
   }
-  #remember(id: string, now: number): void {
+  #rememberWithdrawn(id: string, now: number): void {
     const known = this.#givenUp.get(id) ?? { givenUp: id, number: ++this.#numbers, due: 0, place: -1 }
     this.#givenUp.set(id, known)
-    this.#due.set(known, now + REMEMBERED)
+    this.#due.set(known, now + WITHDRAWAL_RETENTION_MS)
   }
 
   #expire(now: number): void {
     if (now >= this.#quietUntil && this.#quietUntil > 0) {
       this.#quietUntil = 0
-      for (const lock of this.locksInOrder()) this.#serve(lock, now)
+      for (const lock of this.locksInOrder()) this.#grantWaiters(lock, now)
     }
     for (let first = this.#due.first; first !== undefined && first.due <= now; first = this.#due.first) {
       if ('givenUp' in first) {
@@ -324,7 +322,7 @@ export class LockTable {
       this.#end(first, now)
     }
   }
-  #done(): readonly Effect[] {
+  #takeEffects(): readonly Effect[] {
     const effects = this.#effects
     this.#effects = []
     return effects
@@ -337,12 +335,12 @@ export interface TableSnapshot {
   readonly counter: bigint
   readonly most: number
   readonly quietUntil: number
-  /** In the order of their tickets, which is that of all queues. */
+  /** All requests in ticket order, which is also the order of every queue. */
   readonly requests: readonly (RequestData & { readonly name: string; readonly permits: number })[]
   readonly givenUp: readonly { readonly id: string; readonly due: number }[]
 }
 
-/** A `LockTable` as plain data. */
+/** Converts a `LockTable` to plain data. */
 export function snapshotOf(table: LockTable): TableSnapshot {
   const { counter, most, quietUntil } = table
   const requests = [...table.requests.values()].toSorted((a, b) => (a.ticket < b.ticket ? -1 : 1))
@@ -355,7 +353,7 @@ function dataOf(request: Request): TableSnapshot['requests'][number] {
   return { ...data, name: lock.name, permits: lock.permits }
 }
 
-/** Makes the `LockTable` again from that data. */
+/** Rebuilds a `LockTable` from the result of `snapshotOf`. */
 export function tableOf({ counter, most, quietUntil, requests, givenUp }: TableSnapshot): LockTable {
   const table = new LockTable({ counter, most, quietUntil })
   for (const { name, permits, ...data } of requests) table.restore(data, name, permits)

@@ -1,11 +1,11 @@
-// One lock, and a request for it.
+// One lock, and a request for it. The queue is served from its head for as long as the head's permits fit, so small
+// requests never overtake a large one. A mutex has one permit, and a semaphore several. A read-write lock has ALL: a
+// reader takes one and a writer takes all, so neither starves.
 //
-// The rule: a request is granted when the permits of all tickets before it that are still held, or wait ahead of it,
-// leave room for its own; that is, the queue is served from its head as long as the head fits. A mutex has one permit.
-// A semaphore has several, and a request for many is not overtaken by those for few. A read-write lock has ALL of them:
-// a reader takes one, a writer takes all, so that neither starves.
-// Invariants: `taken` is the sum of what the holders have, and never more than `permits`; each ticket that was handed
-// out and has not ended is in exactly one of the two queues; all who wait have later tickets than all who hold.
+// Invariants:
+// - `taken` is the sum of the holders' permits, and never exceeds `permits`.
+// - Each ticket that has not ended is in exactly one of the two queues.
+// - All waiters have later tickets than all holders.
 import { TicketQueue } from './ticket-queue.ts'
 
 /** The number of permits of a read-write lock: 2^30. */
@@ -13,26 +13,26 @@ export const ALL = 2 ** 30
 
 /** A request for a lock, in a `LockTable`. */
 export interface Request {
-  /** For heap order; the order in which requests came. */
+  /** The request's arrival order, which breaks ties in the heap. */
   readonly number: number
   readonly lock: Lock
-  /** Chosen by whoever asks: the same request asked again has the same. */
+  /** The id that the client chose. A retry has the same id. */
   readonly id: string
-  /** Its place in the queue; once granted, its fencing token. */
+  /** The request's position in the queue and, once granted, its fencing token. */
   readonly ticket: bigint
   readonly wants: number
-  /** Whose it is: who asks again for what it holds would wait for itself. Undefined: nobody knows. */
+  /** The request's owner, for deadlock detection. Undefined if it is unknown. */
   readonly owner: string | undefined
-  /** Whose end is the end of this. */
+  /** The id of the actor whose end also ends this request. */
   readonly client: string | undefined
-  /** ms from the grant on, or from a renewal. */
+  /** The length of the lease, in ms from the grant or the last renewal. */
   lease: number
-  /** ms after a lapse, or the holder's death, in which nobody else gets what it had. */
+  /** For how many ms the permits stay blocked after the lease expires or the holder dies. */
   readonly delay: number
   readonly asked: number
-  /** When it was granted; undefined while it waits. */
+  /** When the request was granted; undefined while it waits. */
   granted: number | undefined
-  /** When the lease ends; what waits has none. */
+  /** When the lease ends; Infinity while the request waits. */
   until: number
   due: number
   place: number
@@ -40,7 +40,7 @@ export interface Request {
   behind: Request | undefined
 }
 
-/** One lock of a `LockTable`: who holds it and who waits. */
+/** One lock of a `LockTable`, with its holders and waiters. */
 export class Lock {
   readonly name: string
   readonly permits: number
@@ -71,7 +71,7 @@ export class Lock {
     this.holders.push(request)
     this.taken += request.wants
   }
-  /** Takes a request out, whichever queue it is in. */
+  /** Removes a request from the holders or the waiters. */
   end(request: Request): void {
     if (request.granted === undefined) return this.waiters.remove(request)
     this.holders.remove(request)

@@ -1,7 +1,8 @@
-// An index of requests: those of one owner, or of one client.
+// An index of requests by owner, or by client.
 //
-// Invariant: a key without requests is not in it, so nothing is left of those who have gone. A key with one request, as
-// nearly all have, costs no set.
+// Invariants:
+// - A key without requests is removed, so departed clients leave nothing behind.
+// - A key with a single request, the usual case, allocates no set.
 import { TombstoneMap } from './tombstone-map.ts'
 import type { Request } from './lock.ts'
 
@@ -12,7 +13,7 @@ export class RequestIndex {
     return this.#byKey.size
   }
 
-  /** Gives whether this is the first of that one. */
+  /** Adds a request, and returns true if it is the key's only one. */
   add(key: string, request: Request): boolean {
     const known = this.#byKey.get(key)
     if (known === undefined) this.#byKey.set(key, request)
@@ -20,7 +21,7 @@ export class RequestIndex {
     else this.#byKey.set(key, new Set([known, request]))
     return known === undefined
   }
-  /** Gives whether it was the last of that one. */
+  /** Removes a request, and returns true if it was the key's last one. */
   delete(key: string, request: Request): boolean {
     const known = this.#byKey.get(key)
     if (known instanceof Set) {
@@ -30,7 +31,7 @@ export class RequestIndex {
     this.#byKey.delete(key)
     return true
   }
-  /** In the order in which they came. */
+  /** Returns a key's requests in arrival order. */
   of(key: string): Request[] {
     const known = this.#byKey.get(key)
     return known === undefined ? [] : known instanceof Set ? [...known] : [known]

@@ -1,7 +1,8 @@
-// A queue of requests in the order of their tickets, from which any can be taken out at once: a linked list.
+// A doubly linked queue of requests in ticket order, from which any request can be removed in constant time.
 //
-// Invariants: tickets grow from first to last, because they are handed out in that order and nobody overtakes. A member
-// is in one queue at a time; its links are its own fields, so that neither coming nor leaving looks at anybody else.
+// Invariants:
+// - Tickets grow from first to last, because they are issued in that order and no request overtakes another.
+// - A member is in one queue at a time, and holds its own links, so neither adding nor removing it needs a search.
 
 export interface Ticketed {
   readonly ticket: bigint
@@ -24,7 +25,7 @@ export class TicketQueue<Member extends Ticketed> {
     return this.#count
   }
 
-  /** Its ticket must be later than all in the queue. */
+  /** Appends a member, whose ticket must be later than all tickets in the queue. */
   push(member: Member): void {
     member.before = this.#last
     member.behind = undefined

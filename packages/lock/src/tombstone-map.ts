@@ -1,13 +1,14 @@
-// A map for names that come and go, again and again, among very many that stay.
+// A map for keys that are added and deleted repeatedly, among very many that stay.
 //
-// A JavaScript map keeps the place of a deleted entry in its bucket's chain until it grows or shrinks. Among 50,000
-// others that is long: one name taken and given back in a loop made each look-up go through thousands of its own
-// deleted entries (20 µs). So a deleted key stays as a tombstone, a key without a value, and tombstones are purged many
-// at a time.
-// Invariants: no tombstone can be seen; there are at most as many as a quarter of the entries, and 64; none when the
-// map is empty.
+// A JavaScript map keeps a deleted entry in its bucket's chain until it resizes. Among 50,000 other keys, a key that is
+// added and deleted in a loop makes each lookup pass thousands of deleted entries (20 µs). So a deleted key stays as a
+// tombstone, a key without a value, and tombstones are purged in batches.
+//
+// Invariants:
+// - Tombstones are invisible to callers.
+// - There are at most 64 tombstones plus a quarter of the entries, and none when the map is empty.
 
-const LEAST = 64
+const TOMBSTONE_ALLOWANCE = 64
 
 export class TombstoneMap<Value> {
   readonly #map = new Map<string, Value | undefined>()
@@ -34,7 +35,7 @@ export class TombstoneMap<Value> {
       return
     }
     this.#deleted.push(key)
-    if (this.#deleted.length <= LEAST + this.#size / 4) return
+    if (this.#deleted.length <= TOMBSTONE_ALLOWANCE + this.#size / 4) return
     for (const each of this.#deleted) if (this.#map.get(each) === undefined) this.#map.delete(each)
     this.#deleted = []
   }

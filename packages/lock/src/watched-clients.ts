@@ -1,40 +1,40 @@
-// The clients that a lock server watches, to hear of their ends. To begin or to end a watch takes a message, and
-// whoever had a lock mostly wants one again soon. So clients without a request stay watched, as long as they are few.
+// The clients that a lock server watches, so that it can end their requests when they stop. Starting or ending a watch
+// costs a message, and a client usually wants another lock soon. So a limited number of idle clients stay watched.
 //
-// Invariants: all who have a request are watched; of those who have none any more, the last RESTING.
+// Invariant: every client with a request is watched, and so are the last MAX_IDLE_CLIENTS clients that became idle.
 import { TombstoneMap } from './tombstone-map.ts'
 
-const RESTING = 1_024
+const MAX_IDLE_CLIENTS = 1_024
 
 export class WatchedClients<Ref extends {}> {
   readonly #refs = new TombstoneMap<Ref>()
-  readonly #resting = new Set<string>()
+  readonly #idle = new Set<string>()
 
-  /** It has a request now. True: it is to be watched from now on. */
-  wants(id: string, ref: Ref): boolean {
-    if (this.#resting.delete(id)) return false
+  /** Records that a client has a request. Returns true if the server must start watching it. */
+  markActive(id: string, ref: Ref): boolean {
+    if (this.#idle.delete(id)) return false
     this.#refs.set(id, ref)
     return true
   }
-  /** It has none any more. Gives one that is not to be watched any longer. */
-  rests(id: string): Ref | undefined {
+  /** Records that a client has no more requests. Returns the ref of a client to stop watching, if too many are idle. */
+  markIdle(id: string): Ref | undefined {
     if (this.#refs.get(id) === undefined) return undefined
-    this.#resting.add(id)
-    if (this.#resting.size <= RESTING) return undefined
-    const [eldest] = this.#resting as Iterable<string> as [string]
-    const ref = this.#refs.get(eldest)
-    this.gone(eldest)
+    this.#idle.add(id)
+    if (this.#idle.size <= MAX_IDLE_CLIENTS) return undefined
+    const [oldest] = this.#idle as Iterable<string> as [string]
+    const ref = this.#refs.get(oldest)
+    this.gone(oldest)
     return ref
   }
   gone(id: string): void {
     this.#refs.delete(id)
-    this.#resting.delete(id)
+    this.#idle.delete(id)
   }
 
-  /** In an order that does not depend on tombstones, as replicas compare their snapshots. */
+  /** Lists the clients in an order that does not depend on tombstones, because replicas compare their snapshots. */
   snapshot(): [id: string, ref: Ref, rests: boolean][] {
-    const active = [...this.#refs.entries()].map(([id]) => id).filter(id => !this.#resting.has(id))
-    return [...active.toSorted(), ...this.#resting].map(id => [id, this.#refs.get(id)!, this.#resting.has(id)])
+    const active = [...this.#refs.entries()].map(([id]) => id).filter(id => !this.#idle.has(id))
+    return [...active.toSorted(), ...this.#idle].map(id => [id, this.#refs.get(id)!, this.#idle.has(id)])
   }
   static restore<Ref extends {}>(
     all: readonly (readonly [id: string, ref: Ref, rests: boolean])[],
@@ -42,7 +42,7 @@ export class WatchedClients<Ref extends {}> {
     const watched = new WatchedClients<Ref>()
     for (const [id, ref, rests] of all) {
       watched.#refs.set(id, ref)
-      if (rests) watched.#resting.add(id)
+      if (rests) watched.#idle.add(id)
     }
     return watched
   }

@@ -1,8 +1,7 @@
-// `decisions`: a value for each key, which is decided once. Replicated, it is agreement as a service: who leads, which
-// version is live, who came first.
+// `decisions`: a behavior that decides one value for each key. Replicated, it offers consensus as a service, such as
+// for electing a leader or choosing the live version. `Decree` decides a single value without a log (decree/decree.ts).
 //
-// Invariant: the first value that is proposed for a key stays; whoever proposes another one is told which it is.
-// (`Decree` decides a single value by itself, without a log: decree/decree.ts.)
+// Invariant: the first value proposed for a key stays, and every later proposer receives that value.
 import { behavior } from '@troupe/actors'
 
 /**
@@ -13,13 +12,13 @@ export const decisions = behavior(import.meta, {
   name: 'decisions',
   state: () => ({ decided: new Map<string, unknown>() }),
   handlers: {
-    /** Gives the value that the key has from now on: this one, or an earlier one. */
+    /** Proposes a value for a key, and returns the decided value: this one or an earlier one. */
     decide(ctx, key: string, value: unknown): unknown {
       const { decided } = ctx.state
       if (!decided.has(key)) decided.set(key, value)
       return decided.get(key)
     },
-    /** Undefined where nothing has been decided yet. */
+    /** Returns the value decided for a key, or undefined if there is none yet. */
     decided: (ctx, key: string): unknown => ctx.state.decided.get(key),
   },
   options: { decided: { readonly: true } },

@@ -1,10 +1,10 @@
-// What goes wrong with consensus by the caller's doing: members, quorums or calls that make no sense.
-// What the outside world does, lost messages and nodes that stand still, is no error here: a proposer tries again.
+// The errors that a caller causes with invalid members, quorums or calls. Lost messages and stalled nodes are not
+// errors: a proposer retries.
 
 /** The codes of a PaxosError: `bad-members`, `bad-quorum`, `not-a-member`. */
 export type PaxosErrorCode = 'bad-members' | 'bad-quorum' | 'not-a-member'
 
-/** Members or quorums that make no sense. */
+/** The members or quorums are invalid. */
 export class PaxosError extends Error {
   readonly code: PaxosErrorCode
   constructor(code: PaxosErrorCode, message: string) {

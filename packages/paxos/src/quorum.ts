@@ -1,8 +1,7 @@
-// Quorums: how many acceptors must answer before a proposer may go on. Any of the first phase must share an acceptor
-// with any of the second one, and that is all that Paxos needs (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS
-// 2016, section 4).
+// Quorums: how many acceptors must answer before a proposer continues. Paxos only needs every phase 1 quorum to
+// intersect every phase 2 quorum (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4).
 //
-// Invariant: prepare + accept > members, checked where quorums are made. Two quorums of the second phase need not meet.
+// Invariant: prepare + accept > members, which `quorumsOf` checks. Two phase 2 quorums need not intersect.
 import { PaxosError } from './paxos-error.ts'
 
 /** Who votes, and how many must answer in each of the two phases. */
@@ -10,7 +9,7 @@ export interface Quorums {
   readonly members: readonly string[]
   /** How many promises the first phase needs. */
   readonly prepare: number
-  /** How many acceptances the second one needs. */
+  /** How many acceptances the second phase needs. */
   readonly accept: number
 }
 /**

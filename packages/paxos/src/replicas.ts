@@ -1,7 +1,7 @@
-// `replicas(ref)`: the replicas behind the ref of a replicated actor: how they are, and other ones in their place.
+// `replicas(ref)` inspects and changes the replicas behind the ref of a replicated actor.
 //
-// Invariant: whatever changes is decided by the group itself, so a change that is interrupted was made, or was not; who
-// asks again gets the same.
+// Invariant: the group itself decides each change, so an interrupted change is made completely or not at all, and
+// repeating it gives the same result.
 import { type AnyRef, InvalidCall, type Ref } from '@troupe/actors'
 import { withKey } from '@troupe/actors/hosting'
 import { MEMBERS } from './hosting/replica-client.ts'
@@ -22,8 +22,8 @@ interface Members {
   inspect(): GroupReport
   exchange(leaving: string | undefined, joining: string | undefined): void
 }
-/** ms that a change may take where the ref has no deadline: a new replica must catch up first. */
-const CHANGE = 60_000
+/** How long a change of replicas may take. A new replica must catch up first. */
+const CHANGE_DEADLINE_MS = 60_000
 
 /**
  * The replicas behind the ref of a replicated actor. Throws InvalidCall for another ref. The changes reject with
@@ -35,7 +35,7 @@ export function replicas(ref: AnyRef): Replicas {
     for (const node of [leaving, joining])
       if (node !== undefined && (typeof node !== 'string' || node === ''))
         throw new InvalidCall(`replicas(…): name the node by a string, and not ${String(node)}`)
-    await members.with({ deadline: CHANGE }).ask.exchange(leaving, joining)
+    await members.with({ deadline: CHANGE_DEADLINE_MS }).ask.exchange(leaving, joining)
   }
   return {
     inspect: () => members.ask.inspect(),

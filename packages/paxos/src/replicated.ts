@@ -1,8 +1,7 @@
-// `replicated(behavior, options)`: one logical actor that survives the loss of a minority of its replicas. What hosts
-// it is in hosting/.
+// `replicated(behavior, options)`: one logical actor that survives the loss of a minority of its replicas. The
+// implementation is in hosting/.
 //
-// Invariant: options that cannot be are refused here, before anything has begun; those of a group that is there already
-// change nothing.
+// Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import {
   ActorStopped,
   after,
@@ -16,11 +15,11 @@ import {
   select,
 } from '@troupe/actors'
 import { clock, hostedAs, type HostOptions, keyed, type Opener, withKey } from '@troupe/actors/hosting'
-import { BEGIN, CALL, gateway, STALE } from './hosting/replica-client.ts'
-import { isPassing } from './hosting/group-errors.ts'
-import { replicasOf } from './hosting/group-status.ts'
+import { BEGIN, CALL, groupProxy, STALE } from './hosting/replica-client.ts'
+import { isTransient } from './hosting/group-errors.ts'
+import { findReplicas } from './hosting/group-status.ts'
 import { replica } from './hosting/replica-actor.ts'
-import type { Peer } from './hosting/replica-driver.ts'
+import type { ReplicaPeer } from './hosting/replica-driver.ts'
 import type { GroupSpec } from './hosting/replica-spec.ts'
 import { supervisorOf } from './hosting/group-supervisor.ts'
 import './hosting/replica-starter.ts'
@@ -82,7 +81,7 @@ export function replicated<I extends unknown[], S, H>(
   const { name = b?.name, replicas = 3, nodes, durable = true, acceptReplay = false, ...others } = options
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('replicated: the name of a group must be a string that is not empty')
-  const wrong = wrongIn({ replicas, nodes, durable, acceptReplay, ...others })
+  const wrong = findInvalidOption({ replicas, nodes, durable, acceptReplay, ...others })
   if (wrong !== undefined) throw new InvalidCall(`replicated '${name}': ${wrong}`)
   try {
     quorumsOf(
@@ -95,8 +94,10 @@ export function replicated<I extends unknown[], S, H>(
   const spec: GroupSpec = { group: name, replicas, nodes, isDurable: durable, options: others }
   return host(b, acceptReplay ? { ...spec, acceptReplay } : spec)
 }
-/** What cannot be among the options, in words. A misspelt one would be as if nothing had been said. */
-function wrongIn(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
+/**
+ * Describes the first invalid option, if any. Unknown options are errors, as a misspelt one would be ignored silently.
+ */
+function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
   const {
     replicas,
     nodes,
@@ -107,9 +108,9 @@ function wrongIn(options: Partial<Record<keyof ReplicatedOptions, unknown>>): st
     electionTimeout = 1_000,
     ...others
   } = options
-  const [strange] = Object.keys(others)
-  if (strange !== undefined)
-    return `there is no option '${strange}'; there are name, replicas, nodes, durable, quorums, reads, electionTimeout, acceptReplay`
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    return `there is no option '${unknown}'; there are name, replicas, nodes, durable, quorums, reads, electionTimeout, acceptReplay`
   if (!Number.isInteger(replicas) || (replicas as number) < 1 || (replicas as number) > 15)
     return `replicas is a whole number from 1 to 15, not ${String(replicas)}`
   if (nodes !== undefined && !(Array.isArray(nodes) && nodes.every(node => typeof node === 'string')))
@@ -123,7 +124,7 @@ function wrongIn(options: Partial<Record<keyof ReplicatedOptions, unknown>>): st
   if (lease! > 0 && drift! >= 0 && drift! < 1) return undefined
   return `reads is 'quorum', or { lease, drift }: lease in ms above 0, drift from 0 to 1, such as 0.01 if clocks may run 1 % wrong`
 }
-/** What one spawn asks for. `acceptReplay` is not a property of the group, and is not stored. */
+/** The parameters of one spawn. `acceptReplay` is not a property of the group, and is not stored. */
 type Opening = GroupSpec & { readonly acceptReplay?: true }
 const host = hostedAs<Opening>(import.meta, 'replicated', open)
 
@@ -142,10 +143,10 @@ export function stale<B>(ref: Ref<B>): Stale<B> {
   return withKey(ref, STALE).ask as unknown as Stale<B>
 }
 
-/** ms that each half of it may take: its replicas begin, and they have a state; and for which it is tried again. */
-const OPENING = 30_000
-/** ms between two attempts. */
-const AGAIN = 50
+/** The deadline for starting a group's replicas, and again for creating its state. Also limits the time for retries. */
+const OPEN_DEADLINE_MS = 30_000
+/** The delay between two attempts to open a group. */
+const OPEN_RETRY_DELAY_MS = 50
 
 async function open(
   system: Opener,
@@ -158,36 +159,36 @@ async function open(
     throw new InvalidCall(
       `replicated '${group}': leave out on, as its replicas run on several nodes; replicated(…, { nodes }) chooses them`,
     )
-  const until = clock(system) + OPENING
+  const until = clock(system) + OPEN_DEADLINE_MS
   const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
   for (;;) {
     try {
       return await attempt(system, b, { ...spec, group, options }, init, key)
     } catch (error) {
-      // a node that is lost meanwhile is no reason to fail: others take its part; nor is a key that has just gone to sleep
-      const mayPass = isPassing(error) || (key !== undefined && error instanceof ActorStopped)
-      if (!mayPass || clock(system) > until) throw error
+      // retry if a node was lost meanwhile, as others take over, or if the key has just been passivated
+      const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
+      if (!mayRetry || clock(system) > until) throw error
     }
-    await select({ later: after(AGAIN) })
+    await select({ later: after(OPEN_RETRY_DELAY_MS) })
   }
 }
 async function attempt(
   system: Opener,
   b: AnyBehavior,
-  { acceptReplay, ...wanted }: Opening,
+  { acceptReplay, ...spec }: Opening,
   init: unknown,
   key: string | undefined,
 ): Promise<AnyRef> {
-  const supervisor = await supervisorOf(system, replica(b, undefined), wanted)
-  await supervisor.with({ deadline: OPENING }).ask.open(wanted)
-  if (acceptReplay) await allowReplay(system, wanted.group)
-  const refs = keyed(system, b, gateway, wanted.group)
+  const supervisor = await supervisorOf(system, replica(b, undefined), spec)
+  await supervisor.with({ deadline: OPEN_DEADLINE_MS }).ask.open(spec)
+  if (acceptReplay) await allowReplay(system, spec.group)
+  const refs = keyed(system, b, groupProxy, spec.group)
   const first = refs.at(BEGIN) as unknown as Ref<{ begin(init: unknown, key?: string): boolean }>
-  await first.with({ deadline: OPENING }).ask.begin(init, key)
+  await first.with({ deadline: OPEN_DEADLINE_MS }).ask.begin(init, key)
   return refs.at(CALL)
 }
-/** Tells all replicas, as any of them may come to lead. */
+/** Sends the `acceptReplay` option to all replicas, as any of them may become the leader. */
 async function allowReplay(system: Opener, group: string): Promise<void> {
-  const running = await replicasOf(system, group)
-  await Promise.allSettled(running.map(({ ref }) => (ref as unknown as Ref<Peer>).ask.receive('', ACCEPT_REPLAY)))
+  const running = await findReplicas(system, group)
+  await Promise.allSettled(running.map(({ ref }) => (ref as unknown as Ref<ReplicaPeer>).ask.receive('', ACCEPT_REPLAY)))
 }

@@ -5,10 +5,10 @@
 // acceptors and proposers are the package's own here. In each state at most one value has been chosen, and only one
 // that was proposed.
 import { expect, test } from 'vitest'
-import { type AcceptorState, answered } from '../src/decree/acceptor.ts'
+import { type AcceptorState, handleRequest } from '../src/decree/acceptor.ts'
 import type { Ballot } from '../src/ballot.ts'
 import type { Answer, Request } from '../src/decree/messages.ts'
-import { heard, newProposer, type ProposerState } from '../src/decree/proposer.ts'
+import { handleAnswer, newProposer, type ProposerState } from '../src/decree/proposer.ts'
 import { quorumsOf } from '../src/quorum.ts'
 
 type Value = 'v1' | 'v2'
@@ -30,7 +30,7 @@ interface State {
   readonly acceptors: readonly AcceptorState<Value>[]
   readonly sent: ReadonlyMap<string, Sent>
 }
-type Acceptor = typeof answered<Value>
+type Acceptor = typeof handleRequest<Value>
 
 const keyOf = ({ acceptors, sent }: State): string =>
   JSON.stringify([acceptors.map(ordered), [...sent.keys()].toSorted()])
@@ -70,7 +70,7 @@ function* accepts(state: State, ballot: Ballot): Iterable<Request<Value>> {
     for (const value of VALUES) {
       let proposer: ProposerState<Value> = { ...newProposer(value), phase: 'preparing', ballot, latest: ballot }
       for (const one of promises as Extract<Sent, { from: number }>[]) {
-        const { state: after, request } = heard(proposer, ACCEPTORS[one.from]!, one.answer, quorumsOf(ACCEPTORS))
+        const { state: after, request } = handleAnswer(proposer, ACCEPTORS[one.from]!, one.answer, quorumsOf(ACCEPTORS))
         proposer = after
         if (request !== undefined) yield request
       }
@@ -98,7 +98,7 @@ interface Explored {
   readonly torn: 0 | 1
   readonly decided: number
 }
-function explore(acceptor: Acceptor = answered): Explored {
+function explore(acceptor: Acceptor = handleRequest): Explored {
   const first: State = { acceptors: ACCEPTORS.map(() => ({})), sent: new Map() }
   const seen = new Set([keyOf(first)])
   let [level, depth, decided] = [[first], 0, 0]
@@ -128,12 +128,12 @@ test('every state of one decree: as many as the published model has, and in none
 })
 test('an acceptor that forgets its promise is found out', () => {
   expect(
-    explore((state, request) => answered(state.vote === undefined ? {} : { vote: state.vote }, request)).torn,
+    explore((state, request) => handleRequest(state.vote === undefined ? {} : { vote: state.vote }, request)).torn,
   ).toBeGreaterThan(0)
 })
 test('an acceptor that does not tell of its vote is found out', () => {
   const silent: Acceptor = (state, request) => {
-    const step = answered(state, request)
+    const step = handleRequest(state, request)
     return step.answer?.kind === 'promise' ? { ...step, answer: { ...step.answer, vote: undefined } } : step
   }
   expect(explore(silent).torn).toBeGreaterThan(0)

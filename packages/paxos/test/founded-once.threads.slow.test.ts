@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { type Context, createSystem, type System } from '@troupe/actors'
-import { surroundings } from '@troupe/actors/hosting'
+import { environmentOf } from '@troupe/actors/hosting'
 import { replicated } from '@troupe/paxos'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeReplicas, type RunningReplica } from '../src/hosting/node-replicas.ts'
@@ -44,10 +44,10 @@ test('a node that comes up while the others are asked is asked, too', async () =
   const seats = handlers.seats.bind(handlers)
   // the first node answers when the second one is there; on a busy machine it is asked several times until then
   vi.spyOn(handlers, 'seats').mockImplementation(async (ctx, group) => {
-    if (surroundings(ctx).node !== 'a') return seats(ctx, group)
+    if (environmentOf(ctx).node !== 'a') return seats(ctx, group)
     resolve()
     await b
-    await vi.waitUntil(() => surroundings(ctx).others.includes('b'), 30_000)
+    await vi.waitUntil(() => environmentOf(ctx).others.includes('b'), 30_000)
     return []
   })
   onTestFinished(() => void vi.restoreAllMocks())

@@ -7,12 +7,12 @@ import { keyed, RecordedActor, seal, type Sealed, unseal } from '@troupe/actors/
 import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '../src/disk/open-store.ts'
 import type { Command } from '../src/hosting/command.ts'
-import { gateway } from '../src/hosting/replica-client.ts'
+import { groupProxy } from '../src/hosting/replica-client.ts'
 import { GroupMachine } from '../src/hosting/machine.ts'
 import { recoverReplicas } from '../src/hosting/recovery.ts'
 import { resealedLog, specName, specRecord, storedSpecs } from '../src/hosting/stored-values.ts'
 import { Replica } from '../src/log/replica.ts'
-import { NOBODY } from '../src/log/state-machine.ts'
+import { NO_SESSION } from '../src/log/state-machine.ts'
 import { account } from './fixtures/replicated-actors.ts'
 
 test('undecided calls are kept, tell numbers skip ahead, and a second conversion changes nothing', async () => {
@@ -23,7 +23,7 @@ test('undecided calls are kept, tell numbers skip ahead, and a second conversion
     await store.close()
     rmSync(folder, { recursive: true })
   })
-  const self = keyed(system, account, gateway, 'g').at('') as AnyRef
+  const self = keyed(system, account, groupProxy, 'g').at('') as AnyRef
   const founders = ['a!1', 'b!1', 'c!1']
   const ballot = { round: 2, node: 'b!1' }
   const commands: Command[] = [
@@ -31,7 +31,7 @@ test('undecided calls are kept, tell numbers skip ahead, and a second conversion
     ['call', 'deposit', [5], undefined, true],
   ]
   const votes = commands.map((command, at) => {
-    const entry = { time: 1_000 + at, session: NOBODY, number: 0, answered: 0, command: seal(system, command) }
+    const entry = { time: 1_000 + at, session: NO_SESSION, number: 0, answered: 0, command: seal(system, command) }
     return { ballot, value: { kind: 'command' as const, ...entry } }
   })
   const spec = { group: 'g', member: 'a!1', founders, isDurable: true, isNew: false, options: {} }

@@ -4,7 +4,7 @@ import { replicas, replicated } from '@troupe/paxos'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test, vi } from 'vitest'
 import type { Command } from '../src/hosting/command.ts'
-import { gateway } from '../src/hosting/replica-client.ts'
+import { groupProxy } from '../src/hosting/replica-client.ts'
 import type { GroupMachine, Outgoing } from '../src/hosting/machine.ts'
 import { SideEffects } from '../src/hosting/side-effects.ts'
 import { account } from './fixtures/replicated-actors.ts'
@@ -39,7 +39,7 @@ test('what it has told is kept until the other group has decided it', async () =
 })
 
 test('nobody goes on asking for a late reply that whoever wanted it has given up', async () => {
-  const { handlers } = gateway as unknown as { handlers: { look: () => void } }
+  const { handlers } = groupProxy as unknown as { handlers: { look: () => void } }
   const looks = vi.spyOn(handlers, 'look')
   await simulateNodes(1, async cluster => {
     const a = cluster.system('a')

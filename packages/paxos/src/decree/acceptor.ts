@@ -1,9 +1,9 @@
-// An acceptor of one decree: the memory of Paxos (Lamport: Paxos Made Simple, 2001, section 2.2). It promises to take
-// part in no ballot before the latest that it was asked about, and remembers what it has accepted last.
+// The acceptor of single-decree Paxos (Lamport: Paxos Made Simple, 2001, section 2.2). It promises to ignore ballots
+// before the latest that it was asked about, and remembers its last vote.
 //
-// Invariants: its promise never falls; what it has accepted is of no later ballot than its promise. Both are on disk
-// before its answer leaves: whoever hosts it stores the state that a step gives, if that is another one, and sends the
-// answer then.
+// Invariants:
+// - The promised ballot never decreases, and the vote's ballot is never later than it.
+// - Promise and vote are on disk before the answer leaves: the host stores a changed state, and then sends the answer.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import type { Answer, Request, Vote } from './messages.ts'
 
@@ -13,14 +13,14 @@ export interface AcceptorState<Value> {
   readonly vote?: Vote<Value>
 }
 
-/** What an acceptor becomes, the same object where nothing changes; and what it answers then, if anything. */
-export interface Answered<Value> {
+/** The acceptor's next state, which is the same object if nothing changed, and its answer, if any. */
+export interface AcceptorStep<Value> {
   readonly state: AcceptorState<Value>
   readonly answer: Answer<Value> | undefined
 }
 
-/** One step: a proposer has asked for something. */
-export function answered<Value>(state: AcceptorState<Value>, request: Request<Value>): Answered<Value> {
+/** Handles a proposer's `prepare` or `accept`. */
+export function handleRequest<Value>(state: AcceptorState<Value>, request: Request<Value>): AcceptorStep<Value> {
   const { ballot } = request
   const { promised, vote } = state
   const order = compareBallots(ballot, promised)
@@ -30,7 +30,7 @@ export function answered<Value>(state: AcceptorState<Value>, request: Request<Va
     const next = hasVoted ? state : { promised: ballot, vote: { ballot, value: request.value } }
     return { state: next, answer: { kind: 'accepted', ballot } }
   }
-  // its proposer is past that, and the vote that it would have to hear of is not known any more
+  // the proposer is past phase 1, and the earlier vote that a promise must report has been overwritten
   if (hasVoted) return { state, answer: undefined }
   return { state: order === 0 ? state : { ...state, promised: ballot }, answer: { kind: 'promise', ballot, vote } }
 }

@@ -1,15 +1,15 @@
-// One node's part in one decree: acceptor, proposer and learner together, as a step from an event to effects. Whoever
-// hosts it has the network, the disk and the clock, and does the effects of all calls in one order: a `persist` is on
-// disk before any `send` behind it, also one of a later call. (An `accept` that comes twice is answered twice, and
-// stored once.)
+// One node's acceptor, proposer and learner for a single decree, as a pure step from an event to effects. The host has
+// the network, disk and clock, and carries out the effects of all calls in one order: a `persist` is on disk before any
+// later `send`, even one from a later call. A duplicate `accept` is answered twice and stored once.
 //
-// Invariants: once a value is known to be decided it stays, and whoever asks about the decree is told that instead.
-// Messages may be lost, doubled or late; so while a value is wanted and not decided, there is always a `wake` to come.
-// A life of a node that starts again has the acceptor's state of the one before, and another name.
-import { type AcceptorState, answered } from './acceptor.ts'
+// Invariants:
+// - A value known to be decided never changes, and is the answer to every later request.
+// - Messages may be lost, duplicated or delayed, so a `wake` is always pending while a proposal is undecided.
+// - A restarted node keeps its acceptor's state, and proposes under a new incarnation name.
+import { type AcceptorState, handleRequest } from './acceptor.ts'
 import type { Answer, Decided, Message, Request } from './messages.ts'
 import { PaxosError } from '../paxos-error.ts'
-import { heard, hurry, newProposer, type Proposed, type ProposerState } from './proposer.ts'
+import { handleAnswer, startBallot, newProposer, type ProposerStep, type ProposerState } from './proposer.ts'
 import type { Quorums } from '../quorum.ts'
 
 /** What the host of a `Decree` does after a call: store, send, learn the decided value, or call again later. */
@@ -21,28 +21,26 @@ export type Effect<Value> =
   | { readonly do: 'wake'; readonly ms: number }
 
 /**
- * The options of `new Decree`: `member`, `life` (a name that no other life has), `quorums`, `random` (0 to 1), and if
- * you like `state` (what was stored last) and `patience` (the shortest wait for answers, 50 ms by default).
+ * The options of `new Decree`: `member`, `life` (a unique name for this incarnation), `quorums`, `random` (0 to 1), and
+ * optionally `state` (what was stored last) and `patience` (the shortest wait for answers, 50 ms by default).
  */
 export interface DecreeOptions<Value> {
-  /** This member, as messages are addressed to it. */
+  /** The name under which messages are addressed to this member. */
   readonly member: string
-  /** This life of it: no other life, of it or of another, has the same. */
+  /** The name of this incarnation. It must differ from those of all other incarnations of all members. */
   readonly life: string
   readonly quorums: Quorums
-  /** What an earlier life has persisted last. */
+  /** The state that the previous incarnation persisted last. */
   readonly state?: AcceptorState<Value>
-  /**
-   * From 0 to 1: how long it waits until it tries again is by chance, so that two do not outbid each other for ever.
-   */
+  /** Returns a number from 0 to 1. It randomizes retries, so that two proposers do not outbid each other forever. */
   readonly random: () => number
-  /** ms, the least that it waits for answers; 50. */
+  /** The minimum time to wait for answers, in ms; 50 by default. */
   readonly patience?: number
 }
 
-const PATIENCE = 50
-/** Each attempt may take twice as long as the one before, so often. */
-const DOUBLINGS = 6
+const DEFAULT_TIMEOUT_MS = 50
+/** The timeout doubles with each attempt, at most this many times. */
+const MAX_BACKOFF_DOUBLINGS = 6
 
 /**
  * One member of a group that agrees on a single value (single-decree Paxos). It has no network, disk or clock.
@@ -55,7 +53,7 @@ export class Decree<Value> {
   #attempts = 0
   #decided: Decided<Value> | undefined = undefined
 
-  /** Throws `not-a-member` where the member has no vote. */
+  /** Throws `not-a-member` if the member is not a voter. */
   constructor(options: DecreeOptions<Value>) {
     const { member, quorums } = options
     if (!quorums.members.includes(member)) {
@@ -65,41 +63,43 @@ export class Decree<Value> {
     this.#acceptor = options.state ?? {}
   }
 
-  /** What has been decided, as far as this node knows. */
+  /** The decided value, if this node knows it. */
   get decided(): { readonly value: Value } | undefined {
     return this.#decided
   }
 
-  /** Wants a value decided. Another one may be: what is decided comes as an effect. A second wish changes nothing. */
+  /**
+   * Proposes a value. The decided value, which may be another, comes as an effect. A second proposal changes nothing.
+   */
   propose(value: Value): Effect<Value>[] {
     if (this.#decided !== undefined) return [{ do: 'decided', value: this.#decided.value }]
     if (this.#proposer !== undefined) return []
     this.#proposer = newProposer(value)
     return this.hurry()
   }
-  /** So much time has gone by since the last attempt. */
+  /** Starts a new ballot. Call this when the time of a `wake` effect has passed. */
   hurry(): Effect<Value>[] {
     if (this.#decided !== undefined || this.#proposer === undefined) return []
-    const { life, random, patience = PATIENCE } = this.#options
-    const ms = patience * 2 ** Math.min(this.#attempts++, DOUBLINGS) * (1 + random())
-    return [...this.#go(hurry(this.#proposer, life)), { do: 'wake', ms }]
+    const { life, random, patience = DEFAULT_TIMEOUT_MS } = this.#options
+    const ms = patience * 2 ** Math.min(this.#attempts++, MAX_BACKOFF_DOUBLINGS) * (1 + random())
+    return [...this.#advance(startBallot(this.#proposer, life)), { do: 'wake', ms }]
   }
-  /** A member has said something. */
+  /** Handles a message from a member. */
   receive(from: string, message: Message<Value>): Effect<Value>[] {
     switch (message.kind) {
       case 'decided':
         return this.#learn(message.value)
       case 'prepare':
       case 'accept':
-        return this.#asked(from, message)
+        return this.#onRequest(from, message)
       default:
-        return this.#answered(from, message)
+        return this.#onAnswer(from, message)
     }
   }
 
-  #asked(from: string, request: Request<Value>): Effect<Value>[] {
+  #onRequest(from: string, request: Request<Value>): Effect<Value>[] {
     if (this.#decided !== undefined) return [{ do: 'send', to: from, message: this.#decided }]
-    const { state, answer } = answered(this.#acceptor, request)
+    const { state, answer } = handleRequest(this.#acceptor, request)
     const isNew = state !== this.#acceptor
     this.#acceptor = state
     return [
@@ -107,18 +107,18 @@ export class Decree<Value> {
       ...(answer === undefined ? [] : [{ do: 'send' as const, to: from, message: answer }]),
     ]
   }
-  #answered(from: string, answer: Answer<Value>): Effect<Value>[] {
+  #onAnswer(from: string, answer: Answer<Value>): Effect<Value>[] {
     if (this.#proposer === undefined || this.#decided !== undefined) return []
-    return this.#go(heard(this.#proposer, from, answer, this.#options.quorums))
+    return this.#advance(handleAnswer(this.#proposer, from, answer, this.#options.quorums))
   }
-  #go({ state, request }: Proposed<Value>): Effect<Value>[] {
+  #advance({ state, request }: ProposerStep<Value>): Effect<Value>[] {
     this.#proposer = state
     if (state.phase === 'decided')
-      return [...this.#toAll({ kind: 'decided', value: state.value }), ...this.#learn(state.value)]
-    return request === undefined ? [] : this.#toAll(request)
+      return [...this.#broadcast({ kind: 'decided', value: state.value }), ...this.#learn(state.value)]
+    return request === undefined ? [] : this.#broadcast(request)
   }
-  /** To this member, too: its own vote goes the way of all others. */
-  #toAll(message: Message<Value>): Effect<Value>[] {
+  /** Sends a message to all members, including this one, whose own vote takes the same route as the others. */
+  #broadcast(message: Message<Value>): Effect<Value>[] {
     return this.#options.quorums.members.map(to => ({ do: 'send', to, message }))
   }
   #learn(value: Value): Effect<Value>[] {

@@ -1,11 +1,9 @@
-// What proposers and acceptors of one decree say to each other. All of it is plain data, and may be lost, doubled, or
-// come in another order than it was sent in.
+// The messages between the proposers and acceptors of one decree. All are plain data, and may be lost, duplicated or
+// reordered.
 //
-//   prepare  ─▶ promise   I take part in no earlier ballot any more; that is what I have accepted last
-//            ─▶ refused   I have promised a later one
-//   accept   ─▶ accepted
-//            ─▶ refused
-//   decided               it is over: a learner needs to ask nobody
+// - `prepare` is answered by `promise`, with the acceptor's last vote, or by `refused` if it promised a later ballot.
+// - `accept` is answered by `accepted` or `refused`.
+// - `decided` announces the result, so that a learner need not ask.
 import type { Ballot } from '../ballot.ts'
 
 /** A value that a member has accepted, and in which ballot. */
@@ -17,7 +15,7 @@ export interface Vote<Value> {
 export type Request<Value> =
   | { readonly kind: 'prepare'; readonly ballot: Ballot }
   | { readonly kind: 'accept'; readonly ballot: Ballot; readonly value: Value }
-/** The answer to it: `promise`, `accepted` or `refused`. */
+/** An acceptor's answer to a request: `promise`, `accepted` or `refused`. */
 export type Answer<Value> =
   | { readonly kind: 'promise'; readonly ballot: Ballot; readonly vote: Vote<Value> | undefined }
   | { readonly kind: 'accepted'; readonly ballot: Ballot }

@@ -1,32 +1,31 @@
-// A proposer of one decree (Lamport: Paxos Made Simple, 2001, section 2.2). It wants a value decided, and finds out
-// which one is: its own, or one that may have been decided before it came.
+// The proposer of single-decree Paxos (Lamport: Paxos Made Simple, 2001, section 2.2). It proposes a value, and learns
+// the decided one, which may be an earlier proposal. Its phases are idle, preparing, accepting and decided; a retry
+// returns to preparing with the next ballot.
 //
-//   idle ─ propose ─▶ preparing ─ a quorum has promised ─▶ accepting ─ a quorum has accepted ─▶ decided
-//                     preparing, accepting ─ refused, or nothing for too long: the next ballot ─▶ preparing
-//
-// Invariants: it proposes the value of the latest vote that its promises tell of, and its own only if they tell of
-// none; one value a ballot. No ballot is used twice, also by a later life of the same node: so its name must be another
-// one in each life. When to lose patience is its host's to say (`hurry`): at random times, or two proposers may go on
-// outbidding each other (Fischer, Lynch, Paterson 1985).
+// Invariants:
+// - Each ballot proposes one value: that of the latest vote in its promises, or the proposer's own if they have none.
+// - No ballot is used twice, so each incarnation of a node needs a new name.
+// - The host decides when to retry (`startBallot`). It must do so at random times, or two proposers may outbid each
+//   other forever (Fischer, Lynch, Paterson 1985).
 import { type Ballot, ballotAfter, compareBallots } from '../ballot.ts'
 import type { Answer, Request, Vote } from './messages.ts'
 import type { Quorums } from '../quorum.ts'
 
 export interface ProposerState<Value> {
   readonly phase: 'idle' | 'preparing' | 'accepting' | 'decided'
-  /** What it would like to be decided; once decided, what has been. */
+  /** The value to propose; in the phase 'decided', the decided value. */
   readonly value: Value
   readonly ballot: Ballot | undefined
-  /** The latest that it has heard of, its own among them. */
+  /** The latest ballot that the proposer has seen, including its own. */
   readonly latest: Ballot | undefined
-  /** Who has promised, or accepted, in this phase. */
+  /** The acceptors that have promised, or accepted, in this phase. */
   readonly answered: readonly string[]
-  /** The latest vote that the promises tell of. */
+  /** The latest vote that the promises report. */
   readonly vote: Vote<Value> | undefined
 }
-export interface Proposed<Value> {
+export interface ProposerStep<Value> {
   readonly state: ProposerState<Value>
-  /** For all acceptors. */
+  /** The request to send to all acceptors, if any. */
   readonly request: Request<Value> | undefined
 }
 
@@ -34,8 +33,8 @@ export function newProposer<Value>(value: Value): ProposerState<Value> {
   return { phase: 'idle', value, ballot: undefined, latest: undefined, answered: [], vote: undefined }
 }
 
-/** Begins, or begins again with the next ballot, as nothing has come of this one. */
-export function hurry<Value>(state: ProposerState<Value>, node: string): Proposed<Value> {
+/** Starts phase 1 with a new ballot, for the first attempt or a retry. */
+export function startBallot<Value>(state: ProposerState<Value>, node: string): ProposerStep<Value> {
   if (state.phase === 'decided') return { state, request: undefined }
   const ballot = ballotAfter(state.latest, node)
   return {
@@ -44,13 +43,13 @@ export function hurry<Value>(state: ProposerState<Value>, node: string): Propose
   }
 }
 
-/** An acceptor has answered. */
-export function heard<Value>(
+/** Handles an acceptor's answer, and moves to the next phase once a quorum has answered. */
+export function handleAnswer<Value>(
   state: ProposerState<Value>,
   from: string,
   answer: Answer<Value>,
   quorums: Quorums,
-): Proposed<Value> {
+): ProposerStep<Value> {
   if (answer.kind === 'refused') {
     const isLater = compareBallots(answer.promised, state.latest) > 0
     return { state: isLater ? { ...state, latest: answer.promised } : state, request: undefined }
@@ -65,7 +64,7 @@ export function heard<Value>(
     : accepted({ ...state, answered }, quorums)
 }
 
-function promised<Value>(state: ProposerState<Value>, quorums: Quorums): Proposed<Value> {
+function promised<Value>(state: ProposerState<Value>, quorums: Quorums): ProposerStep<Value> {
   if (state.answered.length < quorums.prepare) return { state, request: undefined }
   const value = state.vote === undefined ? state.value : state.vote.value
   return {
@@ -73,7 +72,7 @@ function promised<Value>(state: ProposerState<Value>, quorums: Quorums): Propose
     request: { kind: 'accept', ballot: state.ballot!, value },
   }
 }
-function accepted<Value>(state: ProposerState<Value>, quorums: Quorums): Proposed<Value> {
+function accepted<Value>(state: ProposerState<Value>, quorums: Quorums): ProposerStep<Value> {
   const isDecided = state.answered.length >= quorums.accept
   return { state: isDecided ? { ...state, phase: 'decided' } : state, request: undefined }
 }

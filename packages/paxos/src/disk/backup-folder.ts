@@ -1,7 +1,8 @@
-// The folder of a backup: a store for each node, where that node looks for one.
+// The folder of a backup. It has one store for each node, at the path where that node expects it.
 //
-// Invariants: it gets its name only when all is in it, and synced; what did not become one is removed. Its stores say
-// that they are copies (log/rollback.ts).
+// Invariants:
+// - The folder gets its final name only when it is complete and synced. A failed backup is removed.
+// - Its stores are marked as copies (log/rollback.ts).
 import { existsSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { makeDirectory, renameWithRetry, syncDirectory } from '@troupe/actors/hosting'
@@ -10,7 +11,7 @@ import type { Store } from './store.ts'
 
 export class BackupFolder {
   readonly path: string
-  /** Its name until it is complete. */
+  /** The folder's temporary path, until the backup is complete. */
   readonly part: string
   readonly #stores = new Map<string, Promise<Store>>()
 
@@ -35,7 +36,7 @@ export class BackupFolder {
   }
   async finish(): Promise<void> {
     for (const store of await Promise.all(this.#stores.values())) {
-      await store.sync() // so that it knows all of its logs
+      await store.sync() // so that the store knows all its logs before it marks them as copies
       store.doubt()
       await store.sync()
     }

@@ -1,10 +1,9 @@
-// What one life of a replica has of a store: what earlier lives have left, and the way of all that it does from now on.
+// One replica incarnation's access to a store: the data of earlier incarnations, and the route for its effects. Replies
+// and sends marked `ahead` are delivered at once; other sends wait until earlier records are synced.
 //
-//   step ─▶ perform ─┬─ ahead, replies ───────────────▶ deliver
-//                    └─ records ─▶ store ─▶ synced ─▶ sends ─▶ deliver
-//
-// Invariants: a send is delivered once all is on disk that the replica was to store before it. A life that has ended
-// delivers nothing and stores nothing; it ends when anything that it wanted stored is not.
+// Invariants:
+// - A send is delivered only when all records before it are on disk.
+// - An incarnation ends when one of its records cannot be stored. After that it stores and delivers nothing.
 import type { ReplicaEffect } from '../log/replica-events.ts'
 import { emptyStore, type Stored, type StoreEffect } from '../log/storage.ts'
 import type { Store } from './store.ts'
@@ -13,30 +12,33 @@ import { StoreError } from './store-error.ts'
 type Other<Command, Reply> = Exclude<ReplicaEffect<Command, Reply>, StoreEffect<Command>>
 
 /**
- * Your part beside a replica's disk. `deliver(effect)` is called when an effect may be carried out, `failed(error)`
- * when the disk has failed.
+ * The callbacks that you give to a replica's disk. `deliver(effect)` is called when an effect may be carried out,
+ * `failed(error)` when the disk has failed.
  */
 export interface ReplicaHost<Command, Reply> {
-  /** An effect may be carried out now. Anything but a `send` comes within `perform`. */
+  /** Called when an effect may be carried out. Every effect but a `send` is delivered during `perform`. */
   deliver(effect: Other<Command, Reply>): void
-  /** This life is over: `full` and `failed` say why. Nothing that the replica has said since its last sync has left. */
+  /**
+   * Called when the disk is `full` or has `failed`, which ends the incarnation. No send that waited for a sync has
+   * left.
+   */
   failed(error: StoreError): void
 }
 
 /**
- * The disk of one replica. `stored` is what earlier lives have left, for `new Replica`; `perform(effects)` stores and
- * delivers the effects of a step.
+ * The disk of one replica. `stored` is the data of earlier incarnations, for `new Replica`; `perform(effects)` stores
+ * and delivers the effects of a step.
  */
 export class ReplicaDisk<Command, Reply> {
   readonly #store: Store
   readonly #replica: string
   readonly #host: ReplicaHost<Command, Reply>
-  /** For `new Replica`. */
+  /** The data of earlier incarnations. Pass it to `new Replica`. */
   readonly stored: Stored<Command>
-  /** Syncs that it waits for. */
+  /** How many syncs are outstanding. */
   #unsynced = 0
   #hasEnded = false
-  /** Steps whose effects are to be done, the first one just now. */
+  /** The effects of the steps still to perform. The first step is in progress. */
   #steps: (readonly ReplicaEffect<Command, Reply>[])[] = []
 
   /** Use `Store.begin`. */
@@ -50,20 +52,20 @@ export class ReplicaDisk<Command, Reply> {
     return this.#replica
   }
 
-  /** Does all that a step of the replica wants done. What a delivery makes the replica do meanwhile comes after it. */
+  /** Stores and delivers the effects of one step. Steps that a delivery causes are performed afterwards. */
   perform(effects: readonly ReplicaEffect<Command, Reply>[]): void {
     this.#steps.push(effects)
     if (this.#steps.length > 1) return
     try {
       for (let next = this.#steps[0]; next !== undefined && !this.#hasEnded; next = this.#steps[0]) {
-        this.#do(next)
+        this.#performStep(next)
         this.#steps.shift()
       }
     } finally {
       this.#steps = []
     }
   }
-  #do(effects: readonly ReplicaEffect<Command, Reply>[]): void {
+  #performStep(effects: readonly ReplicaEffect<Command, Reply>[]): void {
     const records: StoreEffect<Command>[] = []
     const held: Other<Command, Reply>[] = []
     for (const effect of effects) {
@@ -79,9 +81,9 @@ export class ReplicaDisk<Command, Reply> {
         return this.fail(error)
       }
     }
-    if (records.length > 0 || held.length > 0) this.#await(held)
+    if (records.length > 0 || held.length > 0) this.#deliverAfterSync(held)
   }
-  #await(held: readonly Other<Command, Reply>[]): void {
+  #deliverAfterSync(held: readonly Other<Command, Reply>[]): void {
     this.#unsynced++
     this.#store.whenSynced(error => {
       this.#unsynced--
@@ -89,12 +91,12 @@ export class ReplicaDisk<Command, Reply> {
       for (const effect of held) if (!this.#hasEnded) this.#host.deliver(effect)
     })
   }
-  /** The replica is no more; another life may begin. */
+  /** Ends this incarnation of the replica, so that another may begin. */
   end(): void {
     this.#hasEnded = true
     this.#store.ended(this)
   }
-  /** The store cannot go on with it. */
+  /** Ends this incarnation because of a store error, and notifies the host. */
   fail(error: StoreError): void {
     if (this.#hasEnded) return
     this.end()

@@ -1,2 +1,2 @@
-// What goes wrong with a store, under the name that the rooms of this package know it by.
+// Re-exports the store's error class for the modules of this package.
 export { StoreError } from '@troupe/actors/hosting'

@@ -1,17 +1,18 @@
-// The store of a node's replicas: what @troupe/actors keeps on disk of many logs, as the logs of replicas.
+// The store of a node's replicas: the log store of @troupe/actors, typed for the logs of replicas.
 //
-// Invariant: a replica goes on with what it was given: where some of its log cannot be read any more, the store knows
-// what is left of it, too.
+// Invariant: a replica continues from the data that `load` gave it. If part of its log is unreadable, the store also
+// records where the remainder begins.
 import { Store as LogStore } from '@troupe/actors/hosting'
 import type { Snapshot } from '../log/state-machine.ts'
 import { type Remains, salvaged, type Stored, type StoreEffect } from '../log/storage.ts'
 import { ReplicaDisk, type ReplicaHost } from './replica-disk.ts'
 
-/** What all replicas of a node have on disk. `begin(member, host)` starts the life of a replica. */
+/** The data on disk of all replicas of a node. `begin(member, host)` starts an incarnation of a replica. */
 export class Store extends LogStore {
   /**
-   * Begins a life of a replica, with all that earlier ones have stored.
-   * @throws {StoreError} `in-use`: its last life has not ended. `full`: there is no room yet. `lost`: as with `load`
+   * Starts an incarnation of a replica, with all that earlier incarnations have stored.
+   * @throws {StoreError} `in-use`: the last incarnation has not ended. `full`: there is no room yet. `lost`: as with
+   * `load`
    */
   async begin<Command, Reply>(
     replica: string,
@@ -20,16 +21,16 @@ export class Store extends LogStore {
     await this.ready()
     return this.live(replica, host)
   }
-  /** The same at once. Nothing may be on its way. */
+  /** Like `begin`, but synchronous. No write may be in progress. */
   live<Command, Reply>(replica: string, host: ReplicaHost<Command, Reply>): ReplicaDisk<Command, Reply> {
     this.checkFree(replica)
-    const life = new ReplicaDisk(this, replica, host)
-    this.begun(life)
-    return life
+    const disk = new ReplicaDisk(this, replica, host)
+    this.begun(disk)
+    return disk
   }
   /**
-   * What a replica has here; undefined: nothing. Nothing of it may be on its way.
-   * @throws {StoreError} `lost`: it may have promised more than can be read
+   * Loads a replica's data, or returns undefined if it has none. No write of that replica may be in progress.
+   * @throws {StoreError} `lost`: the replica may have promised more than can be read
    */
   load<Command>(replica: string): Stored<Command> | undefined {
     const remains = this.read(replica)
@@ -38,12 +39,14 @@ export class Store extends LogStore {
     this.beginsAt(replica, stored.first)
     return { ...stored, ...(remains.isCopy ? { isCopy: true } : {}) }
   }
-  /** A small value under a name of its own. It is kept as the promise of a log, which is read without the disk. */
+  /**
+   * Stores a small value under its own name. It is kept as the promise of a log, so reading it needs no disk access.
+   */
   setNote(name: string, note: object): void {
-    if (this.outline(name) === undefined) this.forget(name) // one that is lost would stay so
+    if (this.outline(name) === undefined) this.forget(name) // a damaged note would otherwise stay lost
     super.write(name, [{ do: 'persist', record: { promised: note, decided: 0 } }])
   }
-  /** Undefined: there is none, or it is lost. One that is still waiting for the disk may not be seen yet. */
+  /** Returns a note, or undefined if it is absent or lost. A note that is not synced yet may not be visible. */
   note(name: string): unknown {
     return this.outline(name)?.promised
   }

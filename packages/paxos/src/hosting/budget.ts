@@ -5,15 +5,15 @@
 export class Budget {
   readonly #perMs: number
   readonly #burst: number
-  /** When the balance is, or was, 0. */
+  /** The time in ms at which the balance is, or was, 0. */
   #emptyAt = -Infinity
 
-  /** It earns `perMs` units in each ms, and saves `burst` units at most. */
+  /** The bucket gains `perMs` units each ms, and holds at most `burst` units. */
   constructor(perMs: number, burst: number) {
     this.#perMs = perMs
     this.#burst = burst
   }
-  /** From this time on, work may start. */
+  /** The earliest time, in ms, at which more work may start. */
   get availableAt(): number {
     return this.#emptyAt
   }

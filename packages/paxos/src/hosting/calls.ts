@@ -1,111 +1,112 @@
-// What a gateway knows: the calls of its thread that a replicated group has yet to answer, and whom it asks.
+// The state of a group proxy: the unanswered calls from its thread to a replicated group, and the replica it sends to.
 //
-// Invariants: calls are in the order in which they came, and so are their numbers, of which none is left out. What has not
-// been sent to whoever is asked now goes out soon.
+// Invariants:
+// - Calls are kept and numbered in arrival order, and their numbers have no gaps.
+// - A call that has not been sent to the current leader is sent soon.
 import type { Context, Later, Ref } from '@troupe/actors'
 import type { CallKey, Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
 import { Flood } from './flood.ts'
 import type { GroupRefused } from './group-errors.ts'
-import type { Entry } from './replica-driver.ts'
+import type { ReplicaEndpoint } from './replica-driver.ts'
 import { Throughput } from './throughput.ts'
 import { Window } from './window.ts'
 
-export interface Waiting {
+export interface WaitingCall {
   readonly reply: Later<unknown> | undefined
-  /** ms by `clock`: when whoever asks gives up, and when that began. */
+  /** The caller's deadline, in ms by `clock`. `since` is when the call arrived. */
   readonly until: number
   readonly since: number
 }
-export interface Pending extends Waiting {
-  /** Undefined once it is given up. */
+export interface PendingWrite extends WaitingCall {
+  /** The serialized command. Undefined once the call is abandoned; only its number is still sent. */
   command: Sealed | undefined
-  /** To whom is asked now. */
+  /** True if the call has been sent to the current leader. */
   isSent: boolean
-  /** How many times it was sent and may still be applied; undefined: it was never sent. */
+  /** How many sends of this call may still be applied. Undefined if the call was never sent. */
   open?: number
-  /** A tell of another group: it is never given up, and the group drops a repeat. */
+  /** True for a tell from another group. The proxy never abandons such a tell, and the group drops duplicates. */
   readonly isNumbered?: boolean
-  /** Of the last of a batch of those: told when the group has it. */
+  /** Set on the last tell of a `NumberedBatch`. Resolves when the group has applied that tell. */
   readonly arrived?: Later<void> | undefined
-  /** It may be made again, by way of any client. */
+  /** The call's idempotency key. A caller may repeat such a call through any client. */
   readonly key?: CallKey | undefined
 }
-/** Tells of another group, and who learns that all of them have arrived. */
+/** Tells from another group, with the reply that acknowledges all of them. */
 export interface NumberedBatch {
   readonly commands: readonly Sealed[]
   readonly arrived: Later<void>
 }
-interface Reading extends Waiting {
-  /** It only finds out whether the group has a state (numbered-tells.ts). */
+interface PendingRead extends WaitingCall {
+  /** True if the read only checks that the group has a state (numbered-tells.ts). */
   readonly isProbe?: true
   readonly query: Sealed
   readonly isStale: boolean
-  /** The calls before this number came before it. */
+  /** The number of the first write that arrived after this read. Lower numbers must be sent before the read. */
   next: number
   isSent: boolean
-  /** Of a stale one, which any replica answers: how many did not. */
+  /** For a stale read, which any replica may answer: how many replicas have failed to answer it. */
   tries: number
 }
-export interface Calls {
+export interface ProxyState {
   readonly group: string
-  /** The replicas that are known, those of this node first; and whom it asks now. */
-  contacts: readonly Ref<Entry>[]
-  leader: Ref<Entry> | undefined
-  /** With which that one leads, if it has said so. */
+  /** The known replicas, this node's first. `leader` is the replica that the proxy sends calls to. */
+  contacts: readonly Ref<ReplicaEndpoint>[]
+  leader: Ref<ReplicaEndpoint> | undefined
+  /** The leader's ballot, if a replica has reported it. */
   ballot: Ballot | undefined
-  /** It is reached by way of another replica (relay.ts). */
+  /** True if the proxy reaches the leader through another replica (relay.ts). */
   isRelayed: boolean
-  /** Whoever leads, or is said to, did not answer. Until one does, relays are welcome. */
+  /** True if the presumed leader did not answer. The proxy accepts a relay until a leader answers directly. */
   isCutOff: boolean
-  /** By their ids: until when replicas are not taken for the leader on the word of others. */
+  /** By replica id: until when the proxy ignores other replicas' claims that this replica leads. */
   readonly ruledOut: Map<string, number>
-  /** Which of its lives has answered; 0: none has yet. */
-  life: number
-  /** 0: there is none yet; whoever opens it is asked once. */
+  /** The incarnation of the leader that has answered; 0 before its first answer. */
+  incarnation: number
+  /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
   session: number
   isOpening: boolean
   next: number
-  readonly pending: Map<number, Pending>
-  readonly reading: Map<number, Reading>
-  readonly late: Map<number, Waiting>
-  /** Late replies that have come, for the group to forget. */
-  heard: number[]
-  isSoon: boolean
-  /** Calls wait here until others are answered. */
+  readonly pending: Map<number, PendingWrite>
+  readonly reading: Map<number, PendingRead>
+  readonly deferred: Map<number, WaitingCall>
+  /** Numbers of the deferred replies that have arrived. The proxy acknowledges them, so the group can drop them. */
+  receivedReplies: number[]
+  isFlushScheduled: boolean
+  /** True if calls wait in the proxy because the window is full. */
   isHeld: boolean
-  isSeeking: boolean
-  /** When all replicas were last looked for, and for how many ms they are not again; and how many there are to be. */
-  soughtAt: number
-  pause: number
+  isSearching: boolean
+  /** When the last search for replicas began. The next waits `searchDelayMs`. `size` is the expected replica count. */
+  searchedAt: number
+  searchDelayMs: number
   size: number
-  /** When the leader was last heard, or first asked. */
-  heardAt: number
-  /** When all were last asked who leads. */
+  /** When the leader last answered, or was first sent a call, in ms by `clock`. */
+  lastContactAt: number
+  /** When the proxy last asked all replicas who leads, in ms by `clock`. */
   inquiredAt: number
-  isLooking: boolean
-  /** Handlers that change nothing: they need no entry in the log. */
+  isTickScheduled: boolean
+  /** Names of the readonly handlers. Calls to them need no log entry. */
   readonly: ReadonlySet<string>
   reads: number
   readonly window: Window
   readonly writeSpeed: Throughput
   readonly readSpeed: Throughput
   readonly flood: Flood
-  /** How many calls were too many, or have waited in vain; and what one is told now that is too many. */
+  /** How many calls were refused for overload or have timed out. `refusal` caches the overload error. */
   refused: number
   refusal: GroupRefused | undefined
-  /** The log has reported that numbered tells wait, and none has arrived since. */
+  /** True if a warning about stalled numbered tells was logged, and no write has been answered since. */
   isStallLogged: boolean
-  /** Numbered tells that wait until the group is known to have a state; undefined once it is. */
+  /** Numbered tells that wait until the group is known to have a state. Undefined once that is known. */
   early: NumberedBatch[] | undefined
 }
 type Names = 'flush' | 'look' | 'sought' | 'ended'
-export type GatewayContext = Context<Calls, Names>
+export type ProxyContext = Context<ProxyState, Names>
 
-/** Microtasks: somewhat more than it takes a client from an answer to its next call. */
-const BREATH = 16
+/** Microtasks to wait before a flush: slightly more than a caller needs from a reply to its next call. */
+const FLUSH_DELAY_MICROTASKS = 16
 
-export function noCalls(group: string): Calls {
+export function initialProxyState(group: string): ProxyState {
   return {
     group,
     contacts: [],
@@ -114,23 +115,23 @@ export function noCalls(group: string): Calls {
     isRelayed: false,
     isCutOff: false,
     ruledOut: new Map(),
-    life: 0,
+    incarnation: 0,
     session: 0,
     isOpening: false,
     next: 1,
     pending: new Map(),
     reading: new Map(),
-    late: new Map(),
-    heard: [],
-    isSoon: false,
+    deferred: new Map(),
+    receivedReplies: [],
+    isFlushScheduled: false,
     isHeld: false,
-    isSeeking: false,
-    soughtAt: 0,
-    pause: 0,
+    isSearching: false,
+    searchedAt: 0,
+    searchDelayMs: 0,
     size: 0,
-    heardAt: 0,
+    lastContactAt: 0,
     inquiredAt: 0,
-    isLooking: false,
+    isTickScheduled: false,
     readonly: new Set(),
     reads: 0,
     window: new Window(),
@@ -143,20 +144,20 @@ export function noCalls(group: string): Calls {
     early: [],
   }
 }
-export function isIdle({ pending, reading, late, heard, isOpening }: Calls): boolean {
-  return pending.size === 0 && reading.size === 0 && late.size === 0 && heard.length === 0 && !isOpening
+export function isIdle({ pending, reading, deferred, receivedReplies, isOpening }: ProxyState): boolean {
+  return pending.size === 0 && reading.size === 0 && deferred.size === 0 && receivedReplies.length === 0 && !isOpening
 }
 
 /**
- * Sends what waits, once all that were answered together have had the time to ask again: else the first alone would go
- * to the disk, and all others behind it.
+ * Schedules a send of the waiting calls, after callers that were answered together have had time to call again.
+ * Otherwise the first call would get a disk write of its own, and all others would wait behind it.
  */
-export function soon(ctx: GatewayContext): void {
+export function scheduleFlush(ctx: ProxyContext): void {
   const { state } = ctx
-  if (state.isSoon) return
-  state.isSoon = true
-  ctx.pipe(breath(), 'flush')
+  if (state.isFlushScheduled) return
+  state.isFlushScheduled = true
+  ctx.pipe(yieldMicrotasks(), 'flush')
 }
-async function breath(): Promise<void> {
-  for (let n = 0; n < BREATH; n++) await Promise.resolve()
+async function yieldMicrotasks(): Promise<void> {
+  for (let n = 0; n < FLUSH_DELAY_MICROTASKS; n++) await Promise.resolve()
 }

@@ -1,11 +1,13 @@
-// A group's state machine that notices when it does not repeat what the leader has answered: after a restart with other
-// code, on a replica with other code, or with a handler that is not deterministic.
+// A group's state machine that detects when its results differ from the leader's. Causes are a restart with other code,
+// a replica with other code, or a nondeterministic handler.
 //
-//   leader:  apply ─▶ record() ─▶ a checksum in the log
-//   others, and each replay:  expect(checksum) ─▶ apply ─▶ the same hashes, or `divergence`
+// The leader applies calls and puts a checksum into the log (`record`). Followers and replays read the checksum
+// (`expect`), apply the same calls, and get either the same hashes or a `divergence`.
 //
-// Invariants: a checksum describes decided slots, so it is valid before its own entry is decided. A diverged machine
-// gives no snapshot, so the stored state and log stay as they were. Only `restore` and `acceptReplay` end a divergence.
+// Invariants:
+// - A checksum describes decided slots, so it is valid before its own entry is decided.
+// - A diverged machine gives no snapshot, so the stored state and log stay unchanged.
+// - Only `restore` and `acceptReplay` end a divergence.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Machine } from '../log/state-machine.ts'
 import { Budget } from './budget.ts'
@@ -13,13 +15,13 @@ import type { Checksum } from './command.ts'
 import type { GroupMachine } from './machine.ts'
 import { ReportQueue } from './reports.ts'
 
-/** Why a replica's state is not the group's. `slot`: a snapshot must cover it to help. */
+/** Why a replica's state differs from the group's. A snapshot must cover `slot` to repair it. */
 export type Divergence =
-  /** `handlers`: one of these is the cause. `version`: of the behavior that answered. */
+  /** A hash differs, caused by one of `handlers`. `version` is that of the behavior that answered the calls. */
   | { readonly kind: 'result' | 'state'; readonly slot: number; readonly handlers: string[]; readonly version: number }
-  /** The replay repeats what an earlier version has answered, but `upgrade` would change that state. */
+  /** The replay matches the answers of an earlier version, but `upgrade` would change that state. */
   | { readonly kind: 'upgrade'; readonly slot: number; readonly version: number }
-  /** The code cannot take the state over: it is older than the state, or a hook has thrown. */
+  /** This code cannot load the state: the code is older than the state, or a hook has thrown. */
   | { readonly kind: 'unreadable'; readonly slot: number; readonly reason: string; readonly version?: number }
 
 interface Turn {
@@ -28,14 +30,18 @@ interface Turn {
   readonly hash: number
 }
 
-/** A state of so many values costs little beside a write, so each checksum covers it. */
+/** A state with at most this many values is cheap to hash, so every checksum covers it. */
 const SMALL_STATE_VALUES = 500
-/** Larger states are hashed during 2 % of the time at most, after a burst of 50 ms. */
-const [HASHING_MS_PER_MS, HASHING_MS_BURST] = [0.02, 50]
-/** The least that a value is taken to cost, as a simulated clock stands still meanwhile. */
+/** The share of time that hashing a large state may take. */
+const HASHING_MS_PER_MS = 0.02
+/** How long hashing may run before that share applies. */
+const HASHING_MS_BURST = 50
+/** The minimum hashing cost charged per value, because a simulated clock does not advance during hashing. */
 const MIN_MS_PER_VALUE = 0.000_05
-/** Limits of the two queues. The first fills under a leader of an earlier release, the second during a divergence. */
-const [MAX_UNCHECKED_TURNS, MAX_EXPECTED_CHECKSUMS] = [20_000, 10_000]
+/** Limits the turns that wait for a checksum. They pile up under a leader of release 8. */
+const MAX_UNCHECKED_TURNS = 20_000
+/** Limits the checksums that wait for verification. They pile up during a divergence. */
+const MAX_EXPECTED_CHECKSUMS = 10_000
 
 export class CheckedMachine implements Machine<Sealed, Sealed> {
   readonly #group: GroupMachine
@@ -44,31 +50,34 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   divergence: Divergence | undefined = undefined
   /** The slot of the latest turn that may have changed the state. */
   lastTurn = 0
-  /** Whether this replica leads and has caught up: then its results are the answers, and others compare with them. */
+  /**
+   * True if this replica leads and has caught up. Its results then go to callers, and other replicas check theirs
+   * against them.
+   */
   isAuthor = false
   readonly reports = new ReportQueue(() => this.isAuthor)
-  /** Why the state cannot be stored, as a checksum behind the last snapshot says. */
+  /** Why the state cannot be stored, as reported by a checksum after the last snapshot. */
   unstorable: string | undefined = undefined
-  /** Gets the reason of the first snapshot that fails. */
+  /** Called with the reason when a snapshot first fails. */
   onUnstorable: ((reason: string) => void) | undefined = undefined
-  /** Why the last snapshot has failed here, and whether a checksum has said so. */
+  /** Why the last snapshot failed on this replica. The next field is true once a checksum has recorded that. */
   #snapshotError: string | undefined = undefined
   #isSnapshotErrorRecorded = false
-  /** What the last checksum of a large state has cost. */
+  /** The time in ms that the last hash of a large state took. */
   hashingMs = 0
-  /** The last slot that was applied, and the one that the last restored snapshot covers. */
+  /** The last applied slot. `#restored` is the last slot that the latest restored snapshot covers. */
   #slot = 0
   #restored = 0
-  /** The turns that no checksum covers yet. They are complete from slot `#from` on. */
+  /** The turns that no checksum covers yet. The list is complete from slot `#from` on. */
   #turns: Turn[] = []
   #from = 1
-  /** Turns up to this slot match a checksum, or were this replica's own answers. */
+  /** Turns up to this slot match a checksum, or ran while this replica was the leader. */
   #trusted = 0
-  /** Checksums of slots that are not applied yet, in the order of the slots. */
+  /** Checksums of slots that are not applied yet, in slot order. */
   #expected: Checksum[] = []
-  /** Leaders of earlier releases record no checksums, so nobody must wait for one. */
+  /** False until a checksum arrives. Leaders of release 8 record none, so replicas must not wait for one. */
   #expectsChecksums = false
-  /** The hash of the state, once it has been computed after the last turn. */
+  /** The cached hash of the state. Each turn clears it. */
   #stateHash: number | undefined = undefined
   /** The handlers that have run since the last checksum of the state. */
   readonly #unhashed = new Set<string>()
@@ -77,21 +86,21 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #hasNewHandler = false
   readonly #hashing = new Budget(HASHING_MS_PER_MS, HASHING_MS_BURST)
 
-  /** `timed`: the same machine as `group`, through which calls go so that their cost is measured. */
+  /** `timed` wraps `group` and measures the cost of each call. */
   constructor(group: GroupMachine, timed: Machine<Sealed, Sealed>, now: () => number) {
     this.#now = now
     this.#group = group
     this.#timed = timed
     group.onTurn = (handler, hash) => this.#noteTurn(handler, hash)
     group.onReport = (report, isChecked) => {
-      // without a checksum, nothing shows whether an earlier leader has reported it
+      // without a checksum, nothing shows whether an earlier leader has published this report
       if (this.isAuthor || (isChecked && this.divergence === undefined)) this.reports.add(this.#slot, report)
     }
   }
 
   apply(command: Sealed, at: { readonly slot: number; readonly time: number }): Sealed {
     this.#slot = at.slot
-    // without a state there is nothing to apply it to; the reply never leaves the replica
+    // there is no state to apply the command to; the placeholder reply never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
@@ -125,7 +134,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       this.divergence = { kind: 'unreadable', slot, reason: error instanceof Error ? error.message : String(error) }
     }
   }
-  /** Takes the state that the replay has made for the group's. */
+  /** Accepts the replayed state as the group's state, which ends a divergence. */
   acceptReplay(): void {
     this.#restart(this.#slot)
   }
@@ -167,14 +176,14 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   get hasNewHandler(): boolean {
     return this.#hasNewHandler
   }
-  /** From here on, each handler counts as new once more. */
+  /** Makes every handler count as new again, so that its next turn causes a checksum of the state. */
   forgetHandlers(): void {
     this.#covered.clear()
     this.#hasNewHandler = false
   }
   /**
-   * The checksum of the turns since the last one. It covers the state if the budget allows that, if a handler is new,
-   * or if `isFinal`: a changed handler mostly shows in its first call.
+   * Returns the checksum of the turns since the previous checksum. It includes a hash of the state if the budget
+   * allows, if `isFinal` is set, or if a handler is new, since a changed handler usually shows in its first call.
    */
   record(isFinal = false): Checksum {
     const to = this.lastTurn
@@ -204,7 +213,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#unhashed.clear()
     return { ...checksum, state: hash }
   }
-  /** For each handler, the sum of the hashes of its turns in these slots. */
+  /** Returns, for each handler, the sum of the hashes of its turns in the slots `from` to `to`. */
   #sums(from: number, to: number): Map<string, number> {
     const sums = new Map<string, number>()
     for (const { slot, handler, hash } of this.#turns) {
@@ -220,21 +229,24 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       this.#stateHash = hashed.hash
       return hashed
     } catch {
-      return { hash: 0, size: 0 } // the `snapshot` hook throws: on each replica alike, and the next snapshot reports it
+      return { hash: 0, size: 0 } // the `snapshot` hook throws on every replica, and the next snapshot reports it
     }
   }
 
-  // ── everybody else's part ─────────────────────────────────────────────────────────────────────────────────────
-  /** Whether the state is the one that was answered, as far as checksums can tell. */
+  // ── followers and replays ─────────────────────────────────────────────────────────────────────────────────────
+  /** True if the state matches the leader's, as far as checksums can show. */
   get isVerified(): boolean {
     if (this.divergence !== undefined || this.#expected.length > 0) return false
     return this.isAuthor || !this.#expectsChecksums || this.lastTurn <= this.#trusted
   }
-  /** No checksum has come for long: the leader is out of reach, or of an earlier release. */
+  /** Stops waiting for checksums after a long gap: the leader is unreachable, or runs release 8. */
   stopWaiting(): void {
     this.#expectsChecksums = false
   }
-  /** A checksum has arrived, or was read from the disk. The same one may come again. */
+  /**
+   * Registers a checksum from a message or from disk, and verifies it once its slots are applied. Duplicates are
+   * harmless.
+   */
   expect(checksum: Checksum): void {
     this.#expectsChecksums = true
     this.reports.markReported(checksum.to)
@@ -255,13 +267,13 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     }
   }
   #compareVersions({ to, version }: Checksum): Divergence | undefined {
-    const own = this.#group.version
-    if (version <= own) return undefined
-    const reason = `it was written by version ${version} of its behavior, and this node runs version ${own}. State does not go back to older code: run version ${version} or later`
+    const localVersion = this.#group.version
+    if (version <= localVersion) return undefined
+    const reason = `it was written by version ${version} of its behavior, and this node runs version ${localVersion}. State does not go back to older code: run version ${version} or later`
     return { kind: 'unreadable', slot: to, reason, version }
   }
   #compareResults({ from, to, handlers, version }: Checksum): Divergence | undefined {
-    if (from < this.#from) return undefined // a snapshot or another checksum covers a part of it
+    if (from < this.#from) return undefined // a snapshot or another checksum covers part of this range
     const sums = this.#sums(from, to)
     const differing = handlers.filter(([name, sum]) => sums.get(name) !== sum && !this.#group.isReadonly(name))
     return differing.length === 0
@@ -271,7 +283,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #compareState({ to, state, version }: Checksum): Divergence | undefined {
     if (state === undefined || this.lastTurn > to) return undefined
     if (this.#hashState().hash !== state) return { kind: 'state', slot: to, handlers: [...this.#unhashed], version }
-    // an earlier version's state must go through `upgrade`, also if this code's replay has made the very same
+    // an earlier version's state must pass through `upgrade`, even if this code's replay gives the same state
     if (version !== this.#group.version && !this.#group.survivesUpgrade(version))
       return { kind: 'upgrade', slot: to, version }
     this.#unhashed.clear()

@@ -1,18 +1,15 @@
-// What a replicated behavior's group decides, and what comes of it. Each is sealed as one value by whoever says it, and
-// opened where it is applied.
+// The commands in a replicated behavior's log, and their results. The sender serializes (seals) each as one value, and
+// each replica deserializes it when applying it.
 //
-// Invariant: what has been decided once may be on disks for ever, so nothing here changes its meaning; what is new gets
-// a name of its own.
+// Invariant: a decided command may stay on disk forever, so no tag or field here changes its name or meaning. A new
+// kind of command gets a new tag.
 import type { AnyRef } from '@troupe/actors'
 import type { Answered } from '@troupe/actors/hosting'
 
 export type Command =
-  /** The behavior's state is made; nothing where it has been before. */
+  /** Creates the behavior's state. Does nothing if the state exists. */
   | readonly ['begin', init: unknown]
-  /**
-   * What its handlers see as `ctx.key` from now on. It is said only where all nodes are of a release that knows this
-   * command.
-   */
+  /** Sets the key that handlers see as `ctx.key` from now on. */
   | readonly ['key', key: string]
   | readonly [
       'call',
@@ -21,14 +18,14 @@ export type Command =
       sender: AnyRef | undefined,
       asked: boolean,
       /**
-       * What has been applied under it is not applied again. Earlier releases would do that, so leaders see to it that
-       * no key comes up twice (replica-driver.ts).
+       * The idempotency key. A call is applied at most once per key, and the leader keeps a repeat out of the log
+       * (replica-driver.ts).
        */
       key?: string,
-      /** A hash of the arguments, kept with the key's answer. Earlier releases ignore it. */
+      /** A hash of the arguments, kept with the key's answer. Release 8 ignores it. */
       digest?: string | undefined,
     ]
-  /** A tell that may come again: of those `from` somebody numbers only grow. */
+  /** A tell that may be resent. Numbers grow for each sender `from`, so the group can drop duplicates. */
   | readonly [
       'once',
       from: string,
@@ -39,19 +36,19 @@ export type Command =
     ]
   /** The group was recovered from one disk, and may have lost entries before this one (recovery.ts). */
   | readonly ['recovered']
-  /** Timers are due. */
+  /** Fires the timers that are due. */
   | readonly ['due']
-  /** An actor that it watches has ended. */
+  /** Reports that an actor watched by the group has stopped. */
   | readonly ['ended', id: string, how: unknown]
-  /** What it has sent, up to this number, has arrived. */
+  /** Records that the group's outgoing messages up to this number have been delivered. */
   | readonly ['arrived', upTo: number]
   /**
-   * Late replies with these numbers have arrived. A leader's checksum travels in this command, without any numbers,
-   * because earlier releases then ignore it.
+   * Acknowledges the deferred replies with these numbers. A leader also sends its checksum in this command, with no
+   * numbers, because release 8 then ignores it.
    */
   | readonly ['heard', late: readonly number[], checksum?: Checksum]
 
-/** What the slots from `from` to `to` have made on the leader that answered them (checked-machine.ts). */
+/** Hashes of the leader's results for the slots `from` to `to` (checked-machine.ts). Stored, so the names are fixed. */
 export interface Checksum {
   readonly from: number
   readonly to: number
@@ -59,11 +56,11 @@ export interface Checksum {
   readonly handlers: readonly (readonly [name: string, hash: number])[]
   /** A hash of the state after slot `to`. A large state is not hashed each time. */
   readonly state?: number
-  /** Of the leader's behavior. */
+  /** The version of the leader's behavior. */
   readonly version: number
-  /** Why the leader cannot write a snapshot of its state. Later code needs it to say why it refuses. */
+  /** Why the leader cannot snapshot its state. Newer code quotes this when it refuses to open the group. */
   readonly unstorable?: string
 }
 
-/** How a call ended: sealed, it is also what the table of sessions keeps. */
-export type Answer = Answered
+/** The result of a call. The session table keeps it in serialized form. */
+export type CallResult = Answered

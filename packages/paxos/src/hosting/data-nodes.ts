@@ -1,19 +1,20 @@
-// Which nodes have replicas on disk, as each node remembers it. A node that is down cannot say whether it has a group;
-// with this list the others know whether it might, also after a restart of all.
+// The list of nodes that have replicas on disk; every node stores a copy. A node that is down cannot report whether it
+// has a group. The list lets the others know whether it might, even after a restart of the whole cluster.
 //
-// Invariants: a node is on the lists of all nodes that are up before it gets its first replica. It is taken off only
-// when it has given up its last one. So the union of several lists can only have too many nodes.
+// Invariants:
+// - A node is on the lists of all nodes that are up before it gets its first replica.
+// - A node is removed only after it has dropped its last replica. So a union of lists can only have too many nodes.
 import type { Store } from '../disk/store.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 
-/** Stored, and sent to other nodes. */
+/** The nodes that may have replicas on disk. Stored and sent to other nodes, so the field names are fixed. */
 export interface DataNodes {
   readonly nodes: readonly string[]
-  /** Those that have founded groups before there was a list. Their replicas may have been replaced long ago. */
+  /** Nodes that founded groups before this list existed. Their replicas may have been replaced long ago. */
   readonly founders: readonly string[]
-  /** Each is the nodes of a group that was founded with vacancies: only they may know of it. */
+  /** For each group that was founded with vacancies, the nodes that were present. Only they may know of that group. */
   readonly majorities: readonly (readonly string[])[]
-  /** No group is left that a recovery from one disk has put on a single node (regrowth-watch.ts). */
+  /** True once all groups have regained their replicas after a recovery from one disk (regrowth-watch.ts). */
   readonly isRegrown?: true
 }
 export const NO_DATA_NODES: DataNodes = { nodes: [], founders: [], majorities: [] }
@@ -23,27 +24,27 @@ const DATA_NODES_NAME = 'data nodes'
 const sortedSet = (names: readonly string[]): string[] => [...new Set(names)].toSorted()
 
 export function unionOf(all: readonly DataNodes[]): DataNodes {
-  const majorities = new Map(all.flatMap(one => one.majorities).map(one => [sortedSet(one).join(), sortedSet(one)]))
+  const majorities = new Map(all.flatMap(entry => entry.majorities).map(entry => [sortedSet(entry).join(), sortedSet(entry)]))
   return {
-    nodes: sortedSet(all.flatMap(one => one.nodes)),
-    founders: sortedSet(all.flatMap(one => one.founders)),
+    nodes: sortedSet(all.flatMap(entry => entry.nodes)),
+    founders: sortedSet(all.flatMap(entry => entry.founders)),
     majorities: sortedSet([...majorities.keys()]).map(name => majorities.get(name)!),
-    ...(all.some(one => one.isRegrown) && { isRegrown: true }),
+    ...(all.some(entry => entry.isRegrown) && { isRegrown: true }),
   }
 }
-export function without({ nodes, founders, majorities, ...rest }: DataNodes, node: string): DataNodes {
+export function withoutNode({ nodes, founders, majorities, ...rest }: DataNodes, node: string): DataNodes {
   return {
     ...rest,
-    nodes: nodes.filter(one => one !== node),
-    founders: founders.filter(one => one !== node),
-    majorities: majorities.filter(one => !one.includes(node)),
+    nodes: nodes.filter(entry => entry !== node),
+    founders: founders.filter(entry => entry !== node),
+    majorities: majorities.filter(entry => !entry.includes(node)),
   }
 }
 export function isSameList(a: DataNodes, b: DataNodes): boolean {
   return JSON.stringify(unionOf([a])) === JSON.stringify(unionOf([b]))
 }
 
-/** `specs`: all that the store has, for one that has no list yet. */
+/** Reads the list from the store. If the store has none, derives it from `specs`, the store's replica specs. */
 export function readDataNodes(store: Store, specs: () => readonly ReplicaSpec[]): DataNodes {
   const stored = store.note(DATA_NODES_NAME) as DataNodes | undefined
   if (stored !== undefined) return stored

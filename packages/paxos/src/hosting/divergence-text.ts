@@ -1,6 +1,6 @@
-// What users read when a replica does not repeat what was answered: the cause, and what to do.
+// The messages that users read when a replica's state diverges. Each gives the cause and the remedy.
 //
-// Invariant: a refusal names a way out that works for its cause, and blames no code that has repeated its answers.
+// Invariant: a refusal names a remedy that works for its cause, and never blames code that reproduced its answers.
 import type { Divergence } from './checked-machine.ts'
 
 const NOT_DETERMINISTIC = 'randomUUID(), Math.random(), Date.now(), or a readonly handler that changes the state'
@@ -8,8 +8,8 @@ const NOT_DETERMINISTIC = 'randomUUID(), Math.random(), Date.now(), or a readonl
 const MAKE_STORABLE = 'register a codec for the class, or give the behavior snapshot and restore'
 
 /**
- * Why a group refuses its calls. `version`: of the behavior that runs here. `unstorable`: why the code that answered
- * could write no snapshot.
+ * Explains why a diverged group refuses calls. `version` is that of the behavior on this node. `unstorable` is the
+ * reason why the code that answered the calls could not write a snapshot.
  */
 export function refusalText(group: string, divergence: Divergence, version: number, unstorable?: string): string {
   if (divergence.kind === 'unreadable') return `${group}: its stored state cannot be opened: ${divergence.reason}`
@@ -31,7 +31,7 @@ export function refusalText(group: string, divergence: Divergence, version: numb
   ].join(' ')
 }
 
-/** For the log of a replica that asks the others for their state. */
+/** The log message of a diverged replica that requests the state from other replicas. */
 export function repairText(group: string, member: string, divergence: Divergence, version: number): string {
   const meanwhile = 'It serves no calls until it has the state of another replica'
   if (divergence.kind === 'unreadable')

@@ -1,20 +1,19 @@
-// Entries on their way to another replica: commands that one client has sent together follow each other in the log, and
-// what they have in common is said once. An entry by itself costs its sender, both hubs, and its receiver a walk through
-// seven names.
+// Compresses the log entries in an `accept` message. Commands that one client sent together are adjacent in the log, so
+// their common fields are sent once per run. A plain entry has seven property names, which the sender, both hubs and
+// the receiver must each process.
 //
-// Invariant: what comes out at the other end is what went in. Replicas of earlier releases get entries one by one, as
-// they would take a message of runs for one without any.
+// Invariant: decoding returns exactly the entries that were encoded.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Accept, Entry, LogMessage } from '../log/messages.ts'
 
-/** Commands with numbers from `first` on. */
+/** Consecutive commands of one session, numbered from `first`. */
 type Run = readonly [time: number, session: number, answered: number, first: number, commands: Sealed[]]
-/** Another entry stands by itself. */
+/** An `accept` message with its entries in `runs`. An entry that is not a command is sent unchanged. */
 interface AcceptRuns extends Accept<Sealed> {
   readonly runs: readonly (Run | Entry<Sealed>)[]
 }
 
-export function inRuns(message: Accept<Sealed>): AcceptRuns {
+export function encodeRuns(message: Accept<Sealed>): AcceptRuns {
   const runs: (Run | Entry<Sealed>)[] = []
   let last: Run | undefined
   for (const entry of message.entries) {
@@ -32,8 +31,8 @@ export function inRuns(message: Accept<Sealed>): AcceptRuns {
   return { ...message, entries: [], runs }
 }
 
-/** A message as the log knows it. */
-export function fromRuns(message: LogMessage<Sealed>): LogMessage<Sealed> {
+/** Expands the runs of an `accept` message into plain entries. Returns other messages unchanged. */
+export function decodeRuns(message: LogMessage<Sealed>): LogMessage<Sealed> {
   if (message.kind !== 'accept' || !('runs' in message)) return message
   const { runs, ...rest } = message as AcceptRuns
   const entries: Entry<Sealed>[] = []
@@ -48,4 +47,4 @@ export function fromRuns(message: LogMessage<Sealed>): LogMessage<Sealed> {
   }
   return { ...rest, entries }
 }
-const isRun = (one: Run | Entry<Sealed>): one is Run => Array.isArray(one)
+const isRun = (item: Run | Entry<Sealed>): item is Run => Array.isArray(item)

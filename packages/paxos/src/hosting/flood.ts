@@ -1,43 +1,45 @@
-// Whether a client's calls are a burst, which ends, or a flood.
+// Detects whether a client's overload is a short burst or a sustained flood. A flood begins when many calls are refused
+// for a while, and ends when none are.
 //
-//   a burst ─ for a while many are refused ─▶ a flood ─ none is refused any more ─▶ a burst
+// A long queue lets the group answer all calls of a burst. In a flood it adds no throughput: it only delays all
+// answers, including those to calls that arrive after the flood.
 //
-// A long queue gets the calls of a burst answered. In a flood the group answers no more for it: all answers would come
-// late, and so would those of the calls that come when it is over.
-//
-// Invariants: calls that have waited in vain count as refused. A time without any answer, as while a leader is replaced,
-// makes no flood.
+// Invariants:
+// - Calls that time out count as refused.
+// - A period without any answer, as during an election, does not start a flood.
 
-/** ms in which refusals and answers are counted; and so many of these times in a row begin a flood, or end it. */
-const [PERIOD, PERIODS] = [150, 2]
-/** Refusals for each answer that are many. */
-const MANY = 1 / 4
+/** The length of a period in which refusals and answers are counted. */
+const PERIOD_MS = 150
+/** This many consecutive periods start or end a flood. */
+const PERIODS_TO_SWITCH = 2
+/** A period is overloaded if it has more than this many refusals per answer. */
+const OVERLOAD_REFUSAL_RATIO = 1 / 4
 
 export class Flood {
-  /** Since the period began. */
+  /** How many calls were answered in the current period. */
   answered = 0
   #since = 0
-  /** How many had been refused by then. */
+  /** The total of refusals at the start of the current period. */
   #refused = 0
-  /** Periods in a row with many refusals, up to PERIODS. */
-  #crowded = 0
-  /** Those without any. One says little: a thread that is held up refuses nothing either. */
-  #calm = 0
+  /** Consecutive periods with many refusals, up to PERIODS_TO_SWITCH. */
+  #overloadedPeriods = 0
+  /** Consecutive periods without refusals. One is not enough, as a stalled thread also refuses nothing. */
+  #quietPeriods = 0
 
   get isOn(): boolean {
-    return this.#crowded === PERIODS
+    return this.#overloadedPeriods === PERIODS_TO_SWITCH
   }
   /**
-   * To be called all the time while calls wait, or it is on. `refusals`: all that there have been. Where a period ends, gives
-   * how many were answered in it.
+   * Updates the detector. Call it regularly while calls wait or a flood lasts. `refusals` is the running total. Returns
+   * the number of answers in the period if one has just ended.
    */
   measure(refusals: number, now: number): number | undefined {
-    if (now - this.#since < PERIOD) return undefined
+    if (now - this.#since < PERIOD_MS) return undefined
     const { answered } = this
     const refused = refusals - this.#refused
-    this.#calm = refused === 0 ? this.#calm + 1 : 0
-    if (this.#calm >= PERIODS) this.#crowded = 0
-    else if (!this.isOn && answered > 0) this.#crowded = refused > MANY * answered ? this.#crowded + 1 : 0
+    this.#quietPeriods = refused === 0 ? this.#quietPeriods + 1 : 0
+    if (this.#quietPeriods >= PERIODS_TO_SWITCH) this.#overloadedPeriods = 0
+    else if (!this.isOn && answered > 0) this.#overloadedPeriods = refused > OVERLOAD_REFUSAL_RATIO * answered ? this.#overloadedPeriods + 1 : 0
     this.answered = 0
     this.#refused = refusals
     this.#since = now

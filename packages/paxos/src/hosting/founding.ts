@@ -1,15 +1,16 @@
-// Founds a group: chooses its nodes (founders.ts), and starts its first replicas. Only its supervisor does that.
+// Founds a group: chooses its nodes (founders.ts) and starts its first replicas. Only the group's supervisor does this.
 //
-// Invariants: the member of an absent node never starts under its founding name; a new member takes its place. All nodes
-// know where a durable group may be before any of its replicas starts (data-nodes.ts).
+// Invariants:
+// - The member of an absent node never starts under its founding name; a new member replaces it.
+// - All nodes know where a durable group may be before any of its replicas starts (data-nodes.ts).
 import type { Context } from '@troupe/actors'
-import { goneNodes, sites, surroundings } from '@troupe/actors/hosting'
+import { goneNodes, sites, environmentOf } from '@troupe/actors/hosting'
 import { type DataNodes, isSameList, NO_DATA_NODES, REGROWN, unionOf } from './data-nodes.ts'
 import { chooseFounders } from './founders.ts'
-import { GroupRefused, isPassing } from './group-errors.ts'
-import { type GroupStatus, placeOf, type ReplicaKind, startReplica } from './group-status.ts'
+import { GroupRefused, isTransient } from './group-errors.ts'
+import { type GroupStatus, locationOf, type ReplicaKind, startReplica } from './group-status.ts'
 import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
-import { unbegun } from './reconfiguration.ts'
+import { unstartedFounders } from './reconfiguration.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore, type NodeData, nodesWithQueries } from './store-queries.ts'
 
@@ -17,15 +18,18 @@ type Founder = Pick<Context, 'lookup' | 'random'>
 
 const STORE_DEADLINE_MS = 30_000
 
-/** One replica a node; where the process is none, one a thread. `asked`: the nodes that have nothing of the group. */
-export async function found(
+/**
+ * Starts a new group with one replica per node, or one per thread outside a cluster. `asked` lists the nodes that
+ * reported having no data of the group.
+ */
+export async function foundGroup(
   ctx: Founder,
   kind: ReplicaKind,
   spec: GroupSpec,
   asked: GroupStatus['asked'],
 ): Promise<void> {
   const { group, replicas, isDurable, options } = spec
-  const { node: self, threads } = surroundings(ctx)
+  const { node: self, threads } = environmentOf(ctx)
   const { present, absent } =
     self === undefined
       ? { present: Array.from({ length: replicas }, () => ''), absent: [] }
@@ -33,23 +37,25 @@ export async function found(
   const starting = present.map(node => newMember(node, ctx.random()))
   const vacancies = absent.map(node => newMember(node, ctx.random()))
   const founders = [...starting, ...vacancies]
-  const places = starting.map((member, at) => placeOf(ctx, member, at % threads))
+  const places = starting.map((member, at) => locationOf(ctx, member, at % threads))
   await Promise.allSettled(places)
   const start = (member: string, at: number): Promise<void> => {
-    const own: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
-    return startReplica(ctx, kind, absent.length > 0 ? { ...own, vacancies } : own, places[at])
+    const replicaSpec: ReplicaSpec = { group, member, founders, isDurable, isNew: true, options }
+    return startReplica(ctx, kind, absent.length > 0 ? { ...replicaSpec, vacancies } : replicaSpec, places[at])
   }
-  // who leads first finds the others there, and need not wait for a round of heartbeats
+  // the first leader starts last, so it finds the others running and need not wait for a round of heartbeats
   const others = await Promise.allSettled(starting.slice(1).map((member, at) => start(member, at + 1)))
-  checkBegun(others, absent.length, replicas)
+  checkStarted(others, absent.length, replicas)
   const [first] = await Promise.allSettled([start(founders[0]!, 0)])
-  checkBegun([first, ...others], absent.length, replicas)
+  checkStarted([first, ...others], absent.length, replicas)
 }
-/** A node that is lost meanwhile is replaced later, if enough others have begun. Throws why they have not. */
-function checkBegun(begun: readonly PromiseSettledResult<void>[], vacancies: number, of: number): void {
-  const failed = begun.flatMap(one => (one.status === 'rejected' ? [one.reason as Error] : []))
-  const grave = failed.find(error => !isPassing(error))
-  if (grave !== undefined) throw grave
+/**
+ * Throws if a start failed permanently, or if fewer than a majority started. Other missing replicas are replaced later.
+ */
+function checkStarted(results: readonly PromiseSettledResult<void>[], vacancies: number, of: number): void {
+  const failed = results.flatMap(result => (result.status === 'rejected' ? [result.reason as Error] : []))
+  const permanent = failed.find(error => !isTransient(error))
+  if (permanent !== undefined) throw permanent
   if (failed.length > 0 && (failed.length + vacancies) * 2 >= of) throw failed[0]!
 }
 
@@ -59,11 +65,11 @@ async function chooseNodes(
   up: readonly string[],
 ): Promise<{ readonly present: readonly string[]; readonly absent: readonly string[] }> {
   const queried = spec.isDurable ? nodesWithQueries(ctx).filter(name => up.includes(name)) : []
-  const answers = new Map(await Promise.all(queried.map(async name => [name, await dataOf(ctx, name)] as const)))
-  const data = unionOf([...answers.values()].map(one => one?.list ?? NO_DATA_NODES))
+  const answers = new Map(await Promise.all(queried.map(async name => [name, await syncDataNodes(ctx, name)] as const)))
+  const data = unionOf([...answers.values()].map(answer => answer?.list ?? NO_DATA_NODES))
   const zones = new Map(sites(ctx).map(({ name, zone }) => [name, zone]))
   const diskless = queried.filter(name => answers.get(name) === undefined)
-  const roles = new Set([...answers.values()].map(one => one?.recovery))
+  const roles = new Set([...answers.values()].map(answer => answer?.recovery))
   const chosen = chooseFounders(spec, {
     up,
     diskless,
@@ -76,12 +82,12 @@ async function chooseNodes(
   const { present, absent } = chosen
   const nodes = [...present, ...absent, ...queried.filter(name => answers.get(name)?.hasReplicas === true)]
   const add = unionOf([data, { nodes, founders: [], majorities: absent.length > 0 ? [present] : [] }])
-  const outdated = [...answers].filter(([, one]) => one !== undefined && !isSameList(one.list, add))
-  await Promise.all(outdated.map(([name]) => dataOf(ctx, name, add)))
+  const outdated = [...answers].filter(([, answer]) => answer !== undefined && !isSameList(answer.list, add))
+  await Promise.all(outdated.map(([name]) => syncDataNodes(ctx, name, add)))
   return chosen
 }
-/** What a node knows of where replicas are, after it has stored `add`. Undefined if it has no store. */
-export async function dataOf(
+/** Merges `add` into a node's list of data nodes, and returns the result. Undefined if the node has no store. */
+export async function syncDataNodes(
   ctx: Pick<Context, 'lookup'>,
   node: string,
   add?: DataNodes,
@@ -89,24 +95,24 @@ export async function dataOf(
   const onNode = (await nodeReplicasOf(ctx, node)).with({ deadline: STORE_DEADLINE_MS })
   return await askStore(onNode, { for: 'data nodes', ...(add && { add }) })
 }
-/** Before a node gets a replica of a durable group that exists. */
+/** Adds `node` to every list of data nodes. Call this before `node` gets a replica of an existing durable group. */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
   const up = nodesWithQueries(ctx).filter(name => nodesOf(ctx).includes(name))
-  const answers = await Promise.allSettled(up.map(name => dataOf(ctx, name, { ...NO_DATA_NODES, nodes: [node] })))
-  // this node may outlive all that know it
-  if (answers.some(one => one.status === 'fulfilled' && one.value?.recovery !== undefined && one.value.list.isRegrown))
-    await dataOf(ctx, node, REGROWN)
+  const answers = await Promise.allSettled(up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })))
+  // the new node may outlive all nodes that know that the groups have regrown
+  if (answers.some(result => result.status === 'fulfilled' && result.value?.recovery !== undefined && result.value.list.isRegrown))
+    await syncDataNodes(ctx, node, REGROWN)
 }
 
-/** Begins those that whoever founded the group had no time to begin. */
-export async function resumeFounding(ctx: Founder, kind: ReplicaKind, seen: GroupStatus): Promise<void> {
-  const { members, silent, report } = seen
+/** Starts the founding replicas that an interrupted founding did not start. */
+export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: GroupStatus): Promise<void> {
+  const { members, silent, report } = status
   const [spec] = members
-  // what is left of a founding that another one has overtaken must never become a group
-  if (spec === undefined || silent.length > 0 || members.some(one => one.founders[0] !== spec.founders[0])) return
+  // the remains of a founding that another founding has superseded must never become a group
+  if (spec === undefined || silent.length > 0 || members.some(replica => replica.founders[0] !== spec.founders[0])) return
   const names = members.map(({ member }) => member)
-  const decided = report.replicas.map(one => one.decided)
-  const missing = unbegun(spec.founders, names, decided).filter(member => spec.vacancies?.includes(member) !== true)
+  const decided = report.replicas.map(replica => replica.decided)
+  const missing = unstartedFounders(spec.founders, names, decided).filter(member => spec.vacancies?.includes(member) !== true)
   if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member) || undefined))) return
   await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
 }

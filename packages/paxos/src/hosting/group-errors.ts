@@ -1,7 +1,7 @@
-// What goes wrong with replicated behaviors, beside what their handlers throw. All are refusals, known everywhere by
-// their `code`.
+// The errors of replicated behaviors, apart from those that handlers throw. All are refusals, which any thread or node
+// recognizes by their `code`.
 //
-// Invariant: `ran` says truly whether the call may have been, or may still be, applied.
+// Invariant: `ran` states correctly whether the call may have been, or may still be, applied.
 import { NodeLost, type Ran, Refusal, ThreadLost } from '@troupe/actors'
 
 interface OfGroup {
@@ -37,8 +37,8 @@ export class GroupRefused extends Refusal<{ readonly forNow: true } | undefined>
     super('group-refused', forNow ? { forNow } : undefined, { message, ran })
   }
 }
-/** Whether the same may well go better in a moment: a node has just been lost, or does not answer. */
-export function isPassing(error: unknown): boolean {
+/** True if a retry may soon succeed, because a node has just been lost or did not answer. */
+export function isTransient(error: unknown): boolean {
   if (error instanceof Refusal)
     return error.code === 'group-refused' && (error.data as { forNow?: boolean } | undefined)?.forNow === true
   return error instanceof NodeLost || error instanceof ThreadLost

@@ -1,9 +1,10 @@
-// The status of a group: which of its members there are, on which nodes, and what their replicas say. And how one
-// replica starts and ends.
+// Collects the status of a group: its members, their nodes, and their replicas' reports. Also starts and stops
+// replicas.
 //
-// Invariants: a node that does not answer in time is silent, and nothing is concluded from that. A member is lost only
-// if its node is there, has nothing of it on disk, and nobody has its name: one that moves, or whose node has just
-// begun to keep replicas again, has it all the time.
+// Invariants:
+// - A node that does not answer in time counts as silent, and nothing is concluded from that.
+// - A member is lost only if its node answers, has none of its data on disk, and no actor has its name. A replica keeps
+//   its name while it moves, and while its node's replica registry restarts.
 import {
   ActorStopped,
   after,
@@ -29,7 +30,7 @@ type By = Pick<Context, 'lookup'>
 /** The behavior of a group's replicas. */
 export type ReplicaKind = ReplicaBehavior
 
-/** What `replicas(ref).inspect()` gives. */
+/** The result of `replicas(ref).inspect()`. */
 export interface GroupReport {
   /** The replica that leads; `undefined` while there is none. */
   readonly leader: string | undefined
@@ -44,31 +45,34 @@ interface Leader {
   readonly ref: Ref<ReplicaBehavior>
   readonly spec: ReplicaSpec
   readonly voters: readonly string[]
-  /** The group was recovered from one disk, and has fewer voters than before. */
+  /** True if the group was recovered from one disk, and still has fewer voters than before. */
   readonly isGrowing: boolean
 }
 export interface GroupStatus {
-  /** Of all that there are, running or not. */
+  /** The specs of all members that were found, running or not. */
   readonly members: readonly ReplicaSpec[]
   readonly running: readonly string[]
   readonly lost: readonly string[]
-  /** The nodes that were asked: others may have come up since. */
+  /** The nodes that were queried. Other nodes may have come up since. */
   readonly asked: readonly (string | undefined)[]
-  /** Nodes that are up, as far as is known, and do not answer. */
+  /** Nodes that count as up but did not answer. */
   readonly silent: readonly string[]
-  /** One that leads those who vote now. */
+  /** The leader of the latest epoch, if a replica reports that it leads. */
   readonly leader: Leader | undefined
   readonly report: GroupReport
 }
-/** ms that a node may take to answer. */
-const PATIENCE = 750
-/** The same for the only node. Nobody else could answer, and asking again would add to the work that makes it late. */
+/** How long a node or replica may take to answer a status query. */
+const STATUS_DEADLINE_MS = 750
+/** The status deadline in a cluster of one node. No other node could answer, and a retry would only add to its load. */
 const ONLY_NODE_DEADLINE_MS = 10_000
 /** How long a node may take to open its store, before it counts as silent. */
 const NODE_START_DEADLINE_MS = 5_000
-const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : PATIENCE)
+const deadlineFor = (by: By): number => (nodesOf(by).length === 1 ? ONLY_NODE_DEADLINE_MS : STATUS_DEADLINE_MS)
 
-/** `waits`: for nodes that have yet to begin to keep replicas; without it they are silent for now. */
+/**
+ * Queries all nodes for a group's status. With `waits`, starts a node's replica registry if needed; without it, a node
+ * that has no registry yet counts as silent.
+ */
 export async function groupStatus(
   by: By,
   kind: ReplicaKind,
@@ -81,23 +85,23 @@ export async function groupStatus(
   const silent = nodes.filter((_, at) => found[at] === undefined).map(name => name ?? '')
   const specs = new Map(found.flatMap(one => one ?? []).map(spec => [spec.member, spec]))
   const refs = new Map<string, Ref<ReplicaBehavior>>()
-  const seek = async (member: string): Promise<void> => {
+  const lookUp = async (member: string): Promise<void> => {
     const ref = await by.lookup(kind, member)
     if (ref !== undefined) refs.set(member, ref)
   }
-  await Promise.all([...specs.keys()].map(seek))
-  const said = await Promise.all([...refs].map(async ([member, ref]) => ({ member, status: await statusOf(ref) })))
-  // one that could not begin: whoever starts it again hears why
-  for (const { member, status } of said) if (status === 'ended') refs.delete(member)
-  const replicas = said.flatMap(({ status }) => (status === undefined || status === 'ended' ? [] : status))
+  await Promise.all([...specs.keys()].map(lookUp))
+  const reports = await Promise.all([...refs].map(async ([member, ref]) => ({ member, status: await statusOf(ref) })))
+  // a replica that failed to start does not count as running; the next attempt to start it gets the error
+  for (const { member, status } of reports) if (status === 'ended') refs.delete(member)
+  const replicas = reports.flatMap(({ status }) => (status === undefined || status === 'ended' ? [] : status))
   const leading = replicas
     .filter(({ role }) => role === 'leader')
     .toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]
   const newest = leading ?? replicas.toSorted((a, b) => b.epoch - a.epoch || b.decided - a.decided)[0]
   const voters = newest?.voters ?? []
-  await Promise.all(voters.filter(voter => !refs.has(voter)).map(seek))
-  const isThere = (name: string): boolean => nodes.some(one => (one ?? '') === name) && !silent.includes(name)
-  const lost = voters.filter(voter => !refs.has(voter) && !specs.has(voter) && isThere(nodeOf(voter)))
+  await Promise.all(voters.filter(voter => !refs.has(voter)).map(lookUp))
+  const isAnswering = (name: string): boolean => nodes.some(one => (one ?? '') === name) && !silent.includes(name)
+  const lost = voters.filter(voter => !refs.has(voter) && !specs.has(voter) && isAnswering(nodeOf(voter)))
   const spec = leading && specs.get(leading.member)
   return {
     members: [...specs.values()],
@@ -110,8 +114,11 @@ export async function groupStatus(
     report: { leader: leading?.member, decided: newest?.decided ?? 0, voters, replicas },
   }
 }
-/** All that run, on any node that is up; or a majority, as soon as that is found, as other nodes may stand still. */
-export async function replicasOf(
+/**
+ * Finds a group's running replicas on all nodes that are up. With 'a majority', returns as soon as a majority is found,
+ * because other nodes may be stalled.
+ */
+export async function findReplicas(
   by: By,
   group: string,
   wanted: 'all' | 'a majority' = 'all',
@@ -129,14 +136,15 @@ export async function replicasOf(
   return found.flat()
 }
 /**
- * The same. Where none runs, those start that are on a disk: after a power cut of all, nobody else may know of them.
+ * Like `findReplicas`, but starts the replicas that are on disk if none runs. After a power failure of all nodes,
+ * nothing else may start them.
  */
-export async function revivedReplicas(
+export async function findOrStartReplicas(
   by: By,
   group: string,
   wanted?: 'all' | 'a majority',
 ): Promise<readonly RunningReplica[]> {
-  const running = await replicasOf(by, group, wanted)
+  const running = await findReplicas(by, group, wanted)
   if (running.length > 0) return running
   const all = nodesOf(by).map(async name => {
     const onNode = await findNodeReplicas(by, name)
@@ -145,9 +153,9 @@ export async function revivedReplicas(
     return stored.length
   })
   const found = await Promise.allSettled(all)
-  return found.some(one => one.status === 'fulfilled' && one.value > 0) ? await replicasOf(by, group, wanted) : []
+  return found.some(one => one.status === 'fulfilled' && one.value > 0) ? await findReplicas(by, group, wanted) : []
 }
-/** Undefined where its node does not answer. */
+/** Returns the specs of a group's running and stored replicas on one node. Undefined if the node does not answer. */
 async function specsOf(
   by: By,
   name: string | undefined,
@@ -156,74 +164,76 @@ async function specsOf(
   deadline: number,
 ): Promise<readonly ReplicaSpec[] | undefined> {
   try {
-    const begun = await findNodeReplicas(by, name)
-    if (begun === undefined && !waits) return undefined
-    const onNode = (begun ?? (await startedInTime(by, name)))?.with({ deadline })
+    const registry = await findNodeReplicas(by, name)
+    if (registry === undefined && !waits) return undefined
+    const onNode = (registry ?? (await startRegistryInTime(by, name)))?.with({ deadline })
     if (onNode === undefined) return undefined
     const [running, specs] = await Promise.all([onNode.ask.running(group), onNode.ask.seats(group)])
     return [...running.map(({ seat: spec }) => spec), ...specs]
   } catch (error) {
-    // as where its folder is in use: that does not pass by itself
+    // a permanent failure, such as a data folder that is in use
     if (error instanceof SpawnFailed) throw new GroupRefused(`${group}: ${error.message}`)
     return undefined
   }
 }
-/** A node whose only thread is blocked would never answer the spawn. */
-async function startedInTime(by: By, name: string | undefined): Promise<Ref<NodeReplicas> | undefined> {
+/**
+ * Starts a node's replica registry, with a timeout: a node whose only thread is blocked would never answer the spawn.
+ */
+async function startRegistryInTime(by: By, name: string | undefined): Promise<Ref<NodeReplicas> | undefined> {
   const first = await select({ started: settled(nodeReplicasOf(by, name)), late: after(NODE_START_DEADLINE_MS) })
   if (first.case === 'late') return undefined
   if (first.status === 'rejected') throw first.reason
   return first.value
 }
-/** Undefined where it does not answer in time. */
+/** Returns a replica's report, 'ended' if the replica has stopped, or undefined if it does not answer in time. */
 export async function statusOf(
   ref: Ref<ReplicaBehavior>,
 ): Promise<GroupReport['replicas'][number] | 'ended' | undefined> {
   try {
-    return { ...(await ref.with({ deadline: PATIENCE }).ask.status()), ref }
+    return { ...(await ref.with({ deadline: STATUS_DEADLINE_MS }).ask.status()), ref }
   } catch (error) {
     return error instanceof ActorStopped ? 'ended' : undefined
   }
 }
 
-/** Where it had best stand: beside the store that it writes to. `on`: which thread, where the process is no node. */
-export async function placeOf(by: By, member: string, on = 0): Promise<Place> {
+/** Returns the best location for a replica: the thread of its node's store. Outside a cluster, that is thread `on`. */
+export async function locationOf(by: By, member: string, on = 0): Promise<Place> {
   const name = nodeOf(member)
   return name === '' ? thread(on) : node(name, await (await nodeReplicasOf(by, name)).ask.thread())
 }
-/** Starts one there; nothing where it runs already. Rejects where it cannot begin, whoever has started it. */
+/** Starts a replica at `place`, unless it is running already. Rejects if the replica fails to start. */
 export async function startReplica(
   by: By,
   kind: ReplicaKind,
   spec: ReplicaSpec,
-  place = placeOf(by, spec.member),
+  place = locationOf(by, spec.member),
 ): Promise<void> {
   const { member } = spec
   const on = await place
   const start = (): Promise<unknown> => spawnRoot(by, kind, spec, { name: member, pinned: true, on })
-  const isThere = async (): Promise<boolean> => {
+  const isRunning = async (): Promise<boolean> => {
     const other = await by.lookup(kind, member)
     return other !== undefined && (await statusOf(other)) !== 'ended'
   }
   try {
     await start().catch(async (error: unknown) => {
       if (!(error instanceof NameTaken)) throw error
-      if (!(await isThere())) await start()
+      if (!(await isRunning())) await start()
     })
   } catch (error) {
     if (!(error instanceof NameTaken)) throw error
   }
 }
 /**
- * Starts one by what its node remembers of it. One without a behavior is left to whoever opens its group. Rejects with
- * BehaviorUnavailable, too.
+ * Starts a replica from the spec that its node has stored. A spec that names no behavior is skipped until a program
+ * opens the group. May reject with BehaviorUnavailable.
  */
 export async function startStored(by: By, spec: ReplicaSpec): Promise<void> {
   if (spec.of === undefined) return
   await startReplica(by, (await behaviorNamed(by, namesFrom(by, spec.of))) as ReplicaKind, spec)
 }
-/** It ends, and its node forgets what it has of it. */
-export async function endReplica(by: By, kind: ReplicaKind, member: string): Promise<void> {
+/** Stops a replica, and deletes its data from its node. */
+export async function removeReplica(by: By, kind: ReplicaKind, member: string): Promise<void> {
   await (await by.lookup(kind, member))?.stop()
   await (await findNodeReplicas(by, nodeOf(member) || undefined))?.ask.forget(member)
 }

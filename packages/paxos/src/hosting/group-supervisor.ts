@@ -1,11 +1,12 @@
-// The supervisor of a replicated group: finds the group, founds it if there is none, and sees to it that its replicas
-// run. There is one actor of this kind for each group in the cluster, found by the group's name.
+// The supervisor of a replicated group. It finds the group, founds it if needed, and keeps its replicas running. Each
+// group has one supervisor in the cluster, registered under the group's name.
 //
-// Invariants: only the supervisor founds a group or changes its replicas, and there is one, as a name has one owner. It
-// founds one only where each node that is up has said that it has nothing of it, and enough are up (founders.ts).
-// It ends no replica of another founding: that has data which nobody else has. What it keeps is what others
-// wait for: each replica watches it, and makes another one should it be lost. It ends with a key that its
-// nodes have woken, once that has nothing to do.
+// Invariants:
+// - Only the supervisor founds a group or changes its replicas. It is unique, because a name has one owner.
+// - It founds a group only if every node that is up reports having no data of it, and enough are up (founders.ts).
+// - It never removes a replica of another founding, whose data exists nowhere else.
+// - It keeps only what callers wait for. Each replica watches it, and spawns another supervisor if it is lost.
+// - The supervisor of a key that was only woken by its nodes stops once that key has nothing to do.
 import {
   type AnyBehavior,
   type Behavior,
@@ -16,16 +17,16 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import { clock, composed, patience, sites, spawnSheltered } from '@troupe/actors/hosting'
-import { found, noteDataNode, resumeFounding } from './founding.ts'
-import { GroupRefused, isPassing } from './group-errors.ts'
+import { clock, composed, remainingTime, sites, spawnOnWorker } from '@troupe/actors/hosting'
+import { foundGroup, noteDataNode, resumeFounding } from './founding.ts'
+import { GroupRefused, isTransient } from './group-errors.ts'
 import { findOrSpawn, nodeReplicasOf, nodesOf } from './node-replicas.ts'
-import { isDone, type MemberChange, nextStep, type Step } from './reconfiguration.ts'
+import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './reconfiguration.ts'
 import { nodesToGrowOn } from './regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { askStore, nodesWithQueries } from './store-queries.ts'
 import {
-  endReplica,
+  removeReplica,
   type GroupReport,
   groupStatus,
   type GroupStatus,
@@ -33,47 +34,50 @@ import {
   startReplica,
 } from './group-status.ts'
 
-/** Nodes; and once a leader has said who votes, the members that are meant. */
-interface Wanted {
+/**
+ * A pending request to move a replica between the nodes `from` and `to`. `wish` is the resulting change of members, set
+ * once a leader has reported the voters. Part of the supervisor's state, so the names are fixed.
+ */
+interface ChangeRequestWire {
   readonly from: string | undefined
   readonly to: string | undefined
   wish: MemberChange | undefined
   readonly reply: Later<void>
-  /** ms by `clock`. */
+  /** The request's deadline, in ms by `clock`. */
   readonly until: number
 }
-/** It goes along when its node leaves, perhaps to another release: so names stay. */
+/** The supervisor's state. It moves when its node leaves, perhaps to another release, so the field names are fixed. */
 interface State {
-  wanted: Wanted[]
+  wanted: ChangeRequestWire[]
   /**
-   * A replica has been seen to run: before that there is nothing to look after, as an opening may have been refused.
+   * True once a replica was seen running. Until then there is nothing to supervise, as `open` may have been refused.
    */
   hasRun: boolean
-  /** Those that the last look has missed. One look alone may have come while a name changed hands. */
+  /** The members that the last check did not find. A single check may miss a member whose name is changing owner. */
   missed: readonly string[]
-  /** The next look, by `clock`; it comes at once where other nodes are up than these. */
+  /** When the next check is due, in ms by `clock`. It runs at once if the nodes that are up differ from `nodes`. */
   due: number
   nodes: string
-  /** The last look has found all replicas, and they have been watched since. */
+  /** True if the last check found all replicas, and the supervisor has watched them since. */
   isCalm?: boolean
-  /** How many looks in a row have lacked an answer of a node or replica that is up. */
+  /** How many consecutive checks lacked an answer from a node or replica that is up. */
   unanswered?: number
-  /** Somebody has opened or called the group since this supervisor started. */
+  /** True if a program has opened or called the group since this supervisor started. */
   isOpened?: true
-  /** The `nodes` option of whoever opened the group last. */
+  /** The `nodes` option of the latest `open` call. */
   allowedNodes?: readonly string[] | undefined
   /** Nodes on which a recovered group could not start a replica. */
   unfitNodes?: string[] | undefined
-  /** How many looks have found all replicas. */
+  /** How many checks have found all replicas. */
   calmLooks?: number
-  /** The log has said that there are two groups of this name. */
+  /** True if the error about two groups with this name has been logged. */
   isTwinTold?: boolean
-  /** The next glance at whether that is so; there is one whenever other nodes are there, too. */
+  /** The timer of the next `glance`, which runs a check if one is due. A membership change also causes a `glance`. */
   next: Timer | undefined
 }
 type SupervisorContext = Context<State, 'look' | 'glance' | 'heard'>
 interface Handlers extends Record<string, (ctx: SupervisorContext, ...args: never[]) => unknown> {
-  open(ctx: SupervisorContext, wanted: GroupSpec): Promise<Later<void>>
+  open(ctx: SupervisorContext, requested: GroupSpec): Promise<Later<void>>
   look(ctx: SupervisorContext): Promise<void>
   glance(ctx: SupervisorContext): void | Promise<void>
   heard(ctx: SupervisorContext, isThere: boolean): void
@@ -81,167 +85,176 @@ interface Handlers extends Record<string, (ctx: SupervisorContext, ...args: neve
   exchange(ctx: SupervisorContext, from: string | undefined, to: string | undefined): Later<void>
 }
 export type GroupSupervisor = Behavior<[], State, Handlers>
-/**
- * ms until the next look: where all is as it should be, and its replicas are watched; where somebody is missed; and
- * while something is to be done.
- */
-const [CALM, LOOK, SOON] = [30_000, 1_000, 100]
-/** In place of CALM for the group of a key, as there may be thousands. */
-const KEY_CALM_MS = 300_000
+/** The time between checks of a healthy group, whose replicas are watched. */
+const HEALTHY_CHECK_INTERVAL_MS = 30_000
+/** The time between checks while a replica or the leader is missing. */
+const DEGRADED_CHECK_INTERVAL_MS = 1_000
+/** The time between checks during a reconfiguration. */
+const BUSY_CHECK_INTERVAL_MS = 100
+/** Replaces HEALTHY_CHECK_INTERVAL_MS for the group of a key, as there may be thousands of such groups. */
+const KEY_CHECK_INTERVAL_MS = 300_000
 /** How long a founding waits for nodes that were silent. It needs the answers of all, and they may only be busy. */
 const FOUNDING_DEADLINE_MS = 10_000
 
-/** `inner`: the kind of the group's replicas. */
+/** The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. */
 const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warden', (inner, spec) => {
   const kind = inner as ReplicaKind
   return {
     state: () => ({ wanted: [], hasRun: false, missed: [], due: 0, nodes: '', next: undefined }),
     started(ctx) {
       sites(ctx, 'glance')
-      lookIn(ctx, SOON) // the last one may have ended with a node whose replicas have to be begun again
+      scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS) // the previous supervisor may have been lost with a node whose replicas need a restart
     },
     handlers: {
       /**
-       * Resolves once the group's replicas run. `wanted`: by whoever opens it now, as an earlier founding may have
-       * failed for what it wanted.
+       * Resolves once the group's replicas run. Uses the caller's spec, because an earlier founding may have failed on
+       * account of its spec.
        */
-      async open(ctx, wanted) {
+      async open(ctx, requested) {
         const reply = ctx.later<void>()
         try {
-          await open(ctx, kind, wanted)
+          await open(ctx, kind, requested)
           reply.resolve()
         } catch (error) {
           const { cause } = error as Error
-          // why a replica could not begin; or a node is lost, which is no fault of this
-          reply.reject(cause instanceof Refusal ? new GroupRefused(cause.message, isPassing(cause)) : (error as Error))
+          // `cause` is why a replica could not start; neither that nor a lost node is a fault of the supervisor
+          reply.reject(cause instanceof Refusal ? new GroupRefused(cause.message, isTransient(cause)) : (error as Error))
         }
         return reply
       },
-      look: ctx => look(ctx, kind, spec.group),
-      /** A look asks all nodes, and there may be thousands of groups: so it waits until something may have changed. */
+      look: ctx => checkGroup(ctx, kind, spec.group),
+      /**
+       * Runs a check only if it is due or the nodes have changed: a check queries all nodes, for each of many groups.
+       */
       glance(ctx) {
         const { due, nodes } = ctx.state
-        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return look(ctx, kind, spec.group)
+        if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return checkGroup(ctx, kind, spec.group)
       },
-      /** Of a node that was silent. */
+      /** Receives whether a silent node has started its replica registry, and if so schedules a check. */
       heard(ctx, isThere) {
-        if (isThere) lookIn(ctx, retryDelay(ctx.state))
+        if (isThere) scheduleCheck(ctx, retryDelay(ctx.state))
       },
       async inspect(ctx) {
         return (await groupStatus(ctx, kind, spec.group)).report
       },
-      /** Of two nodes: the replica of one ends, and the other one has another. */
+      /** Removes the replica on node `from`, and adds one on node `to`. Either may be undefined. */
       exchange(ctx, from, to) {
         const reply = ctx.later<void>()
-        ctx.state.wanted.push({ from, to, wish: undefined, reply, until: clock(ctx) + patience(ctx) })
-        lookIn(ctx, 0)
+        ctx.state.wanted.push({ from, to, wish: undefined, reply, until: clock(ctx) + remainingTime(ctx) })
+        scheduleCheck(ctx, 0)
         return reply
       },
     },
-    // a look may take long where nodes do not answer
+    // a check may take long if nodes do not answer
     options: { inspect: { interleave: true }, exchange: { interleave: true } },
     supervision: { onFault: 'resume' },
   }
 })
 
-async function open(ctx: SupervisorContext, kind: ReplicaKind, wanted: GroupSpec): Promise<void> {
-  const { group } = wanted
+async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupSpec): Promise<void> {
+  const { group } = requested
   ctx.state.isOpened = true
-  ctx.state.allowedNodes = wanted.nodes
-  if (ctx.state.isCalm === true) return // as most who open a group only want to find it
-  let seen = await groupStatus(ctx, kind, group, true)
-  if (seen.members.length === 0 && seen.silent.length > 0)
-    seen = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
-  if (seen.members.length > 0) {
-    const { isKeyed } = wanted.options // those of earlier releases do not know it yet
-    const members = seen.members.map(spec => ({ ...spec, options: { ...spec.options, ...(isKeyed && { isKeyed }) } }))
-    const hasStarted = await startIdle(ctx, kind, { ...seen, members })
-    return await resumeFounding(ctx, kind, hasStarted ? await groupStatus(ctx, kind, group) : seen)
+  ctx.state.allowedNodes = requested.nodes
+  if (ctx.state.isCalm === true) return // most callers only want to find the group
+  let status = await groupStatus(ctx, kind, group, true)
+  if (status.members.length === 0 && status.silent.length > 0)
+    status = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
+  if (status.members.length > 0) {
+    const { isKeyed } = requested.options // specs stored by older releases lack this option
+    const members = status.members.map(spec => ({ ...spec, options: { ...spec.options, ...(isKeyed && { isKeyed }) } }))
+    const hasStarted = await startStopped(ctx, kind, { ...status, members })
+    return await resumeFounding(ctx, kind, hasStarted ? await groupStatus(ctx, kind, group) : status)
   }
-  const unheard = [...seen.silent, ...nodesOf(ctx).filter(name => !seen.asked.includes(name))]
-  if (unheard.length > 0)
+  const unreachable = [...status.silent, ...nodesOf(ctx).filter(name => !status.asked.includes(name))]
+  if (unreachable.length > 0)
     throw new GroupRefused(
-      `${group}: ${unheard.join(', ')} may have this group, and cannot be reached now: try again`,
+      `${group}: ${unreachable.join(', ')} may have this group, and cannot be reached now: try again`,
       true,
     )
-  await found(ctx, kind, wanted, seen.asked)
+  await foundGroup(ctx, kind, requested, status.asked)
 }
-/** The group's, which is made if there is none. */
+/** Returns the group's supervisor, and spawns it if there is none. */
 export async function supervisorOf(
-  by: Parameters<typeof spawnSheltered>[0],
+  by: Parameters<typeof spawnOnWorker>[0],
   replicas: AnyBehavior,
   spec: GroupSpec,
 ): Promise<Ref<GroupSupervisor>> {
   const kind = groupSupervisor(replicas, spec)
   return await findOrSpawn(
     () => by.lookup(kind, spec.group),
-    () => spawnSheltered(by, kind, undefined, spec.group) as Promise<Ref<GroupSupervisor>>,
+    () => spawnOnWorker(by, kind, undefined, spec.group) as Promise<Ref<GroupSupervisor>>,
   )
 }
 
-/** Answers are late where nodes are busy, and thousands of supervisors that ask again at once would keep them so. */
+/**
+ * Backs off exponentially: busy nodes answer late, and thousands of supervisors that retry at once would keep them
+ * busy.
+ */
 function retryDelay({ unanswered = 0 }: State): number {
-  return Math.min(SOON * 2 ** Math.max(0, unanswered - 1), CALM)
+  return Math.min(BUSY_CHECK_INTERVAL_MS * 2 ** Math.max(0, unanswered - 1), HEALTHY_CHECK_INTERVAL_MS)
 }
-/** In place of any that was to come. */
-function lookIn(ctx: SupervisorContext, ms: number): void {
+/** Schedules the next check in `ms`, and cancels the one that was scheduled. */
+function scheduleCheck(ctx: SupervisorContext, ms: number): void {
   ctx.state.due = clock(ctx) + ms
   ctx.cancel(ctx.state.next)
   ctx.state.next = ctx.after(ms, 'glance')
 }
-async function look(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
+async function checkGroup(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
   const nodes = nodesOf(ctx).join()
   if (nodes !== ctx.state.nodes) ctx.state.unanswered = 0
   ctx.state.nodes = nodes
   ctx.state.isCalm = false
-  lookIn(ctx, LOOK)
+  scheduleCheck(ctx, DEGRADED_CHECK_INTERVAL_MS)
   try {
     await supervise(ctx, kind, group)
   } catch (error) {
-    if (!(error instanceof TroupeError)) throw error // a node has gone, or has much to do: the next look finds out
+    if (!(error instanceof TroupeError)) throw error // a node is lost or busy; the next check finds out which
   }
 }
-/** Looks, and takes one step. */
+/** Collects the group's status, starts stopped replicas, and takes at most one reconfiguration step. */
 async function supervise(ctx: SupervisorContext, kind: ReplicaKind, group: string): Promise<void> {
-  const seen = await groupStatus(ctx, kind, group)
+  const status = await groupStatus(ctx, kind, group)
   const { state } = ctx
-  state.hasRun ||= seen.running.length > 0
+  state.hasRun ||= status.running.length > 0
   if (!state.hasRun) return
-  const isAnswered = seen.silent.length === 0 && seen.report.replicas.length === seen.running.length
+  const isAnswered = status.silent.length === 0 && status.report.replicas.length === status.running.length
   state.unanswered = isAnswered ? 0 : (state.unanswered ?? 0) + 1
-  if (retryDelay(state) > LOOK && state.wanted.length === 0) lookIn(ctx, retryDelay(state))
-  // a node that has just come up does not keep replicas yet
-  for (const name of seen.silent) ctx.pipe(keepsReplicas(ctx, name), 'heard')
-  await startIdle(ctx, kind, seen)
-  const lost = seen.lost.filter(member => state.missed.includes(member))
-  const isSure = lost.length === seen.lost.length
-  state.missed = seen.lost
-  const { leader } = seen
+  if (retryDelay(state) > DEGRADED_CHECK_INTERVAL_MS && state.wanted.length === 0) scheduleCheck(ctx, retryDelay(state))
+  // a node that has just come up has no replica registry yet
+  for (const name of status.silent) ctx.pipe(ensureRegistry(ctx, name), 'heard')
+  await startStopped(ctx, kind, status)
+  const lost = status.lost.filter(member => state.missed.includes(member))
+  const isSure = lost.length === status.lost.length
+  state.missed = status.lost
+  const { leader } = status
   if (leader === undefined) return
   const { voters } = leader
-  const strangers = strangersTo(ctx, leader.spec, seen.members)
-  const running = seen.running.filter(member => !strangers.includes(member))
+  const foreign = foreignMembers(ctx, leader.spec, status.members)
+  const running = status.running.filter(member => !foreign.includes(member))
   const growsOn = leader.isGrowing ? await growthCandidates(ctx, leader.spec, voters) : []
   const step = nextStep({ voters, running, lost, growsOn }, pendingChanges(ctx, group, voters))
-  if (!isSure || step !== undefined) lookIn(ctx, SOON)
-  else if (isComplete(seen) && state.wanted.length === 0) {
-    if (canSleep(ctx, seen)) return await sleep(ctx, group, seen)
-    for (const { ref } of seen.report.replicas) ctx.watch(ref, 'look')
+  if (!isSure || step !== undefined) scheduleCheck(ctx, BUSY_CHECK_INTERVAL_MS)
+  else if (isComplete(status) && state.wanted.length === 0) {
+    if (canPassivate(ctx, status)) return await passivate(ctx, group, status)
+    for (const { ref } of status.report.replicas) ctx.watch(ref, 'look')
     state.isCalm = true
-    lookIn(ctx, leader.spec.options.isKeyed === true ? keyCalmDelay(state) : CALM)
+    scheduleCheck(ctx, leader.spec.options.isKeyed === true ? keyCheckDelay(state) : HEALTHY_CHECK_INTERVAL_MS)
   }
   if (!isSure || step === undefined) return
   try {
-    await takeStep(ctx, kind, seen, step)
+    await takeStep(ctx, kind, status, step)
   } catch (error) {
     if (step.do === 'begin' && growsOn.includes(step.node)) {
       state.unfitNodes = [...(state.unfitNodes ?? []), step.node]
-      lookIn(ctx, growsOn.length > 1 ? SOON : LOOK)
+      scheduleCheck(ctx, growsOn.length > 1 ? BUSY_CHECK_INTERVAL_MS : DEGRADED_CHECK_INTERVAL_MS)
     }
     throw error
   }
 }
-/** A node that has failed to start a replica is tried again only after all others, as it may lack the behavior. */
+/**
+ * Returns the nodes that a recovered group may grow on. A node that failed to start a replica may lack the behavior, so
+ * it is retried only after all others.
+ */
 async function growthCandidates(
   ctx: SupervisorContext,
   spec: ReplicaSpec,
@@ -254,57 +267,68 @@ async function growthCandidates(
   state.unfitNodes = undefined
   return all
 }
-/** A key that nobody has opened was woken by its nodes, and may soon have nothing left to do. */
-function keyCalmDelay(state: State): number {
+/**
+ * Returns the ms until the next check of a healthy key. A key that was only woken by its nodes is checked sooner, as it
+ * may soon have nothing left to do.
+ */
+function keyCheckDelay(state: State): number {
   state.calmLooks = (state.calmLooks ?? 0) + 1
-  return state.isOpened === true ? KEY_CALM_MS : Math.min(LOOK * 2 ** (state.calmLooks - 1), KEY_CALM_MS)
+  return state.isOpened === true ? KEY_CHECK_INTERVAL_MS : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
 }
-/** A node of release 8 would fail to open a key whose supervisor stops meanwhile. */
-function canSleep(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
+/**
+ * True if an unopened key is idle on all replicas. False while any node runs release 8, which would fail to open a key
+ * whose supervisor stops meanwhile.
+ */
+function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
   if (ctx.state.isOpened === true || nodesWithQueries(ctx).length < sites(ctx).length) return false
   return replicas.every(one => one.isIdle === true && one.decided === decided)
 }
 /**
- * Each replica writes its wake note as it stops, and the next call starts them again. A call that has come just before
- * may have set a timer: then the next look starts them.
+ * Stops an idle key's replicas and this supervisor. Each replica writes its wake note as it stops, and the next call
+ * restarts them. If a last-moment call has set a timer, the supervisor stays and restarts them.
  */
-async function sleep(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
+async function passivate(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
   await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))
   const ask = async ({ node }: { node: string }): Promise<unknown[]> =>
     await askStore(await nodeReplicasOf(ctx, node), { for: 'schedule', group })
   if ((await Promise.all(replicas.map(ask))).flat().length === 0) return ctx.stop()
   ctx.state.isOpened = true
-  lookIn(ctx, 0)
+  scheduleCheck(ctx, 0)
 }
-/** Members of another group of the same name, which was founded while the nodes of one of them were down. */
-function strangersTo(ctx: SupervisorContext, own: ReplicaSpec, members: readonly ReplicaSpec[]): string[] {
-  const others = members.filter(({ founders }) => founders[0] !== own.founders[0])
-  const strangers = others.map(({ member }) => member)
-  if (strangers.length > 0 && ctx.state.isTwinTold !== true) {
+/**
+ * Returns the members of a second group with the same name, and logs an error. This happens if one group was founded
+ * while the nodes of the other were down.
+ */
+function foreignMembers(ctx: SupervisorContext, spec: ReplicaSpec, members: readonly ReplicaSpec[]): string[] {
+  const others = members.filter(({ founders }) => founders[0] !== spec.founders[0])
+  const foreign = others.map(({ member }) => member)
+  if (foreign.length > 0 && ctx.state.isTwinTold !== true) {
     const where = (all: readonly ReplicaSpec[]): string => [...new Set(all.map(one => nodeOf(one.member)))].join(', ')
     const ours = members.filter(one => !others.includes(one))
     ctx.log.error(
-      `${own.group}: there are two groups of this name, on ${where(ours)} and on ${where(others)}, and calls may go to either. One was created while the nodes of the other were down. Stop the nodes of the one that you do not want`,
+      `${spec.group}: there are two groups of this name, on ${where(ours)} and on ${where(others)}, and calls may go to either. One was created while the nodes of the other were down. Stop the nodes of the one that you do not want`,
     )
   }
-  ctx.state.isTwinTold = strangers.length > 0
-  return strangers
+  ctx.state.isTwinTold = foreign.length > 0
+  return foreign
 }
-const keepsReplicas = (ctx: SupervisorContext, node: string): Promise<boolean> =>
+const ensureRegistry = (ctx: SupervisorContext, node: string): Promise<boolean> =>
   nodeReplicasOf(ctx, node || undefined).then(
     () => true,
     () => false,
   )
-/** Each node has answered, and each voter whose node is up. When another node comes up, there is a look anyway. */
+/**
+ * True if every node answered, and so did every voter whose node is up. A node that comes up later causes a new check.
+ */
 function isComplete({ asked, silent, report: { voters, replicas } }: GroupStatus): boolean {
   const expected = voters.filter(voter => asked.includes(nodeOf(voter) || undefined))
   return silent.length === 0 && expected.every(voter => replicas.some(({ member }) => member === voter))
 }
 /**
- * Starts what has something of the group and does not run; gives whether there was any. Rejects where nothing of it
- * runs then.
+ * Starts the members that exist but do not run, and returns whether there were any. Rejects if no replica runs
+ * afterwards.
  */
-async function startIdle(
+async function startStopped(
   ctx: SupervisorContext,
   kind: ReplicaKind,
   { members, running }: GroupStatus,
@@ -319,19 +343,19 @@ async function startIdle(
 // ── changes ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
 /**
- * Those that are still to be granted. Who waits is told when it is so, or cannot be; who has waited for too long is not
- * served any more.
+ * Returns the requested changes that are still open. Answers the requests that are done or impossible, and drops those
+ * past their deadline.
  */
 function pendingChanges(ctx: SupervisorContext, group: string, voters: readonly string[]): MemberChange[] {
   const { state } = ctx
   const now = clock(ctx)
-  state.wanted = state.wanted.filter(one => {
+  state.wanted = state.wanted.filter(request => {
     try {
-      one.wish ??= changeOf(ctx, group, voters, one)
-      if (isDone(one.wish, voters)) one.reply.resolve()
-      else return one.until > now
+      request.wish ??= changeOf(ctx, group, voters, request)
+      if (isDone(request.wish, voters)) request.reply.resolve()
+      else return request.until > now
     } catch (error) {
-      one.reply.reject(error as Error)
+      request.reply.reject(error as Error)
     }
     return false
   })
@@ -341,7 +365,7 @@ function changeOf(
   ctx: SupervisorContext,
   group: string,
   voters: readonly string[],
-  { from, to }: Wanted,
+  { from, to }: ChangeRequestWire,
 ): MemberChange {
   const on = (node: string): string | undefined => voters.find(voter => nodeOf(voter) === node)
   const leaving = from === undefined ? undefined : on(from)
@@ -352,8 +376,8 @@ function changeOf(
   if (to !== from && on(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
   return { leaving, joining: newMember(to, ctx.random()) }
 }
-async function takeStep(ctx: SupervisorContext, kind: ReplicaKind, seen: GroupStatus, step: Step): Promise<void> {
-  const { voters, ref, spec } = seen.leader!
+async function takeStep(ctx: SupervisorContext, kind: ReplicaKind, status: GroupStatus, step: ReconfigurationStep): Promise<void> {
+  const { voters, ref, spec } = status.leader!
   switch (step.do) {
     case 'begin': {
       const { member = newMember(step.node, ctx.random()) } = step
@@ -361,10 +385,10 @@ async function takeStep(ctx: SupervisorContext, kind: ReplicaKind, seen: GroupSt
       return await startReplica(ctx, kind, { ...spec, member, contacts: voters, isNew: true })
     }
     case 'change':
-      // what stands in its way now may not at the next look
+      // if the change is refused now, the next check tries again
       return void (await ref.ask.change(step.voters))
     case 'end':
-      return await endReplica(ctx, kind, step.member)
+      return await removeReplica(ctx, kind, step.member)
     default:
       step satisfies never
   }

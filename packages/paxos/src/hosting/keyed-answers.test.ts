@@ -28,10 +28,10 @@ test('there are 10,000 of them at most, and 8 MiB; what may have been forgotten 
 test('a reply that comes later is there for whoever asks again, until it is forgotten', () => {
   const answers = new KeyedAnswers()
   answers.add('a', 0, answer(1), 7)
-  expect(answers.ofLate(7)).toBeUndefined()
+  expect(answers.deferredReply(7)).toBeUndefined()
   answers.settle(7, () => answer(2))
   answers.settle(8, () => expect.unreachable())
-  expect([answers.ofLate(7), answers.get('a')]).toEqual([answer(2), answer(2)])
+  expect([answers.deferredReply(7), answers.get('a')]).toEqual([answer(2), answer(2)])
   answers.expire(300_001)
-  expect([answers.ofLate(7), answers.get('a')]).toEqual([undefined, undefined])
+  expect([answers.deferredReply(7), answers.get('a')]).toEqual([undefined, undefined])
 })

@@ -1,53 +1,54 @@
-// What a group has answered to calls with a key, which may come again by way of any client: they are answered as
-// before, and not applied again.
+// A group's answers to calls with an idempotency key. A repeat through any client gets the first answer, and is not
+// applied again. A key is forgotten after 5 minutes of log time. If the answers are too many or too large, the oldest
+// are evicted sooner, and only their keys stay.
 //
-//   add ─▶ known ─ 5 minutes of log time ─▶ forgotten
-//            └─ there are too many, or they are too large: the oldest answers are `lost` sooner, and only their keys stay
-//
-// Invariants: the same on each replica after the same slot, as nothing but the log makes it or forgets anything. Answers
-// are in the order of their time. A reply that comes later takes the place of the promise of it. No key is forgotten
-// early: when no more keys fit, new ones are refused.
+// Invariants:
+// - The table is the same on each replica after the same slot, because only the log changes it.
+// - Answers are ordered by time. A deferred reply replaces its placeholder.
+// - No key is forgotten early: when no more keys fit, new ones are refused.
 import { Refusal } from '@troupe/actors'
 import { RecentKeys, type Sealed, type StoredRecentKeys } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 
-/** ms of log time. */
-const REMEMBERED = 300_000
-/** How many there are at most, and how many bytes they have; the newest may have more alone. */
-const [MOST, BYTES] = [10_000, 8 * 2 ** 20]
-/** Keys without an answer. Each takes 8 bytes of a snapshot. */
+/** How long a key is remembered, in log time. */
+const KEY_RETENTION_MS = 300_000
+/** The most answers that are kept. The oldest is evicted first. */
+const MAX_ANSWERS = 10_000
+/** The limit on the total size of the answers. The newest is kept even if it alone is larger. */
+const MAX_ANSWER_BYTES = 8 * 2 ** 20
+/** The limit on keys whose answers were evicted. Each takes 8 bytes of a snapshot. */
 const MAX_DROPPED_KEYS = 2_000_000
 
-interface Known {
+interface KeyedAnswerWire {
   readonly time: number
   readonly answer: Sealed
-  /** The number of the late reply that it promises; or is, once that `isGiven`. */
+  /** The number of the call's deferred reply. `answer` is a placeholder for that reply until `isGiven` is set. */
   readonly late?: number | undefined
   readonly isGiven?: true
   /** A hash of the call's arguments. */
   readonly digest?: string
 }
-/** Plain data. */
+/** The table as plain data in a snapshot, so the names are fixed. `lost` is the log time of the last evicted answer. */
 export interface StoredAnswers {
   readonly lost: number | undefined
-  readonly known: readonly (readonly [key: string, known: Known])[]
+  readonly known: readonly (readonly [key: string, known: KeyedAnswerWire])[]
   readonly dropped?: StoredRecentKeys
 }
 
 export class KeyedAnswers {
-  readonly #known = new Map<string, Known>()
-  /** Keys of late replies, by their numbers. */
-  readonly #late = new Map<number, string>()
-  /** The keys whose answers are lost. */
-  readonly #dropped = new RecentKeys(REMEMBERED)
+  readonly #known = new Map<string, KeyedAnswerWire>()
+  /** Maps the number of a deferred reply to its call's key. */
+  readonly #keysByReplyNumber = new Map<number, string>()
+  /** The keys whose answers were evicted. */
+  readonly #dropped = new RecentKeys(KEY_RETENTION_MS)
   #bytes = 0
-  /** Log time: what was answered up to then may be forgotten. */
-  #lost: number | undefined = undefined
+  /** The log time of the last evicted answer. */
+  #evictedUpTo: number | undefined = undefined
 
   get(key: string): Sealed | undefined {
     return this.#known.get(key)?.answer
   }
-  /** Why a call with this key can neither run nor get the first answer. */
+  /** Returns the error for a call with this key that can neither run nor get the first answer; otherwise undefined. */
   refusalOf(key: string, digest: string | undefined): Refusal | undefined {
     const known = this.#known.get(key)
     if (known !== undefined) {
@@ -62,65 +63,65 @@ export class KeyedAnswers {
     if (this.#dropped.size < MAX_DROPPED_KEYS) return undefined
     return new GroupRefused(`${MAX_DROPPED_KEYS} calls with a key in 5 minutes are the limit`, true)
   }
-  /** Whether all is here that was answered since then, which is log time. */
+  /** True if the table still has every answer given since `time`. Both arguments are log times. */
   hasAllSince(time: number, now: number): boolean {
-    return now - time <= REMEMBERED && (this.#lost === undefined || this.#lost < time)
+    return now - time <= KEY_RETENTION_MS && (this.#evictedUpTo === undefined || this.#evictedUpTo < time)
   }
-  add(key: string, time: number, answer: Sealed, late: number | undefined, digest?: string): void {
-    this.#set(key, { time, answer, late, ...(digest !== undefined && { digest }) })
-    while (this.#known.size > 1 && (this.#known.size > MOST || this.#bytes > BYTES)) {
+  add(key: string, time: number, answer: Sealed, replyNumber: number | undefined, digest?: string): void {
+    this.#set(key, { time, answer, late: replyNumber, ...(digest !== undefined && { digest }) })
+    while (this.#known.size > 1 && (this.#known.size > MAX_ANSWERS || this.#bytes > MAX_ANSWER_BYTES)) {
       const oldest = this.#forgetOldest()
       this.#dropped.add(oldest.key, oldest.time)
-      this.#lost = oldest.time
+      this.#evictedUpTo = oldest.time
     }
   }
-  /** A late reply is there. */
-  settle(late: number, answer: () => Sealed): void {
-    const key = this.#late.get(late)
+  /** Stores a deferred reply in place of its placeholder, if its call had a key. */
+  settle(replyNumber: number, answer: () => Sealed): void {
+    const key = this.#keysByReplyNumber.get(replyNumber)
     if (key !== undefined) this.#set(key, { ...this.#known.get(key)!, answer: answer(), isGiven: true })
   }
-  /** A late reply, also if its client has said to have it. */
-  ofLate(late: number): Sealed | undefined {
-    const known = this.#known.get(this.#late.get(late) ?? '')
+  /** Returns the deferred reply with this number, even if its client has already acknowledged it. */
+  deferredReply(replyNumber: number): Sealed | undefined {
+    const known = this.#known.get(this.#keysByReplyNumber.get(replyNumber) ?? '')
     return known?.isGiven === true ? known.answer : undefined
   }
   expire(now: number): void {
     this.#dropped.expire(now)
     if (this.#known.size === 0) return
     for (const { time } of this.#known.values()) {
-      if (time + REMEMBERED >= now) return
+      if (time + KEY_RETENTION_MS >= now) return
       this.#forgetOldest()
     }
   }
-  #set(key: string, known: Known): void {
+  #set(key: string, known: KeyedAnswerWire): void {
     this.#bytes += known.answer.bytes.length - (this.get(key)?.bytes.length ?? 0)
     this.#known.set(key, known)
-    if (known.late !== undefined) this.#late.set(known.late, key)
+    if (known.late !== undefined) this.#keysByReplyNumber.set(known.late, key)
   }
   #forgetOldest(): { readonly key: string; readonly time: number } {
     const [key, { time, answer, late }] = this.#known.entries().next().value!
     this.#known.delete(key)
-    if (late !== undefined) this.#late.delete(late)
+    if (late !== undefined) this.#keysByReplyNumber.delete(late)
     this.#bytes -= answer.bytes.length
     return { key, time }
   }
 
-  /** Undefined where there is nothing to know. */
+  /** Returns the table for a snapshot, or undefined if there is nothing to store. */
   stored(): StoredAnswers | undefined {
-    return this.#known.size === 0 && this.#lost === undefined
+    return this.#known.size === 0 && this.#evictedUpTo === undefined
       ? undefined
       : {
-          lost: this.#lost,
+          lost: this.#evictedUpTo,
           known: [...this.#known],
           ...(this.#dropped.size > 0 && { dropped: this.#dropped.stored() }),
         }
   }
   restore({ lost, known, dropped = [] }: StoredAnswers = { lost: undefined, known: [] }): void {
     this.#known.clear()
-    this.#late.clear()
+    this.#keysByReplyNumber.clear()
     this.#bytes = 0
-    this.#lost = lost
+    this.#evictedUpTo = lost
     this.#dropped.restore(dropped)
-    for (const [key, one] of known) this.#set(key, one)
+    for (const [key, answer] of known) this.#set(key, answer)
   }
 }

@@ -1,128 +1,138 @@
-// Whom a gateway asks: the replica that leads its group.
+// How a group proxy finds the leader. Replicas notify the proxy of each new leader. If the leader stops or is silent,
+// the proxy asks all known replicas, and searches for more. A replica that does not lead redirects the proxy, unless
+// the replica that it names has just denied leading, too.
 //
-//   a follower leads, or knows who does ─▶ it says so ─▶ followed
-//   the leader has ended, or is silent ──▶ all replicas that are known are asked, and looked for
-//   it says that it does not lead ─────▶ whom it names is followed, unless that one has just said the same
-//
-// Invariants: each replica that is known has been asked to say when another one leads. A later ballot wins, and what a
-// replica says of itself counts for more than what others say of it. All that was not answered goes to the next leader,
-// in order.
+// Invariants:
+// - The proxy has subscribed to leader changes at every known replica.
+// - A later ballot wins, and a replica's report about itself outweighs other replicas' reports about it.
+// - All unanswered calls go to the next leader, in order.
 import type { AnyRef, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
 import { type Ballot, compareBallots } from '../ballot.ts'
-import { type GatewayContext, soon } from './calls.ts'
-import { revivedReplicas } from './group-status.ts'
+import { type ProxyContext, scheduleFlush } from './calls.ts'
+import { findOrStartReplicas } from './group-status.ts'
 import type { RunningReplica } from './node-replicas.ts'
-import type { Entry } from './replica-driver.ts'
+import type { ReplicaEndpoint } from './replica-driver.ts'
 
-/** ms between two looks for replicas that are missing, at first and at most. */
-const [AGAIN, LONGEST] = [1_000, 30_000]
-/** ms after which a look that is not over may wait for a node that stands still, and another one begins. */
-const STUCK = 250
+/** The initial delay between searches for missing replicas. */
+const FIRST_SEARCH_DELAY_MS = 1_000
+/** The delay between searches for missing replicas doubles up to this limit. */
+const MAX_SEARCH_DELAY_MS = 30_000
+/** A search that takes longer than this may be waiting for a stalled node, so another search may start. */
+const SEARCH_TIMEOUT_MS = 250
 /**
- * ms for which a replica that does not lead is asked again only if it says itself that it does. Followers name their last
- * leader until there is another one: going there again and again would take the processors from the election.
+ * How long the proxy avoids a replica that denied leading, unless that replica itself claims to lead. Followers name
+ * their last leader until there is a new one, and repeated tries would take CPU time from the election.
  */
-const RULED_OUT = 250
+const RULED_OUT_MS = 250
 
-export function idOf(ref: Ref<Entry> | undefined): string | undefined {
+export function idOf(ref: Ref<ReplicaEndpoint> | undefined): string | undefined {
   return (ref as AnyRef | undefined)?.id
 }
-/** Who leads says so; and who can reach it, if this client cannot. */
-export function inquire({ state }: GatewayContext, now: number): void {
+/** Asks all known replicas who leads. If this client is cut off from the leader, also asks them for a relay. */
+export function askForLeader({ state }: ProxyContext, now: number): void {
   state.inquiredAt = now
-  const isWanting = state.isCutOff && state.leader === undefined
-  for (const contact of state.contacts) contact.tell.leads(isWanting)
+  const needsRelay = state.isCutOff && state.leader === undefined
+  for (const contact of state.contacts) contact.tell.leads(needsRelay)
 }
 /**
- * Whether that leader is to be asked, and not whoever is now. `isItself`: it says so itself, and not a replica that follows
- * it.
+ * True if the proxy should switch to `leader`. `isItself` is true if the report comes from that leader, not a follower.
  */
-export function isBetter(
-  ctx: GatewayContext,
-  leader: Ref<Entry>,
+export function isBetterLeader(
+  ctx: ProxyContext,
+  leader: Ref<ReplicaEndpoint>,
   isItself: boolean,
   isRelayed: boolean,
   ballot: Ballot | undefined,
 ): boolean {
   const { state } = ctx
-  // others may reach one that this client does not reach, or know less than this thread
+  // a follower may reach a leader that this client cannot, or may have older information than this thread
   if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || isRuledOut(ctx, leader))) return false
   if (state.leader === undefined) return true
-  // a relay is for those who have nobody to ask
+  // a relay is only for a client that has no leader
   if (isRelayed) return false
   if (state.isRelayed || ballot === undefined) return isItself
-  // one that has stood still may take itself for the leader still
+  // a replica that was stalled may still believe that it leads
   return compareBallots(ballot, state.ballot) > 0
 }
-/** From now on this one is asked, for all that waits; undefined: whoever is found. */
-export function follow(ctx: GatewayContext, named: Ref<Entry> | undefined, isRelayed = false): void {
+/**
+ * Switches the proxy to the leader `named`, and resends all waiting calls. With undefined, the proxy searches for a
+ * leader.
+ */
+export function followLeader(ctx: ProxyContext, named: Ref<ReplicaEndpoint> | undefined, isRelayed = false): void {
   const { state } = ctx
-  // a follower names its last leader until there is another one: going there and back would keep all nodes busy
+  // a follower names its last leader until there is a new one; bouncing between the two would keep all nodes busy
   const leader = named !== undefined && isPlaceGone(ctx, named) ? undefined : named
   if (state.leader !== undefined) ctx.unwatch(state.leader)
   state.leader = leader
   state.ballot = undefined
   state.isRelayed = isRelayed
-  state.life = 0
+  state.incarnation = 0
   state.isOpening = false
-  state.heardAt = clock(ctx)
+  state.lastContactAt = clock(ctx)
   for (const call of state.pending.values()) call.isSent = false
   for (const read of state.reading.values()) read.isSent = false
-  // so that the next leader is known as soon as there is one
-  inquire(ctx, state.heardAt)
+  // subscribe, so that the proxy learns of the next leader as soon as there is one
+  askForLeader(ctx, state.lastContactAt)
   if (leader === undefined) return
   ctx.watch(leader, 'ended', (leader as unknown as AnyRef).id)
-  if (state.late.size > 0) leader.tell.waits([...state.late.keys()])
-  soon(ctx)
+  if (state.deferred.size > 0) leader.tell.waits([...state.deferred.keys()])
+  scheduleFlush(ctx)
 }
-/** `asked` did not lead when the calls came. `named`: who does now, as far as it knows. */
-export function turnedAway(ctx: GatewayContext, asked: Ref<Entry>, named: Ref<Entry> | undefined): void {
+/** Handles a rejection from `asked`, which did not lead when the calls arrived. `named` is the leader that it knows. */
+export function handleRedirect(ctx: ProxyContext, asked: Ref<ReplicaEndpoint>, named: Ref<ReplicaEndpoint> | undefined): void {
   const id = idOf(asked)!
-  if (idOf(named) === id) return follow(ctx, named)
+  if (idOf(named) === id) return followLeader(ctx, named)
   ruleOut(ctx, id)
-  // it may be about to lead, and has to say so then
-  if (!ctx.state.contacts.some(one => idOf(one) === id)) asked.tell.leads()
-  follow(ctx, named !== undefined && isRuledOut(ctx, named) ? undefined : named)
+  // the replica may be about to lead, and must then notify this proxy
+  if (!ctx.state.contacts.some(contact => idOf(contact) === id)) asked.tell.leads()
+  followLeader(ctx, named !== undefined && isRuledOut(ctx, named) ? undefined : named)
 }
-/** That replica does not lead, or has ended, whatever others say. */
-export function ruleOut(ctx: GatewayContext, id: string): void {
+/** Records that a replica does not lead or has stopped, so that the proxy briefly ignores contrary reports. */
+export function ruleOut(ctx: ProxyContext, id: string): void {
   const { ruledOut } = ctx.state
   const now = clock(ctx)
   for (const [other, until] of ruledOut) if (until <= now) ruledOut.delete(other)
-  ruledOut.set(id, now + RULED_OUT)
+  ruledOut.set(id, now + RULED_OUT_MS)
 }
-export function isRuledOut(ctx: GatewayContext, replica: Ref<Entry>): boolean {
+export function isRuledOut(ctx: ProxyContext, replica: Ref<ReplicaEndpoint>): boolean {
   return clock(ctx) < (ctx.state.ruledOut.get(idOf(replica)!) ?? -Infinity)
 }
-/** Whoever has lost its leader waits for no node that stands still: a majority of the replicas knows the next one. */
-export function seek(ctx: GatewayContext): void {
+/**
+ * Starts a search for the group's replicas. Without a leader it waits only for a majority, which knows the next leader,
+ * so a stalled node cannot delay it.
+ */
+export function searchReplicas(ctx: ProxyContext): void {
   const { state } = ctx
   const now = clock(ctx)
   const isLost = state.leader === undefined && state.size > 0
-  if (state.isSeeking && !(isLost && state.size > 1 && now - state.soughtAt > STUCK)) return
-  state.isSeeking = true
-  state.soughtAt = now
-  ctx.pipe(revivedReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
+  if (state.isSearching && !(isLost && state.size > 1 && now - state.searchedAt > SEARCH_TIMEOUT_MS)) return
+  state.isSearching = true
+  state.searchedAt = now
+  ctx.pipe(findOrStartReplicas(ctx, state.group, isLost ? 'a majority' : 'all'), 'sought')
 }
-/** Gives those that were not known. Nodes that stand still have not answered: their replicas are kept in mind. */
-export function meet(ctx: GatewayContext, found: readonly RunningReplica[]): Ref<Entry>[] {
+/**
+ * Updates the known replicas from a search, and returns the new ones. Keeps the replicas of nodes that did not answer.
+ */
+export function updateContacts(ctx: ProxyContext, found: readonly RunningReplica[]): Ref<ReplicaEndpoint>[] {
   const { state } = ctx
   const known = new Set(state.contacts.map(idOf))
   const refs = found.map(({ ref }) => ref)
   const seen = new Set(refs.map(idOf))
   state.size = found[0]?.seat.founders.length ?? state.size
-  const silent = state.contacts.filter(one => !seen.has(idOf(one)) && !isPlaceGone(ctx, one))
+  const silent = state.contacts.filter(contact => !seen.has(idOf(contact)) && !isPlaceGone(ctx, contact))
   state.contacts = [...refs, ...silent.slice(0, Math.max(0, state.size - refs.length))]
   return refs.filter(ref => !known.has(idOf(ref)))
 }
-/** In a steady beat: a replica that has ended comes back as another actor, which is to say who leads, too. */
-export function seekMissing(ctx: GatewayContext, now: number): void {
+/**
+ * Searches for missing replicas, with backoff. A restarted replica is a new actor, so the proxy must subscribe again.
+ */
+export function searchMissingReplicas(ctx: ProxyContext, now: number): void {
   const { state } = ctx
-  const isWhole = state.contacts.length >= state.size && !state.contacts.some(one => isPlaceGone(ctx, one))
-  if (isWhole) state.pause = AGAIN
-  else if (now - state.soughtAt > state.pause) {
-    state.pause = Math.min(2 * state.pause, LONGEST)
-    seek(ctx)
+  const isComplete = state.contacts.length >= state.size && !state.contacts.some(contact => isPlaceGone(ctx, contact))
+  if (isComplete) state.searchDelayMs = FIRST_SEARCH_DELAY_MS
+  else if (now - state.searchedAt > state.searchDelayMs) {
+    state.searchDelayMs = Math.min(2 * state.searchDelayMs, MAX_SEARCH_DELAY_MS)
+    searchReplicas(ctx)
   }
 }

@@ -1,7 +1,8 @@
-// Notices that a replica's group has no majority, for `system.health()`.
+// Detects that a replica's group has no majority, for `system.health()`.
 //
-// Invariants: an election, or a start of all replicas at once, is no alarm: the majority must be missing for some
-// election timeouts. The report is repeated while it holds, as it expires otherwise.
+// Invariants:
+// - The majority must be missing for several election timeouts, so an election or a joint start raises no alarm.
+// - The report is repeated while it holds, because it expires otherwise.
 import { DEFAULTS } from '../log/replica-events.ts'
 
 const GRACE_ELECTION_TIMEOUTS = 2
@@ -15,7 +16,7 @@ export class MajorityWatch {
   constructor(electionTimeout: number = DEFAULTS.electionTimeout) {
     this.#graceMs = GRACE_ELECTION_TIMEOUTS * electionTimeout
   }
-  /** Gives whether that is to be reported. */
+  /** Records whether the group has a majority. Returns true if the caller should report that now. */
   observe(hasMajority: boolean, now: number): boolean {
     const reportedAt = this.#reportedAt
     if (hasMajority) {

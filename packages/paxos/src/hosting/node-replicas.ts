@@ -1,9 +1,10 @@
-// The replicas of a node: an actor that has the node's store, and knows which replicas run here. There is one on each
-// node that has, or could have, replicas.
+// A node's replica registry: an actor that owns the node's store and tracks the replicas that run on the node. Each
+// node that has, or could have, replicas runs one.
 //
-// Invariants: whatever a replica has on disk goes through here, so there is one writer, and one sync for all who wait
-// for one. A replica is known from its start to its end, and says every now and then that it is there, should this
-// actor have begun again. A store that has failed ends this life: the next one looks at what is on the disk.
+// Invariants:
+// - All disk access of replicas goes through this actor, so there is one writer, and waiting writes share one sync.
+// - A replica is registered from start to stop. It registers again periodically, in case this actor has restarted.
+// - A store failure stops this actor. Its next incarnation reads what is on disk.
 import { behavior, type Context, type Later, NameTaken, node, type Ref } from '@troupe/actors'
 import {
   behaviorNamed,
@@ -12,11 +13,11 @@ import {
   pendingRecovery,
   type RecoveryRole,
   recoveryRole,
-  resides,
+  pinToNode,
   seal,
   type Sealed,
   spawnRoot,
-  surroundings,
+  environmentOf,
 } from '@troupe/actors/hosting'
 import { openStore } from '../disk/open-store.ts'
 import type { Store } from '../disk/store.ts'
@@ -25,7 +26,7 @@ import type { Stored } from '../log/storage.ts'
 import type { Command } from './command.ts'
 import type { DataNodes } from './data-nodes.ts'
 import { GroupRefused } from './group-errors.ts'
-import type { Entry } from './replica-driver.ts'
+import type { ReplicaEndpoint } from './replica-driver.ts'
 import type { PackedEffect } from './packed-votes.ts'
 import { recoverReplicas, recoveryText } from './recovery.ts'
 import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -35,30 +36,33 @@ import type { Pauses } from './tell-pause.ts'
 import { wakeName, type WakeNote, writeWakeNote } from './wake-notes.ts'
 
 /**
- * What a node has of its replicas, by group and member: thousands of groups may be there, and each is asked for again
- * and again. Plain data, as it may move with this actor.
+ * A map by group, then by member, as a node may have thousands of groups that are queried often. It is plain data,
+ * because it may move with this actor.
  */
 type ByGroup<T> = Map<string, Map<string, T>>
 
 export interface RunningReplica {
-  /** Other releases know it by this name. */
+  /** The replica's spec. The field's name is fixed, because other releases read it. */
   readonly seat: ReplicaSpec
-  /** The name of what it is a replica of. */
+  /** The name of the replicated behavior. */
   readonly behavior: string
-  readonly ref: Ref<Entry>
-  /** Its behavior's handlers that change nothing. */
+  readonly ref: Ref<ReplicaEndpoint>
+  /** The names of the behavior's readonly handlers. */
   readonly readonly: readonly string[]
 }
-/** Without a store it goes along when its node leaves, perhaps to another release: so names stay. */
+/**
+ * The registry's state. Without a store it moves when its node leaves, perhaps to another release, so the names are
+ * fixed.
+ */
 interface State {
   readonly running: ByGroup<RunningReplica>
-  /** What the store has of specs: they never change, and it would read each from the disk. */
+  /** A cache of the replica specs in the store, which would otherwise read each from disk. */
   readonly seats: ByGroup<ReplicaSpec>
-  /** Undefined where the node was given no place for one. */
+  /** The node's store. Undefined if the node has no data folder. */
   store: Store | undefined
-  /** Of the store. */
+  /** The store's folder. */
   readonly folder: string
-  /** Whoever runs the node knows that it is a copy. */
+  /** True once the warning that the store is a restored backup has been logged. */
   isCopyTold: boolean
   readonly recovery?: RecoveryRole
   dataNodes?: DataNodes
@@ -66,16 +70,16 @@ interface State {
 }
 type ReplicasContext = Context<State, 'gone' | 'broken'>
 
-/** Starts what is on a node's disk (replica-starter.ts). */
-export const STARTER = 'starter of replicas'
+/** The name of the behavior that starts the replicas on a node's disk (replica-starter.ts). */
+export const STARTER_NAME = 'starter of replicas'
 
-/** A handler more would be another protocol: nodes of the first release could not have this actor, nor any replicas. */
+/** The replica registry's behavior. Do not add handlers: that changes its protocol, which release 8 would reject. */
 export const nodeReplicas = behavior(import.meta, {
   name: 'keeper of replicas',
   state: () => stateOf(undefined),
   async started(ctx) {
-    resides(ctx)
-    const { dataDir } = surroundings(ctx)
+    pinToNode(ctx)
+    const { dataDir } = environmentOf(ctx)
     if (dataDir === undefined) return
     const folder = `${dataDir}/replicas`
     const recovery = recoveryRole(dataDir)
@@ -87,28 +91,33 @@ export const nodeReplicas = behavior(import.meta, {
       throw error
     }
     ctx.state = { ...stateOf(store, folder), ...(recovery && { recovery }) }
-    tellDamage(ctx, store)
+    warnOfDamage(ctx, store)
   },
   async stopping(ctx) {
     await ctx.state.store?.close()
   },
   handlers: {
-    /** The replicas of a group that run here. */
+    /** Returns the replicas of a group that run on this node. */
     running: (ctx, group: string): readonly RunningReplica[] => allOf(ctx.state.running, group),
-    /** Those that have something on disk here, running or not: of a group, or of all. Or the answer to a query. */
+    /**
+     * Returns the specs on this node's disk, for one group or all. With `query`, answers that instead
+     * (store-queries.ts).
+     */
     seats(ctx, group: string | undefined, query?: StoreQuery): readonly ReplicaSpec[] {
       const { seats } = ctx.state
       if (query !== undefined) return answerQuery(ctx, ctx.state, query) as never
       return group === undefined ? [...seats.keys()].flatMap(one => allOf(seats, one)) : allOf(seats, group)
     },
-    /** Where they had best stand. */
-    thread: ctx => surroundings(ctx).thread,
-    /** One begins, or has moved here: with what it has on disk. Refused where that cannot be had. */
+    /** Returns the store's thread, which is the best thread for this node's replicas. */
+    thread: ctx => environmentOf(ctx).thread,
+    /**
+     * Registers a replica that starts or has moved here, and returns its stored log. Rejects if the log cannot be read.
+     */
     async begins(ctx, one: RunningReplica): Promise<Stored<Sealed> | undefined> {
       const { seat: spec, behavior } = one
       const { group, member, isDurable, isNew } = spec
       const { self } = ctx
-      // two of one member would vote twice
+      // two replicas of one member would vote twice
       const known = ctx.state.running.get(group)?.get(member)
       if (known !== undefined && known.behavior !== behavior)
         throw new GroupRefused(
@@ -120,53 +129,53 @@ export const nodeReplicas = behavior(import.meta, {
       }
       const store = storeFor(ctx, spec)
       try {
-        await store.ready() // with what it has written before it moved
+        await store.ready() // wait for the writes that the replica made before it moved
         const stored = store.load<Sealed>(member)
-        tellDamage(ctx, store)
-        if (stored?.damage !== undefined) missing(ctx, spec, `the votes up to slot ${stored.damage.upTo}`)
-        if (stored?.isCopy === true) tellCopy(ctx, spec)
+        warnOfDamage(ctx, store)
+        if (stored?.damage !== undefined) reportDataLoss(ctx, spec, `the votes up to slot ${stored.damage.upTo}`)
+        if (stored?.isCopy === true) warnOfRestoredBackup(ctx, spec)
         if (stored === undefined && isNew) {
           store.writeAll(firstRecords(spec))
           await store.sync()
           put(ctx.state.seats, spec, { ...spec, isNew: false })
-        } else if (!isSame(ctx.state.seats.get(group)?.get(member), spec)) {
+        } else if (!isSpecCurrent(ctx.state.seats.get(group)?.get(member), spec)) {
           store.write(specName(member), [specRecord(spec)])
           put(ctx.state.seats, spec, { ...spec, isNew: false })
         }
         lives(ctx, one)
         return stored && resealedLog(stored)
       } catch (error) {
-        // it never votes again: without its spec it counts as lost, and another one takes its place
+        // the replica must never vote again: without its spec it counts as lost, and a new member replaces it
         if (error instanceof StoreError && error.code === 'lost') {
-          missing(ctx, spec, 'what it has promised')
+          reportDataLoss(ctx, spec, 'what it has promised')
           forget(ctx, member)
         }
-        throw refused(self, member, error)
+        throw toRefusal(self, member, error)
       }
     },
     lives,
     gone(ctx, member: string, ...rest: unknown[]): void {
-      // a watch that has come along from release 8 has no group
+      // a watch that has moved here from release 8 carries no group
       remove(ctx.state.running, member, typeof rest[0] === 'string' ? rest[0] : undefined)
     },
-    /** The reply comes when it is on disk. */
+    /** Writes a replica's records, and replies when they are on disk. */
     write(ctx, member: string, effects: readonly PackedEffect[], wake?: WakeNote): Later<void> {
       const store = ctx.state.store!
       const written = ctx.later<void>()
-      const { self } = ctx // the turn is over when the disk answers
+      const { self } = ctx // read now, as the turn is over when the disk answers
       try {
         store.write(member, effects)
         if (wake !== undefined) writeWakeNote(store, member, wake)
       } catch (error) {
-        throw refused(self, member, error)
+        throw toRefusal(self, member, error)
       }
       store.whenSynced(error => {
         if (error === undefined) written.resolve()
-        else written.reject(refused(self, member, error))
+        else written.reject(toRefusal(self, member, error))
       })
       return written
     },
-    /** Nothing that this one was, or wrote, is needed any more. */
+    /** Deletes a member's spec, log and wake note from the store. */
     forget(ctx, member: string): void {
       forget(ctx, member)
       if (ctx.state.store !== undefined && ctx.state.seats.size === 0) void announceEmpty(ctx)
@@ -174,11 +183,11 @@ export const nodeReplicas = behavior(import.meta, {
     async broken(ctx): Promise<void> {
       ctx.log.error('the store of replicas has failed, and is opened again')
       ctx.stop()
-      // by name, as it needs this actor; where it cannot start, the system closes
-      await spawnRoot(ctx, await behaviorNamed(ctx, STARTER), undefined, { pinned: true }).catch(() => {})
+      // found by name, as the starter's module imports this one; the spawn fails only if the system is closing
+      await spawnRoot(ctx, await behaviorNamed(ctx, STARTER_NAME), undefined, { pinned: true }).catch(() => {})
     },
   },
-  // one that begins waits for the disk: others begin beside it, and nobody who writes waits for that
+  // `begins` waits for the disk, and must delay neither other starts nor writes
   options: Object.fromEntries(
     ['running', 'seats', 'thread', 'begins', 'lives', 'gone', 'write', 'forget'].map(name => [
       name,
@@ -188,14 +197,14 @@ export const nodeReplicas = behavior(import.meta, {
   supervision: { onFault: 'resume' },
 })
 export type NodeReplicas = typeof nodeReplicas
-// whoever asks looks for the others then
+// these calls may be dropped: the caller then looks for the other replicas
 expendable('keeper of replicas', ['running', 'seats', 'thread'])
 
 export function stateOf(store: Store | undefined, folder = ''): State {
   const seats: ByGroup<ReplicaSpec> = new Map()
   for (const spec of store === undefined ? [] : storedSpecs(store)) {
     put(seats, spec, spec)
-    store!.trust(specName(spec.member)) // one never changes, so a copy of it is as good
+    store!.trust(specName(spec.member)) // a spec never changes, so a restored backup of it is valid
   }
   return { running: new Map(), seats, store, folder, isCopyTold: false }
 }
@@ -204,7 +213,7 @@ async function finishRecovery(ctx: ReplicasContext, store: Store, dataDir: strin
   const pending = pendingRecovery(dataDir, 'replicas')
   if (pending === undefined) return
   const command = seal(ctx, ['recovered'] satisfies Command)
-  const deps = { node: surroundings(ctx).node!, at: pending.at, command, random: () => ctx.random() }
+  const deps = { node: environmentOf(ctx).node!, at: pending.at, command, random: () => ctx.random() }
   const groups = await recoverReplicas(store, deps)
   ctx.log.warn(recoveryText(groups), groups)
   pending.finish()
@@ -215,11 +224,11 @@ function put<T>(all: ByGroup<T>, { group, member }: ReplicaSpec, one: T): void {
   if (members === undefined) all.set(group, new Map([[member, one]]))
   else members.set(member, one)
 }
-/** What may have been stored by an earlier release, which did not know it. */
-function isSame(stored: ReplicaSpec | undefined, spec: ReplicaSpec): boolean {
+/** True if the stored spec is up to date. Specs stored by older releases may lack `of` and `isKeyed`. */
+function isSpecCurrent(stored: ReplicaSpec | undefined, spec: ReplicaSpec): boolean {
   return stored?.of === spec.of && stored?.options.isKeyed === spec.options.isKeyed
 }
-/** Without its group, it is looked for in all. */
+/** Removes a member from the map. If its group is not `known`, searches all groups. */
 function remove<T>(all: ByGroup<T>, member: string, known?: string): void {
   for (const group of known === undefined ? all.keys() : [known]) {
     const members = all.get(group)
@@ -232,20 +241,22 @@ function allOf<T>(all: ByGroup<T>, group: string): T[] {
   return [...(all.get(group)?.values() ?? [])]
 }
 
-function lives(ctx: ReplicasContext, one: RunningReplica): void {
-  const { group, member } = one.seat
-  if (ctx.state.running.get(group)?.get(member)?.ref.id === one.ref.id) return
-  // whoever starts it again by this spec must not take it for a new one: it has voted
-  put(ctx.state.running, one.seat, { ...one, seat: { ...one.seat, isNew: false } })
-  ctx.watch(one.ref, 'gone', member, group)
+function lives(ctx: ReplicasContext, replica: RunningReplica): void {
+  const { group, member } = replica.seat
+  if (ctx.state.running.get(group)?.get(member)?.ref.id === replica.ref.id) return
+  // a restart from this spec must not treat the replica as new, because it may have voted
+  put(ctx.state.running, replica.seat, { ...replica, seat: { ...replica.seat, isNew: false } })
+  ctx.watch(replica.ref, 'gone', member, group)
 }
-/** Whoever runs the node is to look after its disk, also where nothing is lost yet. */
-function tellDamage(ctx: ReplicasContext, store: Store): void {
+/**
+ * Logs a warning for each damaged part of the store, even if no data is lost yet, so that the operator checks the disk.
+ */
+function warnOfDamage(ctx: ReplicasContext, store: Store): void {
   for (const place of store.takeDamage())
     ctx.log.warn(`${ctx.state.folder}/${place}: the disk has not returned what was written there: check the disk`)
 }
-/** Only the others know what a copy lacks. That is told once, however many replicas it has. */
-function tellCopy({ state, log }: ReplicasContext, { member, founders }: ReplicaSpec): void {
+/** Warns, once per store, that the store is a restored backup. Only the other replicas know what it lacks. */
+function warnOfRestoredBackup({ state, log }: ReplicasContext, { member, founders }: ReplicaSpec): void {
   if (state.isCopyTold || founders.length === 1) return
   state.isCopyTold = true
   const node = nodeOf(member)
@@ -253,8 +264,10 @@ function tellCopy({ state, log }: ReplicasContext, { member, founders }: Replica
     `${state.folder} was restored from a backup, or copied, so each replica in it votes only once all others of its group have told it what it lacks. If one of them is gone for good, and the rest are a majority, replicas(ref).replace('${node}', '${node}') puts a new replica in its place`,
   )
 }
-/** The others have what this replica cannot read. Throws where there are none. */
-function missing(ctx: ReplicasContext, { group, member, founders }: ReplicaSpec, what: string): void {
+/**
+ * Warns that a replica has lost data, which it will fetch from the others. Throws if the group has no other replica.
+ */
+function reportDataLoss(ctx: ReplicasContext, { group, member, founders }: ReplicaSpec, what: string): void {
   const text = `${group}: the disk has lost ${what} of the replica ${member}`
   if (founders.length > 1) return ctx.log.warn(`${text}; it gets that from the others before it votes again`)
   throw new GroupRefused(
@@ -262,14 +275,17 @@ function missing(ctx: ReplicasContext, { group, member, founders }: ReplicaSpec,
   )
 }
 function forget({ state: { store, seats } }: ReplicasContext, member: string): void {
-  store?.forget(specName(member)) // first, as nobody can begin by a spec whose log is gone
+  store?.forget(specName(member)) // first, as a spec without its log cannot be started
   store?.forget(member)
   store?.forget(wakeName(member))
   remove(seats, member)
 }
-/** Nobody needs to wait for this node any more before a group is founded. One that misses this is only more careful. */
+/**
+ * Removes this node from all lists of data nodes, so that foundings no longer wait for it. A missed removal is
+ * harmless.
+ */
 async function announceEmpty(ctx: ReplicasContext): Promise<void> {
-  const remove = surroundings(ctx).node!
+  const remove = environmentOf(ctx).node!
   const tell = async (name: string): Promise<unknown> => {
     const onNode = await findNodeReplicas(ctx, name)
     return onNode && (await askStore(onNode, { for: 'data nodes', remove }))
@@ -281,26 +297,26 @@ function storeFor({ state: { store } }: ReplicasContext, { group }: ReplicaSpec)
   const text = `${group}: this node has no folder for its data: set createSystem({ dataDir }), or use replicated(…, { durable: false }) to keep nothing on disk`
   throw new GroupRefused(text)
 }
-/** What is said to a replica. A store that has failed is opened again, whoever has found that out. */
-function refused(self: object, member: string, error: unknown): Error {
+/** Converts a store error into a refusal for the replica. If the store has failed, also triggers its reopening. */
+function toRefusal(self: object, member: string, error: unknown): Error {
   if (!(error instanceof StoreError)) return error as Error
   if (error.code === 'failed' || error.code === 'in-use') (self as Ref<{ broken(): void }>).tell.broken()
   return new GroupRefused(`${member}: ${error.message}`)
 }
 
-// ── the one of a node ───────────────────────────────────────────────────────────────────────────────────────────
+// ── finding a node's registry ───────────────────────────────────────────────────────────────────────────────────
 type By = Parameters<typeof spawnRoot>[0]
 
 const nameFor = (node: string | undefined): string => `keeper of ${node ?? 'this process'}`
 
-/** A node's, if it has one. */
+/** Returns a node's replica registry, or undefined if the node has none. */
 export function findNodeReplicas(
   by: Pick<Opener, 'lookup'>,
   name: string | undefined,
 ): Promise<Ref<NodeReplicas> | undefined> {
   return by.lookup(nodeReplicas, nameFor(name))
 }
-/** A node's, which is made if there is none. Rejects as spawns do. */
+/** Returns a node's replica registry, and spawns it if there is none. Rejects as a spawn does. */
 export async function nodeReplicasOf(by: By, name: string | undefined): Promise<Ref<NodeReplicas>> {
   const on = name === undefined ? {} : { on: node(name) }
   return await findOrSpawn(
@@ -308,7 +324,7 @@ export async function nodeReplicasOf(by: By, name: string | undefined): Promise<
     () => spawnRoot(by, nodeReplicas, undefined, { ...on, name: nameFor(name), pinned: true }),
   )
 }
-/** An actor that has one name in the cluster: all get the same, whoever spawns it first. */
+/** Finds or spawns an actor with a cluster-wide name. Concurrent callers all get the same actor. */
 export async function findOrSpawn<B>(
   find: () => Promise<Ref<B> | undefined>,
   spawn: () => Promise<Ref<B>>,
@@ -323,8 +339,8 @@ export async function findOrSpawn<B>(
     }
   }
 }
-/** This node's name, and those of the others that are up. */
+/** Returns the names of this node and of the other nodes that are up. */
 export function nodesOf(by: Pick<Context, 'lookup'>): readonly (string | undefined)[] {
-  const { node, others } = surroundings(by)
+  const { node, others } = environmentOf(by)
   return [node, ...others]
 }

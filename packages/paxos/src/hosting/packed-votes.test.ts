@@ -8,7 +8,7 @@ import type { Vote } from '../decree/messages.ts'
 import { Store } from '../disk/store.ts'
 import type { Accept, Entry } from '../log/messages.ts'
 import { founders } from '../membership.ts'
-import { fromRuns, inRuns } from './entry-runs.ts'
+import { decodeRuns, encodeRuns } from './entry-runs.ts'
 import { packedEffect } from './packed-votes.ts'
 import { resealedLog } from './stored-values.ts'
 
@@ -48,11 +48,11 @@ test('entries that travel in runs arrive as they were', () => {
       return { kind: 'command', time: 1, session, number: first + at, answered: first, command: one }
     })
   const accept: Accept<Sealed> = { ...of, entries: [...calls(1, 1, 5), ...calls(2, 6, 5), { kind: 'open', time: 1 }] }
-  expect(inRuns(accept)).toMatchObject({ entries: [], runs: [{ length: 5 }, { length: 5 }, { kind: 'open' }] })
+  expect(encodeRuns(accept)).toMatchObject({ entries: [], runs: [{ length: 5 }, { length: 5 }, { kind: 'open' }] })
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 20 }), some => {
       for (const entries of [some, [...accept.entries, ...some]])
-        expect(fromRuns(inRuns({ ...of, entries }))).toEqual({ ...of, entries })
+        expect(decodeRuns(encodeRuns({ ...of, entries }))).toEqual({ ...of, entries })
     }),
   )
 })

@@ -1,45 +1,47 @@
-// Where a group's other replicas are, and whether the one that leads has ended. A message to one that is not known is
-// lost, as messages may be, and it is looked for.
+// Tracks the refs of a group's other replicas, and watches the leader. A message to an unknown replica is dropped,
+// which Paxos tolerates, and starts a lookup.
 //
-// Invariants: whoever writes is known by that, wherever it has moved or begun again; one that does not write is found
-// again only by `refresh`. Each is looked for at most every so often.
+// Invariants:
+// - Each incoming message updates its sender's ref, so a replica that moved or restarted is found when it sends.
+// - A known replica that sends nothing is found again only by `refresh`.
+// - Lookups of each replica are rate-limited.
 import type { AnyBehavior, AnyRef, Context, Ref } from '@troupe/actors'
 import { clock, isPlaceGone } from '@troupe/actors/hosting'
-import type { Entry, Peer } from './replica-driver.ts'
+import type { ReplicaEndpoint, ReplicaPeer } from './replica-driver.ts'
 
-/** ms between two looks for one that is not found. */
-const PAUSE = 200
+/** The minimum time between two lookups of the same replica. */
+const LOOKUP_INTERVAL_MS = 200
 
 export class Peers {
   readonly #ctx: Context<unknown, 'gone' | 'found'>
   readonly kind: AnyBehavior
-  /** Who leads, and the actor that is watched for that. */
+  /** The leader's member name. `#watched` is its actor, while that is watched. */
   #leader: string | undefined = undefined
-  #watched: Ref<Peer> | undefined = undefined
-  readonly #known = new Map<string, Ref<Peer>>()
-  /** When each was last looked for. */
-  readonly #sought = new Map<string, number>()
+  #watched: Ref<ReplicaPeer> | undefined = undefined
+  readonly #known = new Map<string, Ref<ReplicaPeer>>()
+  /** When each member was last looked up, in ms by `clock`. */
+  readonly #lookedUpAt = new Map<string, number>()
 
   constructor(ctx: Context<unknown, 'gone' | 'found'>, kind: AnyBehavior) {
     this.#ctx = ctx
     this.kind = kind
   }
   /**
-   * Looks for all of these at once, so that the first that is said to them arrives. Resolves when so many are found, or no
-   * more can be: where one has ended, that may take as long as another node stands still.
+   * Looks up all `members` at once, so that the first messages to them arrive. Resolves when `enough` are found or all
+   * lookups have ended. The lookup of a stopped replica may last as long as another node is stalled.
    */
-  async meet(members: readonly string[], enough: number): Promise<void> {
+  async lookUpAll(members: readonly string[], enough: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     let found = 0
-    const seek = async (member: string): Promise<void> => {
+    const lookUp = async (member: string): Promise<void> => {
       const ref = await this.#ctx.lookup(this.kind, member).catch(() => undefined)
       if (ref === undefined) return
-      this.know(member, ref)
+      this.remember(member, ref)
       if (++found >= enough) resolve()
     }
-    await Promise.race([promise, Promise.all(members.map(seek))])
+    await Promise.race([promise, Promise.all(members.map(lookUp))])
   }
-  /** Whoever leads is watched, so that the next one is found soon when it ends. */
+  /** Watches the leader, so that an election starts soon after it stops. */
   follow(leader: string | undefined): void {
     this.#unwatch()
     this.#leader = leader
@@ -51,39 +53,39 @@ export class Peers {
     this.#watched = undefined
   }
   /**
-   * Whoever leads, if its node is gone; once. Who watches it hears that only when all other nodes have said that they know,
-   * and one of them may stand still.
+   * Returns the leader, once, if its node is gone. This is faster than the watch, which fires only after all other
+   * nodes have confirmed the loss, and one of them may be stalled.
    */
   takeLost(): string | undefined {
     if (this.#watched === undefined || !isPlaceGone(this.#ctx, this.#watched)) return undefined
     this.#unwatch()
     return this.#leader
   }
-  get(member: string): Ref<Peer> | undefined {
+  get(member: string): Ref<ReplicaPeer> | undefined {
     const known = this.#known.get(member)
-    if (known === undefined) this.#seek(member)
+    if (known === undefined) this.#lookUp(member)
     return known
   }
-  /** The same as `get`, but one that is not known is not looked for. */
-  known(member: string): Ref<Peer> | undefined {
+  /** Like `get`, but starts no lookup for an unknown member. */
+  known(member: string): Ref<ReplicaPeer> | undefined {
     return this.#known.get(member)
   }
-  know(member: string, ref: AnyRef): void {
+  remember(member: string, ref: AnyRef): void {
     if (this.#known.get(member)?.id === ref.id) return
-    this.#known.set(member, ref as unknown as Ref<Peer>)
+    this.#known.set(member, ref as unknown as Ref<ReplicaPeer>)
     if (member === this.#leader) this.follow(member)
   }
-  found(member: string, ref: Ref<Entry> | undefined): void {
-    if (ref !== undefined) this.know(member, ref)
+  found(member: string, ref: Ref<ReplicaEndpoint> | undefined): void {
+    if (ref !== undefined) this.remember(member, ref)
   }
-  /** Looks for all known ones again, as they may have restarted. */
+  /** Looks up all known members again, as they may have restarted. */
   refresh(): void {
-    for (const member of this.#known.keys()) this.#seek(member)
+    for (const member of this.#known.keys()) this.#lookUp(member)
   }
-  #seek(member: string): void {
+  #lookUp(member: string): void {
     const now = clock(this.#ctx)
-    if ((this.#sought.get(member) ?? -Infinity) + PAUSE > now) return
-    this.#sought.set(member, now)
+    if ((this.#lookedUpAt.get(member) ?? -Infinity) + LOOKUP_INTERVAL_MS > now) return
+    this.#lookedUpAt.set(member, now)
     this.#ctx.pipe(
       this.#ctx.lookup(this.kind, member).catch(() => undefined),
       'found',

@@ -1,24 +1,24 @@
 import { describe, expect, test } from 'vitest'
-import { type GroupView, inZones, type MemberChange, nextStep, type Step, unbegun } from './reconfiguration.ts'
+import { type GroupView, spreadOverZones, type MemberChange, nextStep, type ReconfigurationStep, unstartedFounders } from './reconfiguration.ts'
 
 const view = (more: Partial<GroupView>): GroupView => {
   return { voters: ['a!1', 'b!1', 'c!1'], running: ['a!1', 'b!1', 'c!1'], lost: [], ...more }
 }
-const step = (more: Partial<GroupView>, ...changes: MemberChange[]): Step | undefined => nextStep(view(more), changes)
+const step = (more: Partial<GroupView>, ...changes: MemberChange[]): ReconfigurationStep | undefined => nextStep(view(more), changes)
 
 test('replicas begin in as many zones as there are', () => {
   const zoneOf = (node: string): string => node[0]!
-  expect(inZones(['n1', 'n2', 's1', 'n3', 'w1'], zoneOf, 3)).toEqual(['n1', 's1', 'w1'])
-  expect(inZones(['n1', 'n2', 's1', 'n3', 's2'], zoneOf, 4)).toEqual(['n1', 's1', 'n2', 's2'])
-  expect(inZones(['a', 'b', 'c'], () => '', 2)).toEqual(['a', 'b'])
+  expect(spreadOverZones(['n1', 'n2', 's1', 'n3', 'w1'], zoneOf, 3)).toEqual(['n1', 's1', 'w1'])
+  expect(spreadOverZones(['n1', 'n2', 's1', 'n3', 's2'], zoneOf, 4)).toEqual(['n1', 's1', 'n2', 's2'])
+  expect(spreadOverZones(['a', 'b', 'c'], () => '', 2)).toEqual(['a', 'b'])
 })
 
 test('a founding goes on only where nothing can have been decided', () => {
   const founders = ['a!1', 'b!1', 'c!1']
-  expect(unbegun(founders, ['b!1'], [0])).toEqual(['a!1', 'c!1'])
-  expect(unbegun(founders, ['b!1'], [3])).toEqual([]) // two have lost what they had
-  expect(unbegun(founders, ['b!1'], [])).toEqual([]) // they may have, as the third has not answered
-  expect(unbegun(founders, ['a!1', 'b!1'], [0, 0])).toEqual([])
+  expect(unstartedFounders(founders, ['b!1'], [0])).toEqual(['a!1', 'c!1'])
+  expect(unstartedFounders(founders, ['b!1'], [3])).toEqual([]) // two have lost what they had
+  expect(unstartedFounders(founders, ['b!1'], [])).toEqual([]) // they may have, as the third has not answered
+  expect(unstartedFounders(founders, ['a!1', 'b!1'], [0, 0])).toEqual([])
 })
 
 describe('what is to be done about the replicas of a group', () => {

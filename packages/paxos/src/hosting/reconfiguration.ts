@@ -1,37 +1,36 @@
-// How a group is reconfigured, one step after the other, so that as many replicas vote as are meant to, and nobody else
-// is there.
+// Plans the next step that brings a group to its intended voters. To replace a lost voter, the supervisor starts a new
+// member on the same node, makes it a voter once it has caught up, and removes any leftover member.
 //
-//   a voter is lost ─▶ begin another one, on its node ─ it has caught up ─▶ change: that one votes in its place ─▶ end what is left over
-//
-// Invariants: pure, and without a memory of its own: the next supervisor goes on where the last one has stopped,
-// whatever had been done. Only a voter whose node is there without it is lost: one whose node is gone may come back
-// with it. Whoever is left out ends only when the new voters have a leader.
+// Invariants:
+// - The plan is pure and stateless, so a new supervisor continues wherever the last one stopped.
+// - A voter is lost only if its node is up without it. A node that is down may return with its replica.
+// - A removed member is stopped only after the new voters have a leader.
 import { nodeOf } from './replica-spec.ts'
 
-/** What can be seen of a group. */
+/** The observed state of a group's members. */
 export interface GroupView {
-  /** Who votes, as a leader says that leads them. */
+  /** The voters, as reported by their leader. */
   readonly voters: readonly string[]
-  /** The members that run. */
+  /** The members that are running. */
   readonly running: readonly string[]
-  /** Those that are not to be found, although their node is there. */
+  /** The voters that cannot be found, although their nodes are up. */
   readonly lost: readonly string[]
   /** The nodes that may get one more voter, the best one first. Only a recovered group has any. */
   readonly growsOn?: readonly string[]
 }
-/** What somebody wants: a member less, another one more, or both. */
+/** A requested change: remove a member, add a member, or both. */
 export interface MemberChange {
   readonly leaving: string | undefined
   readonly joining: string | undefined
 }
-export type Step =
-  /** A member begins, as a learner; `member` where it has a name already. */
+export type ReconfigurationStep =
+  /** Starts a member as a learner. `member` is set if its name has already been chosen. */
   | { readonly do: 'begin'; readonly node: string; readonly member?: string }
   | { readonly do: 'change'; readonly voters: readonly string[] }
   | { readonly do: 'end'; readonly member: string }
 
-/** The first of these nodes, each from another zone as long as there is one. */
-export function inZones(nodes: readonly string[], zoneOf: (node: string) => string, count: number): string[] {
+/** Picks `count` nodes, spread over as many zones as possible, and otherwise in the given order. */
+export function spreadOverZones(nodes: readonly string[], zoneOf: (node: string) => string, count: number): string[] {
   const taken = new Map<string, number>()
   const ranked = nodes.map(node => {
     const rank = taken.get(zoneOf(node)) ?? 0
@@ -43,11 +42,11 @@ export function inZones(nodes: readonly string[], zoneOf: (node: string) => stri
 }
 
 /**
- * The founders that have yet to begin, where a founding was interrupted: fewer than could decide anything ever have.
- * `members`: those that there are; `decided`: how much each knows to be that has answered. Who has not may know of
- * something.
+ * Returns the founders to start after an interrupted founding, in which too few started to decide anything. `members`
+ * are those that exist, and `decided` has the last decided slot of each that answered. Returns none if a member did not
+ * answer, as it may know of a decision.
  */
-export function unbegun(founders: readonly string[], members: readonly string[], decided: readonly number[]): string[] {
+export function unstartedFounders(founders: readonly string[], members: readonly string[], decided: readonly number[]): string[] {
   const missing = founders.filter(founder => !members.includes(founder))
   const isNew = decided.length === members.length && decided.every(upTo => upTo === 0)
   return isNew && missing.length * 2 >= founders.length ? missing : []
@@ -58,24 +57,24 @@ export function isDone({ leaving, joining }: MemberChange, voters: readonly stri
   return isOut && (joining === undefined || voters.includes(joining))
 }
 
-/** Undefined: all is as it should be. */
-export function nextStep(view: GroupView, changes: readonly MemberChange[]): Step | undefined {
+/** Returns the next reconfiguration step, or undefined if the group has its intended members. */
+export function nextStep(view: GroupView, changes: readonly MemberChange[]): ReconfigurationStep | undefined {
   const { voters, running, lost, growsOn = [] } = view
   const change = changes.find(one => !isDone(one, voters))
-  if (change !== undefined) return towards(change, voters, running)
+  if (change !== undefined) return stepTowards(change, voters, running)
   const expected = new Set([...voters, ...changes.map(({ joining }) => joining)])
   const spare = running.filter(member => !expected.has(member))
   const leaving = voters.find(voter => lost.includes(voter))
   if (leaving === undefined && growsOn.length > 0) {
     const joining = spare.find(member => growsOn.includes(nodeOf(member)))
-    return joining === undefined ? { do: 'begin', node: growsOn[0]! } : towards({ leaving, joining }, voters, running)
+    return joining === undefined ? { do: 'begin', node: growsOn[0]! } : stepTowards({ leaving, joining }, voters, running)
   }
   if (leaving === undefined) return spare[0] === undefined ? undefined : { do: 'end', member: spare[0] }
   const node = nodeOf(leaving)
   const joining = spare.find(member => nodeOf(member) === node)
-  return joining === undefined ? { do: 'begin', node } : towards({ leaving, joining }, voters, running)
+  return joining === undefined ? { do: 'begin', node } : stepTowards({ leaving, joining }, voters, running)
 }
-function towards({ leaving, joining }: MemberChange, voters: readonly string[], running: readonly string[]): Step {
+function stepTowards({ leaving, joining }: MemberChange, voters: readonly string[], running: readonly string[]): ReconfigurationStep {
   if (joining !== undefined && !running.includes(joining))
     return { do: 'begin', node: nodeOf(joining), member: joining }
   const others = voters.filter(voter => voter !== leaving && voter !== joining)

@@ -1,15 +1,16 @@
-// Converts a node's replicas after a recovery from one disk: each becomes the only voter of its group.
+// Converts a node's replicas after a recovery from one disk, so that each becomes the only voter of its group. The
+// whole old log counts as decided. A 'members' entry and a 'recovered' command are appended, and the result is stored
+// under a new member name.
 //
-//   old log, all of it decided ─▶ + 'members': this replica alone ─▶ + 'recovered' ─▶ stored under a new member's name
-//
-// Invariants: no replica runs meanwhile, and no behavior is needed. A new member is written in one step, and the old one
-// is forgotten afterwards, so a conversion that a crash has interrupted can run again. Undecided entries are kept, as the
-// lost replicas may have acknowledged them.
+// Invariants:
+// - No replica runs during the conversion, and no behavior is needed.
+// - The new member is written atomically before the old one is deleted, so an interrupted conversion can run again.
+// - Undecided entries are kept, as the lost replicas may have acknowledged them.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
 import { StoreError } from '../disk/store-error.ts'
 import type { Entry } from '../log/messages.ts'
-import { NOBODY } from '../log/state-machine.ts'
+import { NO_SESSION } from '../log/state-machine.ts'
 import type { Stored, StoreEffect } from '../log/storage.ts'
 import { founders, isVoter, type Members, successors } from '../membership.ts'
 import { NO_DATA_NODES, writeDataNodes } from './data-nodes.ts'
@@ -17,16 +18,18 @@ import { newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { specName, specRecord, storedSpecs } from './stored-values.ts'
 import { wakeName } from './wake-notes.ts'
 
-/** What a recovery has found of one group. */
+/** The result of a recovery for one group. */
 export interface RecoveredGroup {
   readonly group: string
-  /** The time of the last entry on this disk. Whatever the group did later is lost. Undefined: it has none. */
+  /**
+   * The time of the last entry on this disk; whatever the group did later is lost. Undefined if the disk has no entry.
+   */
   readonly lastEntryAt: Date | undefined
   /** How many entries were kept although this disk does not know whether they were decided. */
   readonly unconfirmed: number
-  /** The nodes of its other replicas. */
+  /** The nodes of the group's other replicas. */
   readonly lostNodes: readonly string[]
-  /** The disk cannot return all that it had of the group. */
+  /** True if the disk could not return all of its data of the group. */
   readonly isDamaged: boolean
 }
 export interface RecoveryDeps {
@@ -43,10 +46,10 @@ interface Candidate {
   readonly members: Members
 }
 
-/** Writes wait in memory until they are synced. */
+/** The recovery syncs after this many bytes, because writes stay in memory until they are synced. */
 const MAX_UNSYNCED_BYTES = 2 ** 23
 
-/** Gives the groups that may have lost something. */
+/** Converts all replicas in the store, and returns the groups that may have lost data. */
 export async function recoverReplicas(store: Store, deps: RecoveryDeps): Promise<RecoveredGroup[]> {
   const recovered: RecoveredGroup[] = []
   let unsyncedBytes = 0
@@ -90,11 +93,13 @@ function membersAt(spec: ReplicaSpec, { snapshot, first, votes }: Stored<Sealed>
 }
 const lastSlot = ({ first, votes }: Stored<Sealed>): number => first + votes.length - 1
 
-/** A node has two members of a group while one replaces the other. */
+/** Sorts the most advanced member first. A node has two members of a group while one replaces the other. */
 function byProgress(a: Candidate, b: Candidate): number {
   return b.members.epoch - a.members.epoch || lastSlot(b.log) - lastSlot(a.log)
 }
-/** Such a replica has all that its group has decided, unless its disk is a copy or damaged. */
+/**
+ * True if the replica is its group's only voter, on an intact original disk. It then has everything that was decided.
+ */
 function isOnlyVoter({ spec, log, members }: Candidate): boolean {
   const isAlone = (one: Members): boolean => one.quorums.members.length === 1 && isVoter(one, spec.member)
   return isAlone(members) && isAlone(membersAt(spec, log, log.decided)) && !log.isCopy && log.damage === undefined
@@ -107,7 +112,7 @@ function convert({ spec, log, members }: Candidate, deps: RecoveryDeps): Map<str
   const alone: Members = successors(members, [member])
   const entries: Entry<Sealed>[] = [
     { kind: 'members', time: deps.at, members: growsTo > 1 ? { ...alone, growsTo } : alone },
-    { kind: 'command', time: deps.at, session: NOBODY, number: 0, answered: 0, command: deps.command },
+    { kind: 'command', time: deps.at, session: NO_SESSION, number: 0, answered: 0, command: deps.command },
   ]
   const ballot = { epoch: alone.epoch, round: 1, node: member }
   const votes = [...log.votes, ...entries.map(value => ({ ballot, value }))]
@@ -135,7 +140,7 @@ function describe({ spec, log, members }: Candidate, { node, at }: RecoveryDeps)
   }
 }
 
-/** The line for the log. Its data has each group. */
+/** Returns the log message for a recovery. The caller attaches the list of groups as its data. */
 export function recoveryText(groups: readonly RecoveredGroup[]): string {
   const damaged = groups.filter(({ isDamaged }) => isDamaged).length
   return [

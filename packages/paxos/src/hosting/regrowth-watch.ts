@@ -1,11 +1,14 @@
-// On the node whose disk a cluster was recovered from: tells the other nodes when all groups have their replicas again.
-// Until then they found no group while this node is down, as it may have the only replica (founders.ts).
+// Runs on the node whose disk a cluster was recovered from, and notifies the other nodes when all groups have their
+// replicas again. Until then they found no group while this node is down, as it may have the only replica
+// (founders.ts).
 //
-// Invariants: the news is stored, and holds until the next recovery. Each node that comes up later is told, too.
+// Invariants:
+// - Each node stores the notice, which holds until the next recovery.
+// - A node that comes up later is notified, too.
 import { behavior, type Context, type Ref, type Timer, TroupeError } from '@troupe/actors'
-import { resides, sites, surroundings } from '@troupe/actors/hosting'
+import { pinToNode, sites, environmentOf } from '@troupe/actors/hosting'
 import { REGROWN } from './data-nodes.ts'
-import { dataOf } from './founding.ts'
+import { syncDataNodes } from './founding.ts'
 import { statusOf } from './group-status.ts'
 import { nodeReplicasOf } from './node-replicas.ts'
 import type { ReplicaBehavior } from './replica-actor.ts'
@@ -14,7 +17,7 @@ import { askStore } from './store-queries.ts'
 interface State {
   /** The groups that may still lack a replica; undefined before the first check. */
   groups: string[] | undefined
-  /** The nodes that are up and have the news. */
+  /** The nodes that are up and have been notified. */
   told: string[]
   retry: Timer | undefined
 }
@@ -26,7 +29,7 @@ export const regrowthWatch = behavior(import.meta, {
   name: 'regrowth watch',
   state: (): State => ({ groups: undefined, told: [], retry: undefined }),
   started(ctx) {
-    resides(ctx)
+    pinToNode(ctx)
     sites(ctx, 'check')
     ctx.after(0, 'check')
   },
@@ -34,9 +37,9 @@ export const regrowthWatch = behavior(import.meta, {
     async check(ctx): Promise<void> {
       ctx.cancel(ctx.state.retry)
       try {
-        if (await haveAllRegrown(ctx)) return await tellNodes(ctx)
+        if (await haveAllRegrown(ctx)) return await notifyNodes(ctx)
       } catch (error) {
-        if (!(error instanceof TroupeError)) throw error // a node has gone, or is busy
+        if (!(error instanceof TroupeError)) throw error // a node is lost or busy
       }
       ctx.state.retry = ctx.after(CHECK_INTERVAL_MS, 'check')
     },
@@ -51,25 +54,28 @@ async function haveAllRegrown(ctx: WatchContext): Promise<boolean> {
   return groups.length === 0
 }
 async function groupsToWatch(ctx: WatchContext): Promise<string[]> {
-  const onNode = await nodeReplicasOf(ctx, surroundings(ctx).node)
+  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
   if ((await askStore(onNode, { for: 'data nodes' }))?.list.isRegrown === true) return []
   return (await askStore(onNode, { for: 'schedule' })).map(({ spec }) => spec.group)
 }
-/** A replica of a growing group is always due (wake-notes.ts). If it does not say otherwise, its group counts as one. */
+/**
+ * True if the group may still lack replicas. The replica of such a group is always due to run (wake-notes.ts), and a
+ * due replica counts as growing unless it reports otherwise.
+ */
 async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
-  const onNode = await nodeReplicasOf(ctx, surroundings(ctx).node)
+  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
   if (!(await askStore(onNode, { for: 'schedule', group })).some(({ at }) => at === 0)) return false
   const [replica] = await onNode.ask.running(group)
   const status = replica && (await statusOf(replica.ref as unknown as Ref<ReplicaBehavior>))
   return typeof status !== 'object' || status.growsTo !== undefined
 }
-async function tellNodes(ctx: WatchContext): Promise<void> {
+async function notifyNodes(ctx: WatchContext): Promise<void> {
   const { state } = ctx
-  const { node, others } = surroundings(ctx)
+  const { node, others } = environmentOf(ctx)
   const up = [node!, ...others]
   state.told = state.told.filter(name => up.includes(name))
   const tell = async (name: string): Promise<void> => {
-    await dataOf(ctx, name, REGROWN)
+    await syncDataNodes(ctx, name, REGROWN)
     state.told.push(name)
   }
   await Promise.all(up.filter(name => !state.told.includes(name)).map(tell))

@@ -1,7 +1,9 @@
-// Where a group that was recovered from one disk gets its next replica, until it has as many as before.
+// Chooses the node for the next replica of a group that was recovered from one disk, until it has as many as before.
 //
-// Invariants: a node gets one replica of a group at most, and only if it has a store. A zone without a replica comes
-// first, then a node that has founded the group. Nodes that the program's `nodes` option leaves out get none.
+// Invariants:
+// - A node gets at most one replica of a group, and only if it has a store.
+// - A zone without a replica is preferred, then a node that founded the group.
+// - Nodes that the program's `nodes` option leaves out get none.
 import type { Context } from '@troupe/actors'
 import { sites } from '@troupe/actors/hosting'
 import { findNodeReplicas } from './node-replicas.ts'

@@ -1,20 +1,19 @@
-// Relays: a client that cannot reach the leader gets there by way of a replica that can. A relay runs beside that
-// replica, one for each client.
+// A relay lets a client that cannot reach the leader call it through a replica that can. That replica spawns one relay
+// for each such client, which forwards requests to the leader and answers to the client.
 //
-//   client ── open, submit, read, waits ──▶ relay ──▶ leader
-//          ◀───── answers, settled ────────       ◀──
-//
-// Invariants: to its client a relay is a leader, to the leader it is a client, so neither has to know of it. It changes
-// neither messages nor their order. It is offered when the leader has answered by it, and ends with the leadership for
-// which it was made: its client watches it, and asks again.
+// Invariants:
+// - A relay acts as a leader to its client and as a client to the leader, so neither needs to know of it.
+// - A relay changes neither the messages nor their order.
+// - A relay is offered to the client only after the leader has answered through it.
+// - A relay stops when the leader changes. Its client watches it, and then asks again.
 import { type AnyRef, behavior, type Context, type Ref } from '@troupe/actors'
 import { expendable, type Sealed } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
-import type { Client, Entry, Told } from './replica-driver.ts'
+import type { ReplicaClient, ReplicaEndpoint, ReplicaResponse } from './replica-driver.ts'
 
 interface Ends {
-  readonly client: Ref<Client>
-  readonly leader: Ref<Entry>
+  readonly client: Ref<ReplicaClient>
+  readonly leader: Ref<ReplicaEndpoint>
 }
 const relay = behavior(import.meta, {
   name: 'detour to a leader',
@@ -27,72 +26,74 @@ const relay = behavior(import.meta, {
   },
   handlers: {
     open: (ctx, number: number) => ctx.state.leader.tell.open(number),
-    submit(ctx, ...calls: Parameters<Entry['submit']>): void {
+    submit(ctx, ...calls: Parameters<ReplicaEndpoint['submit']>): void {
       ctx.state.leader.tell.submit(...calls)
     },
     read(ctx, number: number, query: Sealed, isStale: boolean): void {
       ctx.state.leader.tell.read(number, query, isStale)
     },
-    waits: (ctx, late: readonly number[]) => ctx.state.leader.tell.waits(late),
+    waits: (ctx, replies: readonly number[]) => ctx.state.leader.tell.waits(replies),
     leads: ctx => ctx.state.leader.tell.leads(),
     answers(
       ctx,
-      life: number,
-      next: Ref<Entry> | undefined,
-      all: readonly Told[],
+      incarnation: number,
+      next: Ref<ReplicaEndpoint> | undefined,
+      all: readonly ReplicaResponse[],
       _isDetour?: boolean,
       ballot?: Ballot,
       ...costs: [write?: number, read?: number]
     ): void {
       const { client, leader } = ctx.state
       const isSame = (next as AnyRef | undefined)?.id === (leader as AnyRef).id
-      client.tell.answers(life, isSame ? (ctx.self as unknown as Ref<Entry>) : next, all, true, ballot, ...costs)
+      client.tell.answers(incarnation, isSame ? (ctx.self as unknown as Ref<ReplicaEndpoint>) : next, all, true, ballot, ...costs)
     },
-    settled: (ctx, late: readonly (readonly [number, Sealed])[]) => ctx.state.client.tell.settled(late),
+    settled: (ctx, replies: readonly (readonly [number, Sealed])[]) => ctx.state.client.tell.settled(replies),
     over: ctx => ctx.stop(),
   },
-  // as with the client itself: answers do not wait behind calls
+  // as in the proxy, answers must not wait behind calls
   options: { answers: { interleave: true }, settled: { interleave: true } },
   supervision: { onFault: 'resume' },
 })
-// the client asks again, by whatever way there is then
+// these messages may be dropped: the client retries over whichever route exists then
 expendable('detour to a leader', ['open', 'submit', 'read', 'waits', 'leads', 'answers', 'settled'])
 
-/** Clients of one replica that cannot reach its leader. The first ones ask again, if they still do. */
-const MOST = 1_000
+/** The most clients that one replica relays for. The oldest is evicted, and asks again if it is still cut off. */
+const MAX_RELAYS = 1_000
 
 interface RelayRequest {
-  readonly client: Ref<Client>
-  /** Undefined: there is no leader to follow yet. */
+  readonly client: Ref<ReplicaClient>
+  /** The id of the leader that the relay forwards to. Undefined while the replica knows no leader. */
   readonly leader: string | undefined
   readonly relay: Ref<typeof relay> | undefined
 }
 
-/** The relays by way of one replica. */
+/** The relays that one replica runs for its clients. */
 export class Relays {
   readonly #ctx: Context
-  /** Whom this replica follows; undefined: nobody, or it leads itself. */
-  readonly #leader: () => Ref<Entry> | undefined
+  /** Returns the leader that this replica follows. Undefined if it knows none, or leads itself. */
+  readonly #leader: () => Ref<ReplicaEndpoint> | undefined
   readonly #requests = new Map<string, RelayRequest>()
 
-  constructor(ctx: Context, leader: () => Ref<Entry> | undefined) {
+  constructor(ctx: Context, leader: () => Ref<ReplicaEndpoint> | undefined) {
     this.#ctx = ctx
     this.#leader = leader
   }
-  /** A client hears nothing of the leader. */
-  request(client: Ref<Client>): void {
+  /** Starts or reuses a relay for a client that gets no answer from the leader. */
+  request(client: Ref<ReplicaClient>): void {
     const leader = this.#leader()
     const known = this.#requests.get(client.id)
     if (known?.relay !== undefined && known.leader === leader?.id) return known.relay.tell.leads()
     void known?.relay?.stop()
-    const made = leader && this.#ctx.spawn(relay, { client, leader }, { pinned: true })
-    this.#requests.set(client.id, { client, leader: leader?.id, relay: made })
-    if (this.#requests.size > MOST) this.#end(this.#requests.keys().next().value!)
+    const spawned = leader && this.#ctx.spawn(relay, { client, leader }, { pinned: true })
+    this.#requests.set(client.id, { client, leader: leader?.id, relay: spawned })
+    if (this.#requests.size > MAX_RELAYS) this.#end(this.#requests.keys().next().value!)
   }
-  /** Another one leads: clients that had a relay may reach it themselves. */
+  /**
+   * Handles a leader change: stops all relays, as their clients may reach the new leader, and serves waiting requests.
+   */
   changed(): void {
-    for (const [id, { client, relay: made }] of [...this.#requests]) {
-      if (made === undefined) this.request(client)
+    for (const [id, { client, relay: spawned }] of [...this.#requests]) {
+      if (spawned === undefined) this.request(client)
       else this.#end(id)
     }
   }

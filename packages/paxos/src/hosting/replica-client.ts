@@ -1,13 +1,11 @@
-// A thread's way to a replicated group: a client with a session, which finds the leader, follows it, and asks again
-// until a call is answered or its time is over.
+// The group proxy: a thread's client of a replicated group. It holds a session, finds the leader, and retries each call
+// until it is answered or times out. If the leader changes, all unanswered calls go to the next one, in order.
 //
-//   enqueue ──▶ sent to the leader ─ answered ──▶ whoever has asked
-//       ▲            └─ it does not lead, or is silent: all that is not answered goes to the next one, in order
-//
-// Invariants: calls are applied in the order in which they came, each at most once, however often they are sent: the
-// group knows session and number. A number is never left out: of a call that is given up the number goes on without it,
-// so it is not made later. A call is answered by the group, or fails with NoQuorum shortly before whoever asks would
-// give up without knowing why; with `ran: 'no'` only if it was never sent. A tell then is a dead letter.
+// Invariants:
+// - Calls are applied in arrival order and at most once, because the group deduplicates by session and number.
+// - Numbers have no gaps. An abandoned call's number is sent without its command, so the call cannot run later.
+// - A call is answered, or fails with NoQuorum shortly before its deadline. A failed tell becomes a dead letter.
+// - A call that times out has `ran: 'no'` only if it was never sent.
 import { type AnyRef, behavior, type Ended, type Later, type Ref, Refusal } from '@troupe/actors'
 import {
   type CallKey,
@@ -16,7 +14,7 @@ import {
   handlerOf,
   type NumberedTell,
   ONCE,
-  patience,
+  remainingTime,
   remembersCalls,
   replicasKnowSenders,
   routesOwnKeys,
@@ -27,52 +25,63 @@ import {
 } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
 import type { Outcome } from '../log/replica-events.ts'
-import { type Calls, type GatewayContext, isIdle, noCalls, type Pending, soon, type Waiting } from './calls.ts'
-import type { Answer, Command } from './command.ts'
+import { type ProxyState, type ProxyContext, isIdle, initialProxyState, type PendingWrite, scheduleFlush, type WaitingCall } from './calls.ts'
+import type { CallResult, Command } from './command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
-import { replicasOf } from './group-status.ts'
+import { findReplicas } from './group-status.ts'
 import {
-  follow,
+  followLeader,
   idOf,
-  inquire,
-  isBetter,
+  askForLeader,
+  isBetterLeader,
   isRuledOut,
-  meet,
+  updateContacts,
   ruleOut,
-  seek,
-  seekMissing,
-  turnedAway,
+  searchReplicas,
+  searchMissingReplicas,
+  handleRedirect,
 } from './leader-search.ts'
 import { reportGivenUp, reportRejected, reportStopped } from './lost-tells.ts'
 import type { RunningReplica } from './node-replicas.ts'
 import { enqueueNumbered, takeProbe } from './numbered-tells.ts'
-import { admit, review } from './overload.ts'
-import type { Entry, KeyOf, Told } from './replica-driver.ts'
+import { admit, reviewLoad } from './overload.ts'
+import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-driver.ts'
 
-/** Keys of a group's one actor: how it is called. */
-export const [CALL, STALE, BEGIN, MEMBERS] = ['', 'stale', 'begin', 'members'] as const
+/** The proxy's routing key for ordinary calls. */
+export const CALL = ''
+/** The proxy's routing key for reads that any replica may answer. */
+export const STALE = 'stale'
+/** The proxy's routing key for creating the group's state. */
+export const BEGIN = 'begin'
+/** The proxy's routing key for calls to the group's supervisor. */
+export const MEMBERS = 'members'
 
 interface Supervised {
   warden(): Ref<Record<string, (...args: unknown[]) => unknown>> | undefined
 }
 
+/** How often the proxy checks its waiting calls. */
+const TICK_INTERVAL_MS = 50
+/** If the leader is silent for this long, the proxy asks all replicas who leads. */
+const LEADER_INQUIRY_MS = 2 * TICK_INTERVAL_MS
+/** If the leader is silent for this long, the proxy stops sending to it. */
+const LEADER_TIMEOUT_MS = 750
 /**
- * ms between two looks at what waits; after which all are asked who leads; and after which the leader is asked no more.
+ * Replaces LEADER_TIMEOUT_MS for a group of one replica: no other replica can answer, and a search adds to its load.
  */
-const LOOK = 50
-const [HUSH, SILENCE] = [2 * LOOK, 750]
-/** In place of SILENCE for a group of one replica: no other one can answer, and a search adds to its node's work. */
-const SOLE_SILENCE_MS = 3_000
-/** ms after which a client on a relay asks whether the leader can be reached again. */
-const RETURN = 5_000
-/** ms before the end of an ask at which it is said why: whoever asks would only know that its time is over. */
-const AHEAD = 2 * LOOK
-/** ms for which a tell is tried. */
-const TELLS = 30_000
+const SOLE_LEADER_TIMEOUT_MS = 3_000
+/** How often a client that uses a relay checks whether it can reach the leader directly. */
+const DIRECT_RETRY_INTERVAL_MS = 5_000
+/**
+ * An ask fails with NoQuorum this long before its deadline, so that the caller gets a reason and not a bare timeout.
+ */
+const DEADLINE_MARGIN_MS = 2 * TICK_INTERVAL_MS
+/** How long the proxy retries a tell. Also caps the time for an ask that writes. */
+const TELL_TIMEOUT_MS = 30_000
 
-export const gateway = behavior(import.meta, {
+export const groupProxy = behavior(import.meta, {
   name: 'way to replicas',
-  state: noCalls,
+  state: initialProxyState,
   stopping(ctx) {
     for (const call of ctx.state.pending.values()) reportStopped(ctx, call)
   },
@@ -81,17 +90,17 @@ export const gateway = behavior(import.meta, {
       const { state } = ctx
       const once = called === ONCE ? (args.shift() as CallKey) : undefined
       const method = once === undefined ? called : (args.shift() as string)
-      if (key === MEMBERS) return manage(ctx, method, args)
+      if (key === MEMBERS) return callSupervisor(ctx, method, args)
       const handler = handlerOf(ctx, method, true)
-      const ms = patience(ctx)
+      const ms = remainingTime(ctx)
       const asked = ms < Infinity
       const isRead = asked && (key === STALE || (key === CALL && state.readonly.has(handler)))
       if (isRead) admit(state, key === STALE ? 'stale' : 'read', ms)
-      else admit(state, 'write', asked ? Math.min(ms, TELLS) : Infinity)
-      if (isIdle(state)) state.heardAt = clock(ctx)
-      // ahead of the state, which may be made of it
+      else admit(state, 'write', asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
+      if (isIdle(state)) state.lastContactAt = clock(ctx)
+      // the key is set first, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined)
-        enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELLS)
+        enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELL_TIMEOUT_MS)
       const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
       const command: Command =
         key === BEGIN ? ['begin', args[0]] : once === undefined ? call : [...call, once.key, once.digest]
@@ -110,39 +119,39 @@ export const gateway = behavior(import.meta, {
           tries: 0,
         }
         state.reading.set(++state.reads, reading)
-      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELLS), once)
-      soon(ctx)
-      beat(ctx)
+      } else enqueue(ctx, sealed, asked ? reply : undefined, Math.min(ms, TELL_TIMEOUT_MS), once)
+      scheduleFlush(ctx)
+      scheduleTick(ctx)
       return reply
     },
-    /** Answers when that is decided: a group that tells this one forgets it then. */
+    /** Submits numbered tells from another group, and replies once they are decided. The sender then drops them. */
     routeOnce(ctx, _key: string, from: string, number: number, method: string, ...args: unknown[]): Later<void> {
       const { state } = ctx
-      if (isIdle(state)) state.heardAt = clock(ctx)
+      if (isIdle(state)) state.lastContactAt = clock(ctx)
       const arrived = ctx.later<void>()
       const tells: NumberedTell[] = method === TELL_BATCH ? (args[0] as NumberedTell[]) : [[number, method, args]]
       const hasSenders = replicasKnowSenders(ctx)
-      const commands = tells.map(([own, name, values, sender]) =>
-        seal(ctx, ['once', from, own, name, values, hasSenders ? sender : undefined] satisfies Command),
+      const commands = tells.map(([tellNumber, name, values, sender]) =>
+        seal(ctx, ['once', from, tellNumber, name, values, hasSenders ? sender : undefined] satisfies Command),
       )
       enqueueNumbered(ctx, { commands, arrived })
-      soon(ctx)
-      beat(ctx)
+      scheduleFlush(ctx)
+      scheduleTick(ctx)
       return arrived
     },
     stopKey(ctx): never {
       throw new GroupRefused(`${ctx.state.group}: a replicated actor cannot be stopped through its ref`)
     },
-    /** All that has come meanwhile goes out together. */
+    /** Sends all calls that have arrived since the last flush as one batch. */
     flush(ctx): void {
-      ctx.state.isSoon = false
+      ctx.state.isFlushScheduled = false
       send(ctx)
     },
     answers(
       ctx,
-      life: number,
-      leader: Ref<Entry> | undefined,
-      all: readonly Told[],
+      incarnation: number,
+      leader: Ref<ReplicaEndpoint> | undefined,
+      all: readonly ReplicaResponse[],
       isRelayed = false,
       ballot?: Ballot,
       writeCost?: number,
@@ -152,101 +161,102 @@ export const gateway = behavior(import.meta, {
       const from = ctx.sender?.id
       const isItself = from === idOf(leader)
       const isAsked = from === idOf(state.leader)
-      // it is another one than has been asked, or knows nothing of that any more
-      const isOffered = all.length === 0 && leader !== undefined && isBetter(ctx, leader, isItself, isRelayed, ballot)
-      if (isAsked ? state.life !== 0 && state.life !== life : isOffered) follow(ctx, leader, isRelayed && isItself)
+      // switch if a better leader is offered, or if the leader has restarted and so has lost the calls sent to it
+      const isOffered = all.length === 0 && leader !== undefined && isBetterLeader(ctx, leader, isItself, isRelayed, ballot)
+      if (isAsked ? state.incarnation !== 0 && state.incarnation !== incarnation : isOffered) followLeader(ctx, leader, isRelayed && isItself)
       if (from === idOf(state.leader)) {
-        state.life = life
+        state.incarnation = incarnation
         if (!isRelayed) state.isCutOff = false
       }
       if (all.length === 0 && idOf(leader) === idOf(state.leader)) state.ballot = ballot
       if (all.length === 0) return
       if (isAsked) {
-        state.heardAt = clock(ctx)
+        state.lastContactAt = clock(ctx)
         state.window.fit(writeCost, readCost)
       }
       let isLost = false
-      for (const told of all) isLost = take(ctx, told) || isLost
-      if (isLost && isAsked) turnedAway(ctx, ctx.sender as unknown as Ref<Entry>, leader)
-      else if (state.isHeld) soon(ctx)
+      for (const response of all) isLost = handleResponse(ctx, response) || isLost
+      if (isLost && isAsked) handleRedirect(ctx, ctx.sender as unknown as Ref<ReplicaEndpoint>, leader)
+      else if (state.isHeld) scheduleFlush(ctx)
     },
     settled(ctx, all: readonly (readonly [number, Sealed])[]): void {
-      const { late, heard } = ctx.state
-      if (ctx.sender?.id === (ctx.state.leader as AnyRef | undefined)?.id) ctx.state.heardAt = clock(ctx)
+      const { deferred, receivedReplies } = ctx.state
+      if (ctx.sender?.id === (ctx.state.leader as AnyRef | undefined)?.id) ctx.state.lastContactAt = clock(ctx)
       for (const [number, answer] of all) {
-        const waiting = late.get(number)
-        late.delete(number)
-        heard.push(number)
-        if (waiting !== undefined) give(ctx, waiting, answer)
+        const waiting = deferred.get(number)
+        deferred.delete(number)
+        receivedReplies.push(number)
+        if (waiting !== undefined) deliverAnswer(ctx, waiting, answer)
       }
     },
-    /** In a steady beat while anything waits. */
+    /** The periodic tick while calls wait: expires calls, sheds load, and detects a silent leader. */
     look(ctx): void {
       const { state } = ctx
-      state.isLooking = false
-      expire(ctx)
-      if (state.heard.length > 0) {
-        enqueue(ctx, seal(ctx, ['heard', state.heard.splice(0)] satisfies Command), undefined, TELLS)
+      state.isTickScheduled = false
+      expireCalls(ctx)
+      if (state.receivedReplies.length > 0) {
+        enqueue(ctx, seal(ctx, ['heard', state.receivedReplies.splice(0)] satisfies Command), undefined, TELL_TIMEOUT_MS)
       }
       const now = clock(ctx)
-      review(ctx, now)
-      if (state.flood.isOn) beat(ctx) // also when nothing waits, until it is seen to be over
+      reviewLoad(ctx, now)
+      if (state.flood.isOn) scheduleTick(ctx) // keep ticking without waiting calls, to detect the end of the flood
       if (isIdle(state)) return
-      const silence = now - state.heardAt
-      turnStale(state, now)
-      seekMissing(ctx, now)
-      if (state.leader !== undefined && silence > (state.size === 1 ? SOLE_SILENCE_MS : SILENCE)) {
+      const silence = now - state.lastContactAt
+      retryStaleReads(state, now)
+      searchMissingReplicas(ctx, now)
+      if (state.leader !== undefined && silence > (state.size === 1 ? SOLE_LEADER_TIMEOUT_MS : LEADER_TIMEOUT_MS)) {
         state.isCutOff = true
-        follow(ctx, undefined)
-      } else if (state.isRelayed && now - state.inquiredAt > RETURN) inquire(ctx, now)
-      else if (silence > HUSH && state.pending.size + state.reading.size > 0) {
-        // less and less often: it is remembered there, and they may be silent as they have much to do
-        if (now - state.inquiredAt > silence / 2) inquire(ctx, now)
-      } else if (silence > SILENCE / 2 && state.late.size > 0) state.leader?.tell.waits([...state.late.keys()])
-      soon(ctx) // some may have been refused, as too many waited there
-      beat(ctx)
+        followLeader(ctx, undefined)
+      } else if (state.isRelayed && now - state.inquiredAt > DIRECT_RETRY_INTERVAL_MS) askForLeader(ctx, now)
+      else if (silence > LEADER_INQUIRY_MS && state.pending.size + state.reading.size > 0) {
+        // back off: replicas remember the subscription, and may be silent because they are busy
+        if (now - state.inquiredAt > silence / 2) askForLeader(ctx, now)
+      } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0) state.leader?.tell.waits([...state.deferred.keys()])
+      scheduleFlush(ctx) // resend the calls that the leader refused because its queue was full
+      scheduleTick(ctx)
     },
     sought(ctx, found: readonly RunningReplica[]): void {
       const { state } = ctx
-      state.isSeeking = false
-      const fresh = meet(ctx, found)
+      state.isSearching = false
+      const fresh = updateContacts(ctx, found)
       if (found.length === 0) return
       state.readonly = new Set(found[0]!.readonly)
-      if (hasStale(state)) soon(ctx)
+      if (hasUnsentStaleRead(state)) scheduleFlush(ctx)
       if (state.leader !== undefined) {
         for (const replica of fresh) replica.tell.leads()
         return
       }
       const now = clock(ctx)
-      // where it is cut off, any of them would name the one that has not answered
+      // if the proxy is cut off, every replica would name the leader that did not answer
       const untried = state.isCutOff ? [] : found.filter(({ ref }) => !isRuledOut(ctx, ref))
-      if (untried.length > 0) follow(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
-      else if (fresh.length > 0 || now - state.inquiredAt > SILENCE) inquire(ctx, now) // a new one remembers nobody who has asked
+      if (untried.length > 0) followLeader(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
+      // a new replica has no subscribers yet
+      else if (fresh.length > 0 || now - state.inquiredAt > LEADER_TIMEOUT_MS) askForLeader(ctx, now)
     },
     ended(ctx, id: string, _how: Ended): void {
       ruleOut(ctx, id)
-      if (idOf(ctx.state.leader) === id) follow(ctx, undefined)
+      if (idOf(ctx.state.leader) === id) followLeader(ctx, undefined)
     },
   },
-  // what comes back has a queue of its own: behind calls it would wait, and be dropped where these are too many
+  // answers have their own queue: behind calls they would wait, and be dropped if the mailbox is full
   options: { answers: { interleave: true }, settled: { interleave: true } },
   supervision: { onFault: 'resume' },
 })
-routesOwnKeys(gateway.name)
+routesOwnKeys(groupProxy.name)
 
-// whoever has asked is told again, or has ended
+// these messages may be dropped: the proxy asks again, or has stopped
 expendable('way to replicas', ['answers', 'settled'])
 
-// and those that go by the host of a key
+// both this proxy and the host of a key pass idempotency keys on to the group
 for (const name of ['way to replicas', 'replicated']) remembersCalls(name)
 
-/** Goes on to who looks after the group, whom any of its replicas knows. */
-function manage(ctx: GatewayContext, method: string, args: readonly unknown[]): Later<unknown> {
+/** Forwards a management call to the group's supervisor, whose ref any replica can supply. */
+function callSupervisor(ctx: ProxyContext, method: string, args: readonly unknown[]): Later<unknown> {
   const reply = ctx.later<unknown>()
-  const end = clock(ctx) + patience(ctx)
+  const end = clock(ctx) + remainingTime(ctx)
   const { group } = ctx.state
   const go = async (): Promise<unknown> => {
-    for (const { ref } of await replicasOf(ctx, group)) {
+    for (const { ref } of await findReplicas(ctx, group)) {
       const supervisor = await (ref as unknown as Ref<Supervised>).ask.warden().catch(() => undefined)
       if (supervisor !== undefined) return await supervisor.with({ deadline: end - clock(ctx) }).ask[method]!(...args)
     }
@@ -260,13 +270,13 @@ function manage(ctx: GatewayContext, method: string, args: readonly unknown[]): 
 }
 
 // ── the queue ───────────────────────────────────────────────────────────────────────────────────────────────────
-function beat(ctx: GatewayContext): void {
-  if (ctx.state.isLooking) return
-  ctx.state.isLooking = true
-  ctx.after(LOOK, 'look')
+function scheduleTick(ctx: ProxyContext): void {
+  if (ctx.state.isTickScheduled) return
+  ctx.state.isTickScheduled = true
+  ctx.after(TICK_INTERVAL_MS, 'look')
 }
 function enqueue(
-  ctx: GatewayContext,
+  ctx: ProxyContext,
   command: Sealed,
   reply: Later<unknown> | undefined,
   ms: number,
@@ -279,7 +289,7 @@ function enqueue(
 
 // ── out ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-function send(ctx: GatewayContext): void {
+function send(ctx: ProxyContext): void {
   const { state } = ctx
   const { leader, pending, reading, contacts } = state
   for (const [number, read] of reading) {
@@ -287,18 +297,18 @@ function send(ctx: GatewayContext): void {
     read.isSent = true
     contacts[read.tries % contacts.length]!.tell.read(number, read.query, true)
   }
-  if (leader === undefined) return seek(ctx)
+  if (leader === undefined) return searchReplicas(ctx)
   if (pending.size > 0 && state.session === 0) {
     if (state.isOpening) return
     state.isOpening = true
     return leader.tell.open(0)
   }
-  const held = submit(ctx, leader)
-  const hasMoreReads = query(ctx, leader, held)
+  const held = sendWrites(ctx, leader)
+  const hasMoreReads = sendReads(ctx, leader, held)
   state.isHeld = held < Infinity || hasMoreReads
 }
-/** Reads go behind the calls that came before them. Gives whether some have no room in their window. */
-function query({ state }: GatewayContext, leader: Ref<Entry>, held: number): boolean {
+/** Sends the reads that no held-back write precedes. Returns true if the read window is full and more reads wait. */
+function sendReads({ state }: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
   let room = state.window.reads
   for (const [number, read] of state.reading) {
     if (read.next > held) return false
@@ -310,15 +320,15 @@ function query({ state }: GatewayContext, leader: Ref<Entry>, held: number): boo
   return false
 }
 /**
- * In runs: between two calls that wait others may have been answered. Gives the first number that is held back, or
- * Infinity.
+ * Sends the unsent writes that fit the window, in runs of consecutive numbers. Returns the first number that is held
+ * back, or Infinity.
  */
-function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
+function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
   const { session, pending, next, window } = ctx.state
   const answered = pending.keys().next().value ?? next
   let first = 0
   let run: (Sealed | undefined)[] = []
-  let keys: KeyOf[] | undefined
+  let keys: NumberedKey[] | undefined
   const end = (): void => {
     if (keys !== undefined) leader.tell.submit(session, answered, first, run, keys)
     else if (run.length > 0) leader.tell.submit(session, answered, first, run)
@@ -347,89 +357,89 @@ function submit(ctx: GatewayContext, leader: Ref<Entry>): number {
   return held
 }
 
-/** Whether a stale read waits for a replica to be known. */
-function hasStale({ reading }: Calls): boolean {
+/** True if a stale read is unsent, as it is while no replica is known. */
+function hasUnsentStaleRead({ reading }: ProxyState): boolean {
   return reading.values().some(({ isStale, isSent }) => isStale && !isSent)
 }
-/** Stale reads that have waited long enough go to the next replica: the one that was asked may be out of reach. */
-function turnStale({ reading }: Calls, now: number): void {
+/** Moves stale reads that have waited too long to the next replica, as the previous one may be unreachable. */
+function retryStaleReads({ reading }: ProxyState, now: number): void {
   for (const read of reading.values()) {
-    if (!read.isStale || now - read.since <= HUSH * (read.tries + 1)) continue
+    if (!read.isStale || now - read.since <= LEADER_INQUIRY_MS * (read.tries + 1)) continue
     read.tries++
     read.isSent = false
   }
 }
 // ── in ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** What says that the call has not been applied, as it was sent that time. */
-const IN_VAIN = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
+/** The outcomes that prove that one send of a call was not applied. */
+const NOT_APPLIED = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'early', 'expired'])
 
-/** Gives whether this replica does not lead, or not any more. */
-export function take(ctx: GatewayContext, [what, number, outcome, session]: Told): boolean {
+/** Handles one response from a replica. Returns true if it shows that the replica does not lead. */
+export function handleResponse(ctx: ProxyContext, [what, number, outcome, session]: ReplicaResponse): boolean {
   const { state } = ctx
-  // numbers begin anew with each session
+  // numbers restart with each session
   const call = what === 'call' && session === state.session ? state.pending.get(number) : undefined
-  if (call !== undefined && IN_VAIN.has(outcome.kind)) call.open!--
+  if (call !== undefined && NOT_APPLIED.has(outcome.kind)) call.open!--
   if (outcome.kind === 'not-leader' || outcome.kind === 'unknown') return true
-  if (what === 'read') return takeRead(ctx, number, outcome)
+  if (what === 'read') return handleReadResponse(ctx, number, outcome)
   if (what === 'open') {
     state.isOpening = false
-    // one that was asked for again, as the first was long in coming, is left alone: numbers go on in the first
+    // ignore a second session, opened by a retry: the numbers continue in the first
     if (outcome.kind === 'opened' && state.session === 0) state.session = outcome.session
-    soon(ctx)
+    scheduleFlush(ctx)
     return false
   }
   if (call === undefined) return false
   switch (outcome.kind) {
     case 'early':
-      for (const [later, one] of state.pending) if (later >= outcome.next) one.isSent = false
-      soon(ctx)
+      for (const [later, laterCall] of state.pending) if (later >= outcome.next) laterCall.isSent = false
+      scheduleFlush(ctx)
       return false
     case 'full':
-      call.isSent = false // the next look sends it again
+      call.isSent = false // the next tick sends the call again
       return false
     case 'expired':
-      renew(ctx, number, call.open === 0)
+      renewSession(ctx, number, call.open === 0)
       return false
     case 'done':
       state.writeSpeed.answered()
-      state.window.answered(state.heardAt - call.since)
-      give(ctx, call, outcome.reply)
+      state.window.answered(state.lastContactAt - call.since)
+      deliverAnswer(ctx, call, outcome.reply)
       call.arrived?.resolve()
       state.isStallLogged = false
       break
     default:
       if (call.key === undefined) fail(ctx, call)
-      else doubt(state, call)
+      else rejectInDoubt(state, call)
   }
   state.pending.delete(number)
   return false
 }
-function takeRead(ctx: GatewayContext, number: number, outcome: Outcome<Sealed>): boolean {
+function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<Sealed>): boolean {
   const { reading } = ctx.state
   const read = reading.get(number)
   if (read === undefined) return false
-  if (outcome.kind !== 'read' || (read.isProbe && !takeProbe(ctx, unseal(ctx, outcome.reply) as Answer))) {
+  if (outcome.kind !== 'read' || (read.isProbe && !takeProbe(ctx, unseal(ctx, outcome.reply) as CallResult))) {
     read.isSent = false
     return false
   }
   reading.delete(number)
   if (read.isProbe) {
-    soon(ctx)
+    scheduleFlush(ctx)
     return false
   }
   ctx.state.readSpeed.answered()
-  if (!read.isStale) ctx.state.window.answered(ctx.state.heardAt - read.since)
-  give(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
+  if (!read.isStale) ctx.state.window.answered(ctx.state.lastContactAt - read.since)
+  deliverAnswer(ctx, read, outcome.reply, read.isStale ? outcome.age : undefined)
   return false
 }
-/** `age`: of a reader who wants to know it. */
-function give(ctx: GatewayContext, waiting: Waiting & Partial<Pending>, sealed: Sealed, age?: number): void {
-  const answer = unseal(ctx, sealed) as Answer
+/** Passes an answer to its caller, or starts waiting for a deferred reply. `age` is set for stale reads. */
+function deliverAnswer(ctx: ProxyContext, waiting: WaitingCall & Partial<PendingWrite>, sealed: Sealed, age?: number): void {
+  const answer = unseal(ctx, sealed) as CallResult
   ctx.state.flood.answered++
   if (waiting.key?.isTell === true && !('error' in answer)) waiting.reply?.resolve(undefined)
   else if ('late' in answer) {
-    ctx.state.late.set(answer.late, waiting)
+    ctx.state.deferred.set(answer.late, waiting)
     ctx.state.leader?.tell.waits([answer.late])
   } else if ('error' in answer) {
     if (waiting.reply === undefined) reportRejected(ctx, waiting, answer.error)
@@ -438,10 +448,10 @@ function give(ctx: GatewayContext, waiting: Waiting & Partial<Pending>, sealed: 
 }
 
 /**
- * The group has forgotten the session: what it has not applied gets numbers of a new one. `isSure`: it has not applied
- * this number, and so none behind it, as they are applied in order.
+ * Handles an expired session: renumbers the unapplied calls for a new session, and fails those in doubt. `isSure` means
+ * that call `from` was not applied, and so no later call was.
  */
-function renew(ctx: GatewayContext, from: number, isSure: boolean): void {
+function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
   const { state } = ctx
   const { pending } = state
   const all = [...pending]
@@ -454,15 +464,15 @@ function renew(ctx: GatewayContext, from: number, isSure: boolean): void {
     else pending.set(state.next++, Object.assign(call, { isSent: false, open: call.open && 0 }))
   }
   for (const read of state.reading.values()) read.next = state.next
-  soon(ctx)
+  scheduleFlush(ctx)
 }
-/** It has come again, and whether it ran the first time is not known. */
-function doubt({ group }: Calls, { reply }: Waiting): void {
+/** Rejects a repeated call with an idempotency key, when it is unknown whether the first attempt ran. */
+function rejectInDoubt({ group }: ProxyState, { reply }: WaitingCall): void {
   const message = `${group}: this call is a repeat, and it is not known whether the first one ran`
   reply?.reject(new Refusal('in-doubt', undefined, { message, ran: 'unknown' }))
 }
 const NO_LEADER = 'none can win an election; if most of their disks are gone for good, see docs/recovery.md'
-function fail(ctx: GatewayContext, call: Waiting & Partial<Pending>): void {
+function fail(ctx: ProxyContext, call: WaitingCall & Partial<PendingWrite>): void {
   const { reply, since, until, open, arrived } = call
   const { group, contacts, isCutOff } = ctx.state
   const seen =
@@ -475,19 +485,19 @@ function fail(ctx: GatewayContext, call: Waiting & Partial<Pending>): void {
   if (reply === undefined) reportGivenUp(ctx, call, error)
   else reply.reject(error)
 }
-function logStall({ state, log }: GatewayContext): void {
+function logStall({ state, log }: ProxyContext): void {
   if (state.isStallLogged) return
   state.isStallLogged = true
   log.warn(`${state.group}: it has no majority, or no state yet; tells of other replicated actors wait until it has`)
 }
-/** Says why shortly before whoever asks would give up without knowing. */
-function expire(ctx: GatewayContext): void {
+/** Fails the calls whose deadline is near with NoQuorum, so that their callers get a reason and not a bare timeout. */
+function expireCalls(ctx: ProxyContext): void {
   const { state } = ctx
-  const { pending, reading, late } = state
-  const due = clock(ctx) + AHEAD
-  for (const [number, { until }] of late) if (until + AHEAD < due) late.delete(number)
+  const { pending, reading, deferred } = state
+  const due = clock(ctx) + DEADLINE_MARGIN_MS
+  for (const [number, { until }] of deferred) if (until + DEADLINE_MARGIN_MS < due) deferred.delete(number)
   for (const [number, call] of pending) {
-    if (call.isNumbered === true && call.since + TELLS < due) logStall(ctx)
+    if (call.isNumbered === true && call.since + TELL_TIMEOUT_MS < due) logStall(ctx)
     if (call.until > due || call.command === undefined) continue
     fail(ctx, call)
     state.refused++
@@ -501,7 +511,7 @@ function expire(ctx: GatewayContext): void {
     })
   }
   for (const [number, read] of reading) {
-    if (read.isProbe && read.since + TELLS < due) logStall(ctx)
+    if (read.isProbe && read.since + TELL_TIMEOUT_MS < due) logStall(ctx)
     if (read.until > due) continue
     fail(ctx, read)
     state.refused++

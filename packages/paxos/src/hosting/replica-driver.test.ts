@@ -4,18 +4,18 @@ import { expect, test } from 'vitest'
 import type { LogMessage } from '../log/messages.ts'
 import { founders } from '../membership.ts'
 import type { GroupMachine } from './machine.ts'
-import { type Peer, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
+import { type ReplicaPeer, ReplicaDriver, type ReplicaPort } from './replica-driver.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 
 test('a state that is too large for a link is given to nobody on another node, which is said once', () => {
   const told: string[] = []
   const warned: string[] = []
   const port = {
-    life: 1,
+    incarnation: 1,
     now: () => 0,
     peer: member => {
       const receive = (_: string, { kind }: LogMessage<Sealed>) => void told.push(`${kind} to ${member}`)
-      return { tell: { receive } } as unknown as Ref<Peer>
+      return { tell: { receive } } as unknown as Ref<ReplicaPeer>
     },
     warn: text => void warned.push(text),
   } as Partial<ReplicaPort> as ReplicaPort

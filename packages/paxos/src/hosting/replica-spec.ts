@@ -1,20 +1,22 @@
-// The spec of a replica: what it is told when it starts, and what a node remembers of it. And that of a group.
+// The specs of replicas and groups. A replica starts with its spec, and its node stores it.
 //
-// Invariants: `member` belongs to one disk for ever: whoever has lost that is another member. A group's founders never
-// change. A member's name begins with its node's, so that others know where to look for it. Specs are stored and sent,
-// also to other releases, which call a replica's spec its seat.
+// Invariants:
+// - A `member` name belongs to one disk forever. A replica that has lost its disk comes back as another member.
+// - A group's founders never change.
+// - A member's name begins with its node's name, so other replicas know where to look for it.
+// - Specs are stored and sent to other releases, so their field names are fixed. On the wire a spec is called `seat`.
 import type { QuorumSizes } from '../quorum.ts'
 import type { ReadMode } from '../log/replica-events.ts'
 
-/** Plain data: the same for all replicas of a group. */
+/** The options that all replicas of a group share. Plain data. */
 export interface GroupOptions {
   readonly quorums?: QuorumSizes | undefined
   readonly reads?: ReadMode | undefined
   readonly electionTimeout?: number | undefined
   readonly compactAfter?: number | undefined
   /**
-   * Its actor is that of a key. There may be thousands, most of them at rest: they start again when they are called, or
-   * have something to do.
+   * True if the group is the actor of a key. There may be thousands, mostly idle, so their replicas restart only when
+   * they are called or have work to do.
    */
   readonly isKeyed?: true | undefined
 }
@@ -24,38 +26,38 @@ export interface ReplicaSpec {
   readonly founders: readonly string[]
   /** The founders whose nodes were not up: they never start, and new members take their places. */
   readonly vacancies?: readonly string[]
-  /** Of one that comes later: who voted then, as the founders may all be gone. */
+  /** For a member that joins later: the voters at that time, as the founders may all be gone. */
   readonly contacts?: readonly string[]
-  /** Whether it has something on the disk of its node, and brings it along. */
+  /** True if the replica keeps its log on its node's disk. */
   readonly isDurable: boolean
-  /** It begins now: without this, one that finds nothing of its own has lost it, and must not take part. */
+  /** True for a replica's first start. Otherwise a replica that finds no data has lost it, and must not take part. */
   readonly isNew: boolean
   readonly options: GroupOptions
   /**
-   * The names of its behavior, so that it can be started again by who knows no more than this. One that an earlier
-   * release has stored is without them until somebody opens the group.
+   * The encoded names of the replica's behavior, so that a node can restart it from the spec alone. A spec stored by an
+   * older release lacks them until a program opens the group.
    */
   readonly of?: string
 }
-/** What a group is founded with. Plain data. */
+/** The parameters with which a group is founded. Plain data. */
 export interface GroupSpec {
   readonly group: string
   readonly replicas: number
-  /** Where they may stand; any where nothing is said. */
+  /** The nodes that may have replicas; by default any node. */
   readonly nodes?: readonly string[] | undefined
   readonly isDurable: boolean
   readonly options: GroupOptions
 }
-/** What a replica's says of its group, for the next supervisor. */
+/** Derives the group's spec from a replica's spec, for spawning a new supervisor. */
 export function groupSpecOf({ group, founders, isDurable, options }: ReplicaSpec): GroupSpec {
   return { group, replicas: founders.length, isDurable, options }
 }
 
-const BETWEEN = '!'
-/** `random`: in [0, 1). Names of nodes have no `!` in them. */
+const MEMBER_SEPARATOR = '!'
+/** Makes a member name from a node's name, which cannot contain `!`, and a `random` number in [0, 1). */
 export function newMember(node: string, random: number): string {
-  return `${node}${BETWEEN}${Math.floor(random * 2 ** 48).toString(36)}`
+  return `${node}${MEMBER_SEPARATOR}${Math.floor(random * 2 ** 48).toString(36)}`
 }
 export function nodeOf(member: string): string {
-  return member.slice(0, member.lastIndexOf(BETWEEN))
+  return member.slice(0, member.lastIndexOf(MEMBER_SEPARATOR))
 }

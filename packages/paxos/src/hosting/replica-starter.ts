@@ -1,46 +1,49 @@
-// Starts the replicas that a node has on its disk, when the node is up, or its store has failed: after a power cut of
-// all, nobody else might know of them.
+// Starts the replicas on a node's disk when the node comes up or its store has failed. After a power failure of all
+// nodes, nothing else might start them. Each replica then spawns its group's supervisor, which does the rest.
 //
-//   starter ─▶ the node's replicas ─▶ each replica that has a spec there ─▶ the group's supervisor, which sees to the rest
-//
-// Invariants: it founds nothing, and starts only what is there already. The replica of a key starts when it has
-// something to do (wake-notes.ts), or else when it is called (revivedReplicas). The starter ends when nothing is left
-// to start; until then it tries again, less and less often.
+// Invariants:
+// - The starter founds no group, and starts only replicas that exist on disk.
+// - The replica of a key starts when it has work to do (wake-notes.ts), or else when it is called
+//   (`findOrStartReplicas`).
+// - The starter retries with backoff, and stops when nothing is left to start.
 import { behavior, BehaviorUnavailable, type Context, TroupeError } from '@troupe/actors'
-import { recoveryRole, resides, spawnRoot, startsWithNode, surroundings } from '@troupe/actors/hosting'
+import { recoveryRole, pinToNode, spawnRoot, startsWithNode, environmentOf } from '@troupe/actors/hosting'
 import { hasStore } from '../disk/open-store.ts'
 import { startStored } from './group-status.ts'
-import { nodeReplicasOf, STARTER } from './node-replicas.ts'
+import { nodeReplicasOf, STARTER_NAME } from './node-replicas.ts'
 import { regrowthWatch } from './regrowth-watch.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { askStore, type ScheduledStart } from './store-queries.ts'
 
 interface State {
-  /** Those that it has still to start, the next one last; undefined before it has looked. */
+  /** The replicas still to start, the next one last. Undefined until the store has been read. */
   schedule: ScheduledStart[] | undefined
-  /** Those that have not started, and when they are tried again, in ms since 1970. */
+  /** The replicas that failed to start. They are retried at `retryAt`, in ms since 1970. */
   failed: ReplicaSpec[]
   retryAt: number
   retryDelay: number
 }
 type StarterContext = Context<State, 'look'>
 
-const [FIRST_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS] = [100, 30_000]
-/** The clock of days may jump while it sleeps. */
+/** The delay before a failed start is first retried. */
+const FIRST_RETRY_DELAY_MS = 100
+/** The delay between retries doubles up to this limit. */
+const MAX_RETRY_DELAY_MS = 30_000
+/** The starter wakes at least this often, because the wall clock may jump while it sleeps. */
 const MAX_SLEEP_MS = 30_000
-/** A group needs a leader by the time that its timer is due. */
+/** A replica starts this long before its timer is due, so that the group has a leader by then. */
 const WAKE_AHEAD_MS = 1_000
-/** There may be thousands: clients of a group that is opened now are not to wait for all others. */
-const AT_ONCE = 8
+/** Limits concurrent starts, so that a group that is opened now does not wait behind thousands of others. */
+const MAX_CONCURRENT_STARTS = 8
 
 const replicaStarter = behavior(import.meta, {
-  name: STARTER,
+  name: STARTER_NAME,
   state: (): State => ({ schedule: undefined, failed: [], retryAt: 0, retryDelay: FIRST_RETRY_DELAY_MS }),
   started(ctx) {
-    resides(ctx)
-    const { dataDir } = surroundings(ctx)
+    pinToNode(ctx)
+    const { dataDir } = environmentOf(ctx)
     if (dataDir !== undefined && recoveryRole(dataDir) === 'source')
-      spawnRoot(ctx, regrowthWatch, undefined, { pinned: true }).catch(() => {}) // the system closes
+      spawnRoot(ctx, regrowthWatch, undefined, { pinned: true }).catch(() => {}) // fails only if the system is closing
     if (dataDir !== undefined && hasStore(`${dataDir}/replicas`)) ctx.after(0, 'look')
     else ctx.stop()
   },
@@ -48,7 +51,7 @@ const replicaStarter = behavior(import.meta, {
     async look(ctx): Promise<void> {
       const { state } = ctx
       try {
-        state.schedule ??= await scheduleHere(ctx)
+        state.schedule ??= await loadSchedule(ctx)
       } catch (error) {
         if (!(error instanceof TroupeError)) throw error
         return void ctx.after(nextRetryDelay(state), 'look') // the store cannot be opened yet
@@ -64,11 +67,11 @@ const replicaStarter = behavior(import.meta, {
 })
 startsWithNode(replicaStarter)
 
-async function scheduleHere(ctx: StarterContext): Promise<ScheduledStart[]> {
-  const onNode = await nodeReplicasOf(ctx, surroundings(ctx).node)
+async function loadSchedule(ctx: StarterContext): Promise<ScheduledStart[]> {
+  const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
   return (await askStore(onNode, { for: 'schedule' })).toSorted((a, b) => b.at - a.at)
 }
-const startTime = (one: ScheduledStart | undefined): number => (one?.at ?? Infinity) - WAKE_AHEAD_MS
+const startTime = (start: ScheduledStart | undefined): number => (start?.at ?? Infinity) - WAKE_AHEAD_MS
 
 function nextRetryDelay(state: State): number {
   const { retryDelay } = state
@@ -80,20 +83,22 @@ async function startDue(ctx: StarterContext, schedule: ScheduledStart[]): Promis
   const now = ctx.now()
   if (now >= state.retryAt) for (const spec of state.failed.splice(0)) schedule.push({ spec, at: 0 })
   const due: ReplicaSpec[] = []
-  while (due.length < AT_ONCE && startTime(schedule.at(-1)) <= now) due.push(schedule.pop()!.spec)
-  const started = await Promise.all(due.map(spec => isStarted(ctx, spec)))
+  while (due.length < MAX_CONCURRENT_STARTS && startTime(schedule.at(-1)) <= now) due.push(schedule.pop()!.spec)
+  const started = await Promise.all(due.map(spec => tryStart(ctx, spec)))
   if (state.failed.length === 0 && started.includes(false)) state.retryAt = ctx.now() + nextRetryDelay(state)
   state.failed.push(...due.filter((_, at) => !started[at]))
 }
-/** Why it was not is told by the node, or the replica. */
-async function isStarted(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean> {
+/**
+ * Starts a stored replica, and returns false if that should be retried. The registry or the replica logs the reason.
+ */
+async function tryStart(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean> {
   try {
-    // its node may have forgotten it while it slept
-    const onNode = await nodeReplicasOf(ctx, surroundings(ctx).node)
+    // the node may have deleted the replica while the starter slept
+    const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)
     if ((await onNode.ask.seats(spec.group)).some(({ member }) => member === spec.member)) await startStored(ctx, spec)
     return true
   } catch (error) {
-    // whoever imports it opens it, but nobody opens each key
+    // a program that imports the behavior opens its group, but no program opens every key
     if (error instanceof BehaviorUnavailable) return spec.options.isKeyed !== true
     if (error instanceof TroupeError) return false
     throw error

@@ -1,57 +1,57 @@
-// What a plain actor reports to its system, for a replicated one: faults and dead letters.
+// Publishes the faults and dead letters of a replicated actor, as a plain actor's are published.
 //
-// Each replica runs each call, and so does each replay, but users want to hear of it once. So a replica keeps its
-// reports until it leads, and drops those that another leader, or an earlier life, has answered for.
+// Every replica and every replay runs each call, but users want each report once. So a replica keeps its reports until
+// it leads, and drops those that another leader or an earlier incarnation has published.
 //
 // Invariant: a report is lost or repeated only if the leader is killed between a call and its checksum.
 import type { ActorId, Context } from '@troupe/actors'
 import { announce, deadLetter } from '@troupe/actors/hosting'
 
-export type Report =
+export type ActorReport =
   | { readonly kind: 'fault'; readonly method: string; readonly error: unknown }
   | { readonly kind: 'deadLetter'; readonly method: string; readonly reason: 'unknown' | 'unreadable' | 'lost' }
   /** Stored timers or watches call these handlers, which this code lacks. */
   | { readonly kind: 'missingHandlers'; readonly methods: readonly string[] }
 
-/** A replica that does not lead keeps so many. Only a long replay without checksums has more. */
+/** The most reports that a follower keeps. Only a long replay without checksums has more. */
 const MAX_KEPT_REPORTS = 1_000
-const NO_REPORTS: readonly Report[] = []
+const NO_REPORTS: readonly ActorReport[] = []
 
 export class ReportQueue {
-  /** Whether this replica leads and has caught up. */
+  /** Returns true if this replica leads and has caught up. */
   readonly #isAuthor: () => boolean
-  #queued: { readonly slot: number; readonly report: Report }[] = []
+  #queued: { readonly slot: number; readonly report: ActorReport }[] = []
   #reportedUpTo = 0
 
   constructor(isAuthor: () => boolean) {
     this.#isAuthor = isAuthor
   }
-  /** `slot`: of the entry that has caused it. */
-  add(slot: number, report: Report): void {
+  /** Queues a report. `slot` is that of the entry that caused it. */
+  add(slot: number, report: ActorReport): void {
     if (this.#isAuthor() || (!this.wasReported(slot) && this.#queued.length < MAX_KEPT_REPORTS))
       this.#queued.push({ slot, report })
   }
   wasReported(slot: number): boolean {
     return slot <= this.#reportedUpTo
   }
-  /** A leader has run the entries up to this slot, as its checksum shows. */
+  /** Drops the reports up to a slot, because a checksum shows that a leader has published them. */
   markReported(upTo: number): void {
     this.#reportedUpTo = Math.max(this.#reportedUpTo, upTo)
     if (this.#queued.length > 0) this.#queued = this.#queued.filter(({ slot }) => slot > upTo)
   }
-  /** Another replica leads, and has made these reports itself. */
+  /** Drops all queued reports, because another replica leads and publishes them itself. */
   clear(): void {
     if (this.#queued.length > 0) this.#queued = []
   }
-  /** The reports that this replica has to publish. */
-  take(): readonly Report[] {
+  /** Removes and returns the reports that this replica has to publish. */
+  take(): readonly ActorReport[] {
     if (this.#queued.length === 0 || !this.#isAuthor()) return NO_REPORTS
     return this.#queued.splice(0).map(({ report }) => report)
   }
 }
 
-/** Makes events of this node's system from them. `key` is empty unless the group is the actor of a key. */
-export function publish(ctx: Pick<Context, 'lookup'>, group: string, key: string, reports: readonly Report[]): void {
+/** Publishes reports as events of this node's system. `key` is empty unless the group is the actor of a key. */
+export function publish(ctx: Pick<Context, 'lookup'>, group: string, key: string, reports: readonly ActorReport[]): void {
   const about = { actor: group as ActorId, ...(key !== '' && { key }) }
   for (const report of reports) {
     if (report.kind === 'fault') {

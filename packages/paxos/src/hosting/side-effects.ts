@@ -1,14 +1,16 @@
-// The side effects of a group, which its leader carries out: tells to other actors, late replies, watches, timers, and
-// lines for the log.
+// Carries out a group's side effects on its leader: tells to other actors, deferred replies, watches, timers and log
+// lines.
 //
-// Invariants: nothing is carried out by a replica that does not lead. What is told is told in order, and again by the
-// next leader where no command has said that it has arrived; by its number the receiver's thread knows what it has had,
-// and drops that. A timer calls only by way of the log.
+// Invariants:
+// - Only the leader carries out side effects.
+// - Tells are sent in order. The next leader resends those whose delivery no command has confirmed.
+// - The receiver's thread drops duplicate tells by their numbers.
+// - A timer runs its handler only through a log entry.
 import type { AnyRef, Context, Ref, Timer } from '@troupe/actors'
 import { seal, type Sealed, watchAs } from '@troupe/actors/hosting'
 import type { Command } from './command.ts'
 import type { GroupMachine, Outgoing } from './machine.ts'
-import type { Client } from './replica-driver.ts'
+import type { ReplicaClient } from './replica-driver.ts'
 import { routeOf, TellSender } from './tell-sender.ts'
 
 export class SideEffects {
@@ -16,28 +18,28 @@ export class SideEffects {
   readonly #self: AnyRef
   readonly #ctx: Context
   readonly #machine: GroupMachine
-  /** By the log's time, which may be far from this node's own: timers are set by it. */
+  /** Returns the log time, which timers are set by. It may differ greatly from this node's clock. */
   readonly #now: () => number
   readonly #propose: (command: Command) => void
   #isLeading = false
-  /** The last number that was told, and the last that is waited for, or was, to arrive. */
-  #told = 0
+  /** The number of the last message sent. `#awaited` is the last whose delivery is, or was, awaited. */
+  #lastSent = 0
   #awaited = 0
   #isArriving = false
-  /** A backup saves the groups (tell-pause.ts); and the next tell is one that has to wait for its end. */
+  /** True during a backup (tell-pause.ts). `#isBlocked` is true if the next tell must wait until the backup ends. */
   #isPaused = false
   #isBlocked = false
-  /** Of this term, from its first tell on. */
+  /** The sender for this term as leader. Created with the term's first tell. */
   #sender: TellSender | undefined = undefined
   readonly #watched = new Map<string, AnyRef>()
-  /** The machine's count of changes to what it watches, when this last looked. */
-  #watching = -1
-  /** Who waits for a late reply. */
-  readonly #waiting = new Map<number, Ref<Client>>()
+  /** The machine's `watchVersion` when the watches were last updated. */
+  #watchVersion = -1
+  /** The client that waits for each deferred reply, by the reply's number. */
+  readonly #waiting = new Map<number, Ref<ReplicaClient>>()
   #timer: Timer | undefined = undefined
   #timerDue = Infinity
 
-  /** `group`: a name that no other group has had, or will have. */
+  /** `group` must be unique over time, because receivers deduplicate tells by it. */
   constructor(
     group: string,
     self: AnyRef,
@@ -56,7 +58,7 @@ export class SideEffects {
 
   leads(isLeading: boolean): void {
     this.#isLeading = isLeading
-    this.#told = 0
+    this.#lastSent = 0
     this.#awaited = 0
     this.#isArriving = false
     this.#isBlocked = false
@@ -65,55 +67,58 @@ export class SideEffects {
     if (isLeading) return
     for (const ref of this.#watched.values()) this.#ctx.unwatch(ref)
     this.#watched.clear()
-    this.#watching = -1
+    this.#watchVersion = -1
     this.#waiting.clear()
     this.#ctx.cancel(this.#timer)
     this.#timer = undefined
     this.#timerDue = Infinity
   }
 
-  /** While it is paused, it sends no tell to a group, nor any behind such a tell, and forgets none. */
+  /**
+   * Pauses or resumes for a backup. A pause holds back tells to groups and all tells behind them, and confirms no
+   * delivery.
+   */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused
     this.#isBlocked = false
   }
 
-  /** After a turn: whatever is new. */
+  /** Carries out the side effects that are new since the last call. Call this after each turn. */
   carryOut(): void {
     const { logged } = this.#machine
     if (logged.length > 0) this.#machine.logged = []
     if (!this.#isLeading) return
     for (const { level, text, data } of logged) this.#ctx.log[level](text, data)
-    this.#tell()
-    this.#settle()
-    this.#watch()
-    this.#arm()
+    this.#sendOutgoing()
+    this.#sendDeferredReplies()
+    this.#updateWatches()
+    this.#armTimer()
   }
 
-  #tell(): void {
+  #sendOutgoing(): void {
     const { outgoing } = this.#machine
     const last = outgoing.at(-1)?.number ?? 0
-    if (last > this.#told && !this.#isBlocked) {
-      const from = outgoing.findLastIndex(({ number }) => number <= this.#told) + 1
-      for (const { number, wanted } of outgoing.slice(from)) {
-        this.#isBlocked = this.#isPaused && wanted.do === 'tell' && routeOf(wanted.to) === 'replicated'
+    if (last > this.#lastSent && !this.#isBlocked) {
+      const from = outgoing.findLastIndex(({ number }) => number <= this.#lastSent) + 1
+      for (const { number, wanted: effect } of outgoing.slice(from)) {
+        this.#isBlocked = this.#isPaused && effect.do === 'tell' && routeOf(effect.to) === 'replicated'
         if (this.#isBlocked) break
-        this.#send(number, wanted)
-        this.#told = number
+        this.#send(number, effect)
+        this.#lastSent = number
       }
     }
-    if (!this.#isPaused && !this.#isArriving && this.#awaited < this.#told) this.#await()
+    if (!this.#isPaused && !this.#isArriving && this.#awaited < this.#lastSent) this.#await()
   }
   #await(): void {
     this.#isArriving = true
-    const upTo = (this.#awaited = this.#told)
+    const upTo = (this.#awaited = this.#lastSent)
     const arrived = this.#sender?.arrived() ?? Promise.resolve(true)
     this.#ctx.pipe(
       arrived.then(hasArrived => (hasArrived ? upTo : 0)),
       'arrived',
     )
   }
-  /** What was told up to there has arrived; 0: an earlier term has stopped waiting. */
+  /** Records that the messages up to `upTo` have been delivered. 0 comes from an earlier term, and is ignored. */
   arrived(upTo: number): void {
     if (upTo === 0) return
     this.#isArriving = false
@@ -121,51 +126,53 @@ export class SideEffects {
     else if (this.#isLeading) this.#propose(['arrived', upTo])
   }
 
-  /** A client waits for these; it is told of those that are there already, or at least that somebody has heard. */
-  waits(client: Ref<Client>, late: readonly number[]): void {
-    // one whose client has it by now may be wanted again, by way of another
-    const again: [number, Sealed][] = []
-    for (const number of late) {
-      const known = this.#machine.late.has(number) ? undefined : this.#machine.keyed.ofLate(number)
+  /**
+   * Subscribes a client to deferred replies. The client gets those that are ready, or else an empty acknowledgement.
+   */
+  waits(client: Ref<ReplicaClient>, numbers: readonly number[]): void {
+    // an acknowledged reply may be requested again, by a repeat of its call through another client
+    const ready: [number, Sealed][] = []
+    for (const number of numbers) {
+      const known = this.#machine.deferredReplies.has(number) ? undefined : this.#machine.keyed.deferredReply(number)
       if (known === undefined) this.#waiting.set(number, client)
-      else again.push([number, known])
+      else ready.push([number, known])
     }
-    if (!late.some(number => this.#machine.late.has(number))) client.tell.settled(again)
+    if (!numbers.some(number => this.#machine.deferredReplies.has(number))) client.tell.settled(ready)
   }
-  #settle(): void {
-    const { late } = this.#machine
-    if (late.size === 0 || this.#waiting.size === 0) return
-    const told = new Map<string, { client: Ref<Client>; all: [number, Sealed][] }>()
-    for (const [number, answer] of late) {
+  #sendDeferredReplies(): void {
+    const { deferredReplies } = this.#machine
+    if (deferredReplies.size === 0 || this.#waiting.size === 0) return
+    const batches = new Map<string, { client: Ref<ReplicaClient>; all: [number, Sealed][] }>()
+    for (const [number, answer] of deferredReplies) {
       const client = this.#waiting.get(number)
       if (client === undefined) continue
       this.#waiting.delete(number)
-      let one = told.get(client.id)
-      if (one === undefined) told.set(client.id, (one = { client, all: [] }))
-      one.all.push([number, seal(this.#ctx, answer)])
+      let batch = batches.get(client.id)
+      if (batch === undefined) batches.set(client.id, (batch = { client, all: [] }))
+      batch.all.push([number, seal(this.#ctx, answer)])
     }
-    for (const { client, all } of told.values()) client.tell.settled(all)
+    for (const { client, all } of batches.values()) client.tell.settled(all)
   }
 
-  #watch(): void {
-    const { watching } = this.#machine
-    if (watching === this.#watching) return
-    this.#watching = watching
-    const wanted = this.#machine.watched
-    const ids = new Set(wanted.map(({ id }) => id as string))
+  #updateWatches(): void {
+    const { watchVersion } = this.#machine
+    if (watchVersion === this.#watchVersion) return
+    this.#watchVersion = watchVersion
+    const watched = this.#machine.watched
+    const ids = new Set(watched.map(({ id }) => id as string))
     for (const [id, ref] of this.#watched) {
       if (ids.has(id)) continue
       this.#ctx.unwatch(ref)
       this.#watched.delete(id)
     }
-    for (const ref of wanted) {
+    for (const ref of watched) {
       if (this.#watched.has(ref.id)) continue
       this.#watched.set(ref.id, ref)
       watchAs(this.#ctx, this.#self, ref, 'ended', ref.id)
     }
   }
 
-  #arm(): void {
+  #armTimer(): void {
     const { due } = this.#machine
     if (due === this.#timerDue) return
     this.#ctx.cancel(this.#timer)
@@ -177,13 +184,13 @@ export class SideEffects {
     if (this.#isLeading) this.#propose(['due'])
   }
 
-  #send(number: number, wanted: Outgoing['wanted']): void {
-    if (wanted.do === 'tell') {
-      const { to, method, args } = wanted
+  #send(number: number, effect: Outgoing['wanted']): void {
+    if (effect.do === 'tell') {
+      const { to, method, args } = effect
       this.#sender ??= new TellSender(this.#group, this.#ctx)
       return this.#sender.send(to, [number, method, args, this.#self])
     }
-    const { reply, outcome } = wanted
+    const { reply, outcome } = effect
     if ('error' in outcome) reply.reject(outcome.error)
     else reply.resolve(outcome.value)
   }

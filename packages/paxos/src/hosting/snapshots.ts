@@ -1,20 +1,23 @@
-// The snapshots that a replica takes beside those that shorten its log: when its group is idle, when it ends, and for
-// another replica. A restart from such a snapshot replays no call, so new code finds the state that was answered.
+// Schedules the snapshots that a replica takes apart from log compaction: when its group is idle, when it stops, and
+// for another replica. A restart from such a snapshot replays no call, so new code finds the state that callers saw.
 //
-// Invariants: a large state is written less often, so that a group with pauses between its calls is not kept busy with
-// snapshots. A state that cannot be stored costs a warning, and the log stays.
+// Invariants:
+// - A large state is written less often, so snapshots do not keep a group with intermittent calls busy.
+// - A state that cannot be stored causes a warning, and the log is kept.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Replica } from '../log/replica.ts'
 import type { ReplicaEffect } from '../log/replica-events.ts'
 import { Budget } from './budget.ts'
 
-/** A group is idle when no handler has changed it for so long. */
+/** A group counts as idle when no handler has changed it for this long. */
 const IDLE_AFTER_MS = 250
-/** A deadline that is missed by so much shows a stalled thread, behind which calls may wait. */
+/** A deadline that is missed by this much indicates a stalled thread, behind which calls may be waiting. */
 const STALL_MS = 50
-/** These snapshots take 5 % of the time at most, after a burst of one second. */
-const [SNAPSHOT_MS_PER_MS, SNAPSHOT_MS_BURST] = [0.05, 1_000]
-/** The least that a byte is taken to cost, for the disk's sake. */
+/** The share of time that these snapshots may take. */
+const SNAPSHOT_MS_PER_MS = 0.05
+/** How long snapshots may run before that share applies. */
+const SNAPSHOT_MS_BURST = 1_000
+/** The minimum cost charged per byte of a snapshot, which limits the load on the disk. */
 const MIN_MS_PER_BYTE = 0.000_01
 
 export class Snapshots {
@@ -41,7 +44,10 @@ export class Snapshots {
     if (this.#hasStalled) this.#idleAt = now + STALL_MS
     return !this.#hasStalled
   }
-  /** After each step. An entry that runs no handler needs a snapshot too, but does not postpone one. */
+  /**
+   * Updates the idle deadline after each step. An entry that runs no handler needs a snapshot too, but does not
+   * postpone one.
+   */
   noteProgress(lastTurn: number, now: number): void {
     const { decided } = this.#replica
     if (lastTurn !== this.#lastTurn) this.#hasStalled = false
@@ -57,11 +63,14 @@ export class Snapshots {
   isAffordable(now: number): boolean {
     return this.#budget.allows(now)
   }
-  /** Counts other work that an idle group causes. */
+  /** Charges other work that an idle group causes to the snapshot budget. */
   charge(ms: number): void {
     this.#budget.spend(ms, this.#now())
   }
-  /** Gives no effect if nothing has been decided since the last snapshot, or if the state is not verified or not storable. */
+  /**
+   * Takes a snapshot. Returns no effects if nothing was decided since the last one, or the state is unverified or
+   * unstorable.
+   */
   take(): ReplicaEffect<Sealed, Sealed>[] {
     const since = this.#now()
     const effects = this.#replica.snapshot()

@@ -1,15 +1,15 @@
-// Sees to it that a replica serves only the state that was answered. It puts a leader's checksums into the log, reads
-// those of other leaders (checked-machine.ts), and times snapshots (snapshots.ts) and repairs (state-repair.ts).
+// Ensures that a replica serves only the state that callers have seen. It logs a leader's checksums, reads those of
+// other leaders (checked-machine.ts), and schedules snapshots (snapshots.ts) and repairs (state-repair.ts).
 //
-// A checksum exists only after its calls have been applied, and a kill may come right after their replies. So in a
+// A checksum exists only after its calls are applied, and the process may be killed right after their replies. So in a
 // durable group, replies wait until their checksum is decided. With one voter that is free, as calls and checksum share
 // a write (replica-driver.ts). With several it takes a second round, so a busy group stops waiting, and sends the
-// checksum with its next calls. A group without disks needs no entries for them: they go with the leader's messages.
+// checksum with its next calls. A group without disks attaches checksums to the leader's messages instead.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Accept, Entry, LogMessage } from '../log/messages.ts'
 import type { Replica } from '../log/replica.ts'
 import { DEFAULTS, type ReplicaEffect } from '../log/replica-events.ts'
-import { NOBODY } from '../log/state-machine.ts'
+import { NO_SESSION } from '../log/state-machine.ts'
 import { Budget } from './budget.ts'
 import type { CheckedMachine } from './checked-machine.ts'
 import type { Checksum } from './command.ts'
@@ -19,9 +19,11 @@ import type { ReplicaSpec } from './replica-spec.ts'
 import { Snapshots } from './snapshots.ts'
 import { StateRepair } from './state-repair.ts'
 
-/** Replies wait for checksums during 3 % of the time at most, after a burst of 200 ms. */
-const [WAITING_MS_PER_MS, WAITING_MS_BURST] = [0.03, 200]
-/** How long a checksum waits for calls to travel with. */
+/** The share of time during which replies may wait for checksums. */
+const WAITING_MS_PER_MS = 0.03
+/** How long replies may wait for checksums before that share applies. */
+const WAITING_MS_BURST = 200
+/** How long a checksum waits for calls that it can be proposed with. */
 const CHECKSUM_DELAY_MS = 2
 /** How long the snapshot of an idle group waits for the last checksum to be decided, so that it covers that entry. */
 const FINAL_CHECKSUM_MS = 20
@@ -34,15 +36,15 @@ interface Deps {
   readonly machine: GroupMachine
   readonly checked: CheckedMachine
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void
-  /** Proposes a command at once, ahead of the calls that wait. `done` gets called when it is decided, or given up. */
+  /** Proposes a command at once, ahead of the waiting calls. Calls `done` when it is decided or abandoned. */
   readonly propose: (command: Sealed, done?: () => void) => void
   readonly now: () => number
 }
 
-/** Hands the checksums among these entries to the machine. */
+/** Passes the checksums among these log entries to the checked machine. */
 export function readChecksums(entries: readonly Entry<Sealed>[], machine: GroupMachine, checked: CheckedMachine): void {
   for (const entry of entries) {
-    if (entry.kind !== 'command' || entry.session !== NOBODY) continue
+    if (entry.kind !== 'command' || entry.session !== NO_SESSION) continue
     const command = machine.read(entry.command)
     if (command?.[0] === 'heard' && command[2] !== undefined) checked.expect(command[2])
   }
@@ -53,9 +55,9 @@ export class StateGuard {
   readonly #snapshots: Snapshots
   readonly repair: StateRepair
   readonly #waiting = new Budget(WAITING_MS_PER_MS, WAITING_MS_BURST)
-  /** How many checksums the replies wait for. */
+  /** How many undecided checksums the replies wait for. */
   #awaited = 0
-  /** When a checksum is proposed that no call has taken along. */
+  /** When a pending checksum is proposed by itself, unless a batch of calls takes it first. */
   #recordAt = Infinity
   /** The latest checksum of a leader without a disk. */
   #latest: Checksum | undefined = undefined
@@ -76,7 +78,10 @@ export class StateGuard {
   get isHolding(): boolean {
     return this.#awaited > 0
   }
-  /** A follower's state may be wrong between a call and its checksum. If that does not come, an old value will do. */
+  /**
+   * True if a stale read may be answered. A follower's state is unverified until its checksum arrives; if that is
+   * overdue, the state is served anyway.
+   */
   allowsStaleRead(now: number): boolean {
     const { checked } = this.#deps
     return checked.isVerified || (checked.divergence === undefined && this.#isOverdue(now))
@@ -85,7 +90,7 @@ export class StateGuard {
     return now - this.#unverifiedSince > (this.#deps.spec.options.electionTimeout ?? DEFAULTS.electionTimeout)
   }
 
-  /** Before the replica gets a message, so that it knows the checksums before it applies their slots. */
+  /** Reads the checksums in a message. Call this before the replica gets the message and applies their slots. */
   inspect(message: LogMessage<Sealed>): void {
     const { machine, checked } = this.#deps
     if (message.kind === 'accept') {
@@ -99,7 +104,7 @@ export class StateGuard {
       readChecksums(entries, machine, checked)
     }
   }
-  /** A message as it is to be sent. Earlier releases ignore the checksum. */
+  /** Attaches the latest checksum to an outgoing `accept` of a group without disks. Release 8 ignores it. */
   annotate(message: LogMessage<Sealed>): LogMessage<Sealed> | CheckedAccept {
     const { spec, checked } = this.#deps
     if (spec.isDurable || message.kind !== 'accept') return message
@@ -107,7 +112,7 @@ export class StateGuard {
     else if (checked.hasUnrecordedTurns) this.#latest = checked.record()
     return this.#latest === undefined ? message : { ...message, checksum: this.#latest }
   }
-  /** After the replica's steps. `isAlone`: it is the only voter. */
+  /** Proposes or schedules a checksum after the replica's steps. `isAlone` is true for a sole voter. */
   afterStep(now: number, isAlone: boolean): void {
     const { replica, checked } = this.#deps
     checked.isAuthor = replica.isLeading && !replica.isCatchingUp && checked.divergence === undefined
@@ -120,7 +125,7 @@ export class StateGuard {
     else if (this.isHolding || checked.hasNewHandler || this.#waiting.allows(now)) this.#hold(now)
     else this.#recordAt = Math.min(this.#recordAt, now + CHECKSUM_DELAY_MS)
   }
-  /** The checksum that goes in front of the next calls, if there is one. */
+  /** Returns the checksum to propose in front of the next calls, if one is pending. */
   takeChecksum(): Sealed | undefined {
     return this.#needsEntry ? this.#record() : undefined
   }
@@ -159,24 +164,25 @@ export class StateGuard {
     this.#snapshots.charge(2 * checked.hashingMs) // for the final checksum, and that of the next call
     return spec.isDurable ? this.#snapshots.take() : []
   }
-  /** Proposes a checksum of the state, unless the last one covers it. */
+  /** Proposes a checksum of the state, unless the last checksum covers it. Returns true if it proposed one. */
   #recordFinal(): boolean {
     const { checked, propose } = this.#deps
     if (!checked.isAuthor || !checked.hasUnrecordedState) return false
     propose(this.#record(true))
     return true
   }
-  /** The replica ends or moves in order. */
+  /** Records a last checksum and takes a last snapshot before an orderly stop or move. */
   close(): Effects {
     const { spec, machine, checked, propose } = this.#deps
     this.#recordFinal()
     if (!spec.isDurable) {
-      // the others may not have it yet, and the next leader may be this replica's next life, which does not know it
+      // the others may lack this checksum, and the next leader may be this replica's next incarnation, which lacks it
+      // too
       if (checked.isAuthor && this.#latest !== undefined) propose(machine.seal(['heard', [], this.#latest]))
       return []
     }
     const effects = this.#snapshots.take()
-    if (this.#needsEntry) propose(this.#record()) // it says why that snapshot has failed
+    if (this.#needsEntry) propose(this.#record()) // this checksum records why the snapshot failed
     return checked.isAuthor ? [...effects, ...this.repair.handOver(effects.length > 0)] : effects
   }
 }

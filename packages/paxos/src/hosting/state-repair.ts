@@ -1,11 +1,10 @@
-// Repairs a replica whose state has diverged (checked-machine.ts), and decides when its group must refuse calls.
+// Repairs a replica whose state has diverged (checked-machine.ts). The replica requests a snapshot from the leader, or
+// from all replicas if the leader cannot help. If no replica has one, the group refuses calls.
 //
-//   diverged ─ asks the leader, or everybody if that cannot help ─┬─ a snapshot comes ─▶ repaired
-//                                                                 └─ nobody has one ─▶ the group refuses
-//
-// Invariants: a diverged replica still votes and may lead, because its log is right. Only a verified state is given to
-// others, and never to older code. The messages are `fetch` and `install` with more properties, so replicas of earlier
-// releases take them for ordinary ones.
+// Invariants:
+// - A diverged replica still votes and may lead, because its log is correct.
+// - Only a verified state is sent to other replicas, and never to older code.
+// - Repair messages are `fetch` and `install` with extra properties, so release 8 treats them as ordinary ones.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { Fetch, Install, LogMessage } from '../log/messages.ts'
 import type { Replica } from '../log/replica.ts'
@@ -15,20 +14,24 @@ import { acceptedText, refusalText, repairText } from './divergence-text.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import type { Snapshots } from './snapshots.ts'
 
-/** `version`: of the sender's behavior. */
+/** The messages of a repair. `version` is that of the sender's behavior. */
 type RepairMessage =
   /** The sender has diverged, and needs a snapshot that covers `slot`. */
   | (Fetch & { readonly repair: 'request'; readonly slot: number; readonly version: number })
   | (Install & { readonly repair: 'state'; readonly version: number })
-  /** From a spawn with the option `acceptReplay`. */
+  /** Makes the replica accept its replayed state. Sent by a spawn with the option `acceptReplay`. */
   | (Fetch & { readonly repair: 'accept' })
 type Effects = ReplicaEffect<Sealed, Sealed>[]
 
 export const ACCEPT_REPLAY: RepairMessage = { kind: 'fetch', decided: Number.MAX_SAFE_INTEGER, repair: 'accept' }
 export const isRepairMessage = (message: LogMessage<Sealed>): message is RepairMessage => 'repair' in message
 
-/** In election timeouts: between two requests; how long a request counts; and how long calls wait for a repair. */
-const [REQUEST_INTERVAL, REQUEST_LIFETIME, REPAIR_TIMEOUT] = [0.25, 1, 5]
+/** The time between two requests for a state, in election timeouts. */
+const REQUEST_INTERVAL = 0.25
+/** How long the sender of a request counts as diverged, in election timeouts. */
+const REQUEST_LIFETIME = 1
+/** How long calls wait for a repair before they are refused, in election timeouts. */
+const REPAIR_TIMEOUT = 5
 
 interface Deps {
   readonly spec: ReplicaSpec
@@ -42,13 +45,13 @@ interface Deps {
 export class StateRepair {
   readonly #deps: Deps
   readonly #electionTimeoutMs: number
-  /** The replicas that have asked for a state, and when they did last. */
+  /** The replicas that have requested a state, with the time of their last request. */
   readonly #requests = new Map<string, number>()
-  /** Since when no leader has been able to help. */
-  #helplessSince: number | undefined = undefined
+  /** Since when there has been no leader that could supply a state. */
+  #withoutSourceSince: number | undefined = undefined
   #requestAt = -Infinity
   #acceptsReplay = false
-  /** A replica with other code diverges again and again: each text is logged once. */
+  /** The texts already logged. A replica with other code diverges repeatedly, and each text is logged once. */
   readonly #logged = new Set<string>()
 
   constructor(deps: Deps) {
@@ -63,18 +66,18 @@ export class StateRepair {
   tick(now: number): Effects {
     const { checked, replica, spec, version } = this.#deps
     const { divergence } = checked
-    // no snapshot can help it, so another replica should lead; if none can, it leads in order to refuse the calls
-    replica.abstains = divergence?.kind === 'unreadable' && !this.#isHopeless(now)
+    // no snapshot can repair it, so another replica should lead; if none can, this one leads in order to refuse calls
+    replica.abstains = divergence?.kind === 'unreadable' && !this.#isIrreparable(now)
     if (divergence === undefined || now < this.#requestAt) return []
     this.#requestAt = now + REQUEST_INTERVAL * this.#electionTimeoutMs
     const leader = this.#helpfulLeader(now)
-    this.#helplessSince = leader === undefined ? (this.#helplessSince ?? now) : undefined
+    this.#withoutSourceSince = leader === undefined ? (this.#withoutSourceSince ?? now) : undefined
     const others = leader === undefined ? this.#others() : [leader]
     if (others.length > 0) {
       const isUpdate = divergence.version !== undefined && divergence.version !== version
       this.#log(isUpdate ? 'info' : 'error', repairText(spec.group, spec.member, divergence, version))
     }
-    if (this.#isHopeless(now) && replica.isLeading && !replica.isCatchingUp) {
+    if (this.#isIrreparable(now) && replica.isLeading && !replica.isCatchingUp) {
       if (this.#acceptsReplay && divergence.kind !== 'unreadable') return this.#accept(divergence)
       this.#log('error', refusalText(spec.group, divergence, version, checked.unstorable))
     }
@@ -87,12 +90,12 @@ export class StateRepair {
       case 'request': {
         this.#requests.set(from, now)
         const canHelp = checked.isVerified && replica.decided >= message.slot && version <= message.version
-        return canHelp && snapshots.isAffordable(now) ? [...snapshots.take(), ...this.#give([from], false)] : []
+        return canHelp && snapshots.isAffordable(now) ? [...snapshots.take(), ...this.#sendSnapshot([from], false)] : []
       }
       case 'state': {
         const isOfUse = !checked.isVerified && message.snapshot.slot >= (checked.divergence?.slot ?? 0)
         if (!isOfUse || message.version > version) return []
-        this.#helplessSince = undefined
+        this.#withoutSourceSince = undefined
         return replica.replaceState(message.snapshot, now)
       }
       case 'accept':
@@ -102,23 +105,23 @@ export class StateRepair {
     }
   }
   /**
-   * A leader that ends gives its last snapshot to the others, as they may run newer code that cannot repeat its last
-   * calls. `isNew`: it has taken that snapshot just now; an older one goes only to those that have asked.
+   * Sends a stopping leader's last snapshot to the other replicas, which may run newer code that cannot reproduce its
+   * last calls. Unless the snapshot `isNew`, it goes only to replicas that requested one.
    */
   handOver(isNew: boolean): Effects {
     const others = this.#others().filter(member => isNew || this.#requests.has(member))
-    return this.#give(others, true)
+    return this.#sendSnapshot(others, true)
   }
-  /** Why calls are refused. Undefined while the state is right, or may soon be repaired. */
+  /** Returns the reason why calls are refused. Undefined while the state is correct, or may soon be repaired. */
   refusal(now: number): string | undefined {
     const { checked, spec, version } = this.#deps
     const { divergence } = checked
-    if (divergence === undefined || !this.#isHopeless(now)) return undefined
+    if (divergence === undefined || !this.#isIrreparable(now)) return undefined
     if (this.#acceptsReplay && divergence.kind !== 'unreadable') return undefined
     return refusalText(spec.group, divergence, version, checked.unstorable)
   }
 
-  #give(members: readonly string[], ahead: boolean): Effects {
+  #sendSnapshot(members: readonly string[], ahead: boolean): Effects {
     const { replica, version } = this.#deps
     const snapshot = replica.lastSnapshot
     if (snapshot?.slot !== replica.decided) return []
@@ -128,12 +131,12 @@ export class StateRepair {
     const { checked, snapshots, spec } = this.#deps
     this.#log('warn', acceptedText(spec.group, divergence))
     checked.acceptReplay()
-    this.#helplessSince = undefined
+    this.#withoutSourceSince = undefined
     return snapshots.take()
   }
-  #isHopeless(now: number): boolean {
+  #isIrreparable(now: number): boolean {
     if (this.#others().every(member => this.#hasDiverged(member, now))) return true
-    return now - (this.#helplessSince ?? now) >= REPAIR_TIMEOUT * this.#electionTimeoutMs
+    return now - (this.#withoutSourceSince ?? now) >= REPAIR_TIMEOUT * this.#electionTimeoutMs
   }
   #helpfulLeader(now: number): string | undefined {
     const { leader } = this.#deps.replica

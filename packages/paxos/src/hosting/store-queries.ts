@@ -1,12 +1,12 @@
-// What others ask of a node's store of replicas, beside the specs of a group.
+// The queries that a node's replica registry answers about its store, apart from the specs of a group.
 //
-// Invariant: a query is the second argument of `seats`, as another handler would make another protocol. Release 8
-// would ignore it and answer with specs, so only nodes of `nodesWithQueries` are asked.
+// Invariant: a query is sent as the second argument of `seats`, because a new handler would change the protocol.
+// Release 8 would ignore it and answer with specs, so only the nodes of `nodesWithQueries` are asked.
 import type { Context, Ref } from '@troupe/actors'
 import { type RecoveryRole, type Sealed, sites } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
 import type { Stored } from '../log/storage.ts'
-import { type DataNodes, isSameList, readDataNodes, unionOf, without, writeDataNodes } from './data-nodes.ts'
+import { type DataNodes, isSameList, readDataNodes, unionOf, withoutNode, writeDataNodes } from './data-nodes.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import { resealedLog } from './stored-values.ts'
 import { applyPause, type PauseRequest, type Pauses, remainingPauseMs } from './tell-pause.ts'
@@ -17,7 +17,7 @@ export interface ScheduledStart {
   readonly spec: ReplicaSpec
   readonly at: number
 }
-/** A replica that does not run, as its disk has it. */
+/** The data on disk of a replica that is not running. */
 export interface StoredReplica {
   readonly spec: ReplicaSpec
   readonly log: Stored<Sealed>
@@ -36,29 +36,29 @@ export type StoreQuery =
   | { readonly for: 'remaining pause' }
 interface Answers {
   schedule: ScheduledStart[]
-  /** Undefined: one of them runs, is damaged, or is too large to send. */
+  /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
-  /** Undefined: this node has no store. */
+  /** The node's list of data nodes. Undefined if the node has no store. */
   'data nodes': NodeData | undefined
-  /** Whether the pause has had no gap. */
+  /** True if the node has been paused without a gap. */
   pause: boolean
-  /** In ms. */
+  /** The ms until the node's pause ends. */
   'remaining pause': number
 }
-/** What the node's replicas know. */
-interface Holdings {
+/** The part of the replica registry's state that queries use. `seats` has the stored specs. */
+interface RegistryState {
   readonly store: Store | undefined
   readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
   readonly running: ReadonlyMap<string, ReadonlyMap<string, { readonly seat: ReplicaSpec; readonly ref: object }>>
   readonly recovery?: RecoveryRole
-  /** Once it has been read. */
+  /** The list of data nodes, cached after the first read. */
   dataNodes?: DataNodes
-  /** Once a backup has come. */
+  /** The pauses of running backups. Created by the first backup. */
   pauses?: Pauses
 }
 
 const FIRST_RELEASE_WITH_QUERIES = 9
-/** A backup asks for several groups at a time. */
+/** The largest log that a query returns. It is small, as a backup fetches several groups at a time. */
 const MAX_LOG_BYTES = 2 * 2 ** 20
 
 /** The names of the nodes that understand queries. */
@@ -70,13 +70,13 @@ export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promis
   return (onNode as Queried).ask.seats(undefined, query) as Promise<Answers[Q['for']]>
 }
 
-/** By the node's replicas. */
+/** Answers a query. Runs in the node's replica registry. */
 export async function answerQuery(
   by: Pick<Context, 'lookup'>,
-  holdings: Holdings,
+  registry: RegistryState,
   query: StoreQuery,
 ): Promise<Answers[keyof Answers]> {
-  const { store, seats } = holdings
+  const { store, seats } = registry
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   switch (query.for) {
     case 'schedule':
@@ -84,35 +84,35 @@ export async function answerQuery(
         .map(spec => ({ spec, at: wakeTime(store!, spec) }))
         .filter(({ at }) => at < Infinity)
     case 'logs':
-      return store === undefined ? [] : await logsAtRest(store, holdings, query.group)
+      return store === undefined ? [] : await logsOfStoppedGroup(store, registry, query.group)
     case 'data nodes': {
       if (store === undefined) return undefined
       const { add, remove } = query
-      const before = (holdings.dataNodes ??= readDataNodes(store, specs))
-      const list = remove === undefined ? unionOf([before, add ?? before]) : without(before, remove)
+      const before = (registry.dataNodes ??= readDataNodes(store, specs))
+      const list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
       if (!isSameList(list, before)) {
         writeDataNodes(store, list)
-        holdings.dataNodes = list
+        registry.dataNodes = list
         await store.sync()
       }
-      const { recovery } = holdings
+      const { recovery } = registry
       return { list, hasReplicas: seats.size > 0, ...(recovery && { recovery }) }
     }
     case 'pause':
       return (
-        store === undefined || (await applyPause(by, (holdings.pauses ??= new Map()), durableRefs(holdings), query))
+        store === undefined || (await applyPause(by, (registry.pauses ??= new Map()), durableRefs(registry), query))
       )
     case 'remaining pause':
-      return holdings.pauses === undefined ? 0 : remainingPauseMs(by, holdings.pauses)
+      return registry.pauses === undefined ? 0 : remainingPauseMs(by, registry.pauses)
     default:
       return query satisfies never
   }
 }
-function durableRefs({ running }: Holdings): object[] {
+function durableRefs({ running }: RegistryState): object[] {
   const all = [...running.values()].flatMap(members => [...members.values()])
   return all.filter(({ seat }) => seat.isDurable).map(({ ref }) => ref)
 }
-async function logsAtRest(store: Store, { seats, running }: Holdings, group: string): Promise<Answers['logs']> {
+async function logsOfStoppedGroup(store: Store, { seats, running }: RegistryState, group: string): Promise<Answers['logs']> {
   await store.ready()
   if (running.has(group)) return undefined
   const all: StoredReplica[] = []

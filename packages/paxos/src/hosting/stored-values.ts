@@ -1,8 +1,9 @@
-// What replicas have in a store beside their logs, and how values come back from there.
+// Stores the specs of replicas, and converts loaded logs back into sealed values.
 //
-// Invariants: a spec is written before its replica says anything, and never changes; it has a name of its own there, as
-// a snapshot whose state it is. Sealed values are plain bytes on disk, and sealed again here, where nobody else can
-// have written them.
+// Invariants:
+// - A spec is written before its replica sends anything, and never changes.
+// - A spec is stored under its own name, as the state of a snapshot.
+// - Sealed values are plain bytes on disk. They are trusted when loaded, as only this node writes its store.
 import type { AnyBehavior, Context } from '@troupe/actors'
 import { type BehaviorNames, namesIn, seal, type Sealed, sealedFrom, unseal } from '@troupe/actors/hosting'
 import type { Store } from '../disk/store.ts'
@@ -13,10 +14,12 @@ import type { Snapshot } from '../log/state-machine.ts'
 import type { Stored, StoreEffect } from '../log/storage.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 
-const SEAT = 'seat of '
-export const specName = (member: string): string => `${SEAT}${member}`
+const SPEC_PREFIX = 'seat of '
+export const specName = (member: string): string => `${SPEC_PREFIX}${member}`
 
-/** What a new replica has: its spec, and a log without anything, as one that has a spec and no log has lost it. */
+/**
+ * Returns a new replica's records: its spec and an empty log. A spec without a log would mean that the log was lost.
+ */
 export function firstRecords(spec: ReplicaSpec): ReadonlyMap<string, readonly StoreEffect<never>[]> {
   return new Map([
     [specName(spec.member), [specRecord(spec)]],
@@ -29,9 +32,9 @@ export function specRecord(spec: ReplicaSpec): StoreEffect<never> {
   return { do: 'snapshot', snapshot, first: 2 }
 }
 export function storedSpecs(store: Store): ReplicaSpec[] {
-  const names = store.replicas.filter(name => name.startsWith(SEAT))
+  const names = store.replicas.filter(name => name.startsWith(SPEC_PREFIX))
   return names.flatMap(name => {
-    // never written again, it is as it was, whatever the disk has lost since
+    // a spec is never rewritten, so it is valid whatever the disk has lost since
     const spec = store.snapshot(name)?.state as ReplicaSpec | undefined
     return spec === undefined ? [] : [spec]
   })
@@ -39,7 +42,7 @@ export function storedSpecs(store: Store): ReplicaSpec[] {
 
 type Votes = readonly Vote<Entry<Sealed>>[]
 function resealed(plain: unknown): Sealed {
-  const { buffer, byteOffset, length } = (plain as Sealed).bytes // a Buffer, which would travel as something else
+  const { buffer, byteOffset, length } = (plain as Sealed).bytes // a Buffer, which would be serialized differently
   return sealedFrom(new Uint8Array(buffer as ArrayBuffer, byteOffset, length))
 }
 
@@ -58,16 +61,16 @@ function resealedVotes(votes: Votes): Votes {
   }))
 }
 function resealedSnapshot(snapshot: Snapshot): Snapshot {
-  const sessions = snapshot.sessions.map(one => ({
-    ...one,
-    replies: one.replies.map(([number, reply]) => [number, resealed(reply)] as const),
+  const sessions = snapshot.sessions.map(session => ({
+    ...session,
+    replies: session.replies.map(([number, reply]) => [number, resealed(reply)] as const),
   }))
   return { ...snapshot, sessions, state: resealed(snapshot.state) }
 }
 
 /**
- * What a spec says of its replica's behavior. A text, as earlier releases send specs on as they find them, and no bytes
- * in them.
+ * Encodes the names of a behavior for a replica's spec. The result is text, because older releases forward specs
+ * unchanged and cannot send bytes in them.
  */
 export function namesOf(by: Pick<Context, 'lookup'>, behavior: AnyBehavior): string {
   return Buffer.from(seal(by, namesIn(behavior)).bytes).toString('base64')

@@ -1,31 +1,38 @@
-// Pauses the tells between durable groups while a backup saves them, so that the saved groups fit together.
-// The backup tells each node to pause, renew and resume. A node tells each replica that runs there, or starts meanwhile.
+// Pauses the tells between durable groups during a backup, so that the saved groups form a consistent cut. The backup
+// sends pause, renew and resume to each node, which forwards them to its running and starting replicas.
 //
-// A paused replica sends no new tell to a group, and forgets none that has arrived. All groups are saved after the last
-// node has paused, and before the first one resumes. So a tell that a saved receiver has had was made before the pause,
-// and its cause is in the saved sender. A tell that a saved sender has forgotten had arrived before the pause, and is in
-// the saved receiver. After a restore the senders repeat all others, and the receivers drop those that they have had.
-//
-// Invariants: followers pause too, so a new leader changes nothing. A pause that is not renewed ends, as its backup may
-// have been killed. A node confirms a pause only if it has had no gap.
+// A paused replica sends no new tell to a group, and keeps the delivered ones. All groups are saved after the last node
+// has paused and before the first resumes. So a tell that a saved receiver has applied predates the pause, and its
+// cause is in the saved sender. A tell that a saved sender has dropped was delivered before the pause, and is in the
+// saved receiver. After a restore, senders resend all other tells, and receivers drop duplicates.
 import { ActorStopped, after, type Context, type Ref, select, settled } from '@troupe/actors'
 import { clock } from '@troupe/actors/hosting'
 
 type By = Pick<Context, 'lookup'>
-/** What a node gets from a backup. */
+/**
+ * The request that a backup sends to each node.
+ *
+ * Invariants:
+ * - Followers pause too, so a leader change does not end the pause.
+ * - A pause that is not renewed expires, as its backup may have been killed.
+ * - A node confirms a pause only if it had no gap.
+ */
 export interface PauseRequest {
-  /** Tells backups apart that run at the same time. */
+  /** The backup's id, which distinguishes concurrent backups. */
   readonly backup: string
   readonly step: 'pause' | 'renew' | 'resume'
 }
-/** What a replica gets from its node, as the argument of `status`. 0 ends the pause. */
-export interface PauseFor {
+/** The request that a node sends to a replica, as the argument of `status`. A `pauseMs` of 0 ends the pause. */
+export interface ReplicaPause {
   readonly pauseMs: number
 }
-/** For each backup: until when it has paused this node, by `clock`. */
+/** By backup id: until when that backup has paused this node, in ms by `clock`. */
 export type Pauses = Map<string, number>
 
-const [PAUSE_LEASE_MS, RENEW_EVERY_MS] = [30_000, 10_000]
+/** A pause expires after this long unless it is renewed. */
+const PAUSE_LEASE_MS = 30_000
+/** How often a backup renews its pause. */
+const RENEW_EVERY_MS = 10_000
 
 // ── on each node ────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -34,7 +41,7 @@ export function remainingPauseMs(by: By, pauses: Pauses): number {
   for (const [backup, until] of pauses) if (until <= now) pauses.delete(backup)
   return Math.max(now, ...pauses.values()) - now
 }
-/** Passes the request on to the node's durable replicas. Gives whether they have all been paused without a gap. */
+/** Forwards a pause request to the node's durable replicas. Returns true if all have been paused without a gap. */
 export async function applyPause(
   by: By,
   pauses: Pauses,
@@ -49,10 +56,10 @@ export async function applyPause(
   const confirmed = await Promise.all(replicas.map(replica => pauseReplica(replica, { pauseMs })))
   return step === 'resume' ? isUnbroken : clock(by) < until && !confirmed.includes(false)
 }
-async function pauseReplica(replica: object, request: PauseFor): Promise<boolean> {
-  const patient = (replica as Ref<{ status(request: PauseFor): unknown }>).with({ deadline: RENEW_EVERY_MS })
+async function pauseReplica(replica: object, request: ReplicaPause): Promise<boolean> {
+  const ref = (replica as Ref<{ status(request: ReplicaPause): unknown }>).with({ deadline: RENEW_EVERY_MS })
   try {
-    return (await patient.ask.status(request)) === true
+    return (await ref.ask.status(request)) === true
   } catch (error) {
     return error instanceof ActorStopped
   }
@@ -61,8 +68,8 @@ async function pauseReplica(replica: object, request: PauseFor): Promise<boolean
 // ── for the backup ──────────────────────────────────────────────────────────────────────────────────────────────
 
 /**
- * Runs `save` while these nodes are paused. `send` gives a node's answer, and never rejects. Gives the nodes that have
- * not confirmed the pause.
+ * Runs `save` while `nodes` are paused, and returns the nodes that did not confirm the pause. `send` returns a node's
+ * confirmation, and must not reject.
  */
 export async function whilePaused(
   nodes: readonly string[],

@@ -1,10 +1,10 @@
-// Sends the tells of a group for one term of its leader, until each has arrived.
+// Sends a group's tells during one term of its leader, and retries each until it is delivered. A receiver drops a tell
+// whose number is not above the last one it has seen. So a tell would be lost if a later one overtook it.
 //
-// A receiver drops a tell whose number is not above the last one that it has had. So a tell that is overtaken, or that
-// fails while a later one arrives, would be lost.
-//
-// Invariants: tells that may be for the same actor share a queue. A queue has one batch under way, and repeats it until
-// it has arrived. A replicated receiver gets a batch as one message, so it takes all of it or nothing.
+// Invariants:
+// - Tells that may be for the same actor share a queue.
+// - A queue has one batch in flight, and repeats it until it is delivered.
+// - A replicated receiver gets a batch as one message, so it takes all of the batch or none.
 import {
   after,
   type AnyRef,
@@ -17,7 +17,7 @@ import {
 } from '@troupe/actors'
 import { deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
 
-/** How a tell travels: to an address, to the key of a plain group, or to the log of a replicated actor. */
+/** The kind of a tell's target: an actor's address, a key of an unreplicated group, or a replicated actor. */
 type Route = 'direct' | 'keyed' | 'replicated'
 interface Addressed {
   readonly to: AnyRef
@@ -28,14 +28,17 @@ interface Batch {
   readonly tells: Addressed[]
 }
 interface Queue {
-  /** The last batch, while it has not been sent and takes more tells. */
+  /** The last batch, while it is unsent and can take more tells. */
   open: Batch | undefined
   /** Resolves when the last batch has arrived. */
   done: Promise<void>
 }
 
 const MAX_BATCH_TELLS = 1_024
-const [FIRST_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS] = [50, 5_000]
+/** The delay before a failed batch is first resent. */
+const FIRST_RETRY_DELAY_MS = 50
+/** The delay between retries doubles up to this limit. */
+const MAX_RETRY_DELAY_MS = 5_000
 
 export class TellSender {
   readonly #from: string
@@ -43,11 +46,11 @@ export class TellSender {
   readonly #signal: AbortSignal
   readonly #log: Context['log']
   readonly #queues = new Map<string, Queue>()
-  /** By id: the last tell to each address that is not known to have arrived. */
+  /** By target id: the last direct tell whose delivery is not confirmed. */
   readonly #unconfirmed = new Map<string, Addressed>()
   #isStopped = false
 
-  /** `from`: the name by which receivers know the numbers of this group. */
+  /** `from` is the sender name under which receivers track this group's tell numbers. */
   constructor(from: string, ctx: Context) {
     this.#from = from
     this.#ctx = ctx
@@ -70,7 +73,7 @@ export class TellSender {
     await this.#confirm([...this.#unconfirmed.values()])
     return !this.#isStopped
   }
-  /** The term is over. The next leader sends what has not arrived. */
+  /** Stops retrying, because the term has ended. The next leader resends the undelivered tells. */
   stop(): void {
     this.#isStopped = true
   }
@@ -92,11 +95,11 @@ export class TellSender {
   }
   async #deliver({ route, tells }: Batch): Promise<void> {
     for (let delay = FIRST_RETRY_DELAY_MS; !this.#isStopped; delay = Math.min(2 * delay, MAX_RETRY_DELAY_MS)) {
-      if (route === 'direct') return tells.forEach(one => this.#sendDirect(one))
+      if (route === 'direct') return tells.forEach(item => this.#sendDirect(item))
       const failed = await this.#attempt(route, tells)
       if (failed.length === 0) return
-      tells = failed.map(({ one }) => one)
-      const [{ one, error }] = failed as [(typeof failed)[number]]
+      tells = failed.map(({ one: item }) => item)
+      const [{ one: item, error }] = failed as [(typeof failed)[number]]
       if (error instanceof SystemClosed || this.#signal.aborted) return this.stop()
       // the batch may have more bytes than a mailbox takes
       if (error instanceof MailboxFull && tells.length > 1) {
@@ -104,45 +107,47 @@ export class TellSender {
         return await this.#deliver({ route, tells: tells.slice(tells.length >> 1) })
       }
       if (delay < MAX_RETRY_DELAY_MS && 2 * delay >= MAX_RETRY_DELAY_MS)
-        this.#log.warn(`a tell to ${one.to.id} is kept, and sent again until it arrives: ${error.message}`)
+        this.#log.warn(`a tell to ${item.to.id} is kept, and sent again until it arrives: ${error.message}`)
       await select({ retry: after(delay) })
       if (this.#signal.aborted) this.stop()
     }
   }
-  /** Gives the tells that have to be sent again. */
+  /** Sends the tells once, and returns those that must be sent again. */
   async #attempt(route: Route, tells: readonly Addressed[]): Promise<{ one: Addressed; error: Error }[]> {
     if (route === 'replicated') {
       const { to, tell } = tells[0]!
       try {
-        await tellOnce(to, this.#from, tell[0], TELL_BATCH, [tells.map(one => one.tell)])
+        await tellOnce(to, this.#from, tell[0], TELL_BATCH, [tells.map(item => item.tell)])
         return []
       } catch (error) {
-        return tells.map(one => ({ one, error: error as Error }))
+        return tells.map(item => ({ one: item, error: error as Error }))
       }
     }
-    const results = await Promise.allSettled(tells.map(async one => await this.#tell(one)))
+    const results = await Promise.allSettled(tells.map(async item => await this.#tell(item)))
     return results.flatMap((result, at) => {
       if (result.status === 'fulfilled') return []
       const error = result.reason as Error
-      const one = tells[at]!
-      if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one, error }]
-      // the lost actor of that key may have handled it, and the next one cannot know
-      const detail = `${one.to.id}: its thread or node is lost; it is not known whether the call was applied`
-      if (!this.#signal.aborted) deadLetter(this.#ctx, one.to.id, one.tell[1], 'lost', { detail, ran: 'unknown' })
+      const item = tells[at]!
+      if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one: item, error }]
+      // the key's lost actor may have handled the tell, and its replacement cannot detect a duplicate
+      const detail = `${item.to.id}: its thread or node is lost; it is not known whether the call was applied`
+      if (!this.#signal.aborted) deadLetter(this.#ctx, item.to.id, item.tell[1], 'lost', { detail, ran: 'unknown' })
       return []
     })
   }
   #tell({ to, tell: [number, method, args] }: Addressed): Promise<void> | undefined {
     return tellOnce(to, this.#from, number, method, args)
   }
-  #sendDirect(one: Addressed): void {
-    void this.#tell(one)
-    this.#unconfirmed.set(one.to.id, one)
+  #sendDirect(item: Addressed): void {
+    void this.#tell(item)
+    this.#unconfirmed.set(item.to.id, item)
   }
-  /** Where there is room again behind a tell, it has arrived; or its actor has ended, and nothing can. */
+  /**
+   * Waits until direct tells are delivered. Once `ready()` settles, the tell has arrived, or its target has stopped.
+   */
   async #confirm(tells: readonly Addressed[]): Promise<void> {
     await Promise.allSettled(tells.map(({ to }) => to.ready()))
-    for (const one of tells) if (this.#unconfirmed.get(one.to.id) === one) this.#unconfirmed.delete(one.to.id)
+    for (const item of tells) if (this.#unconfirmed.get(item.to.id) === item) this.#unconfirmed.delete(item.to.id)
   }
 }
 
@@ -151,7 +156,10 @@ export function routeOf(to: AnyRef): Route {
   if (hosts.length === 0) return 'direct'
   return hosts.includes('way to replicas') || hosts.includes('replicated') ? 'replicated' : 'keyed'
 }
-/** All refs of a replicated actor have one id. The address of a key's actor (`ctx.sender`) shows only its behavior. */
+/**
+ * Names the queue for a target. All refs of a replicated actor have one id. Other targets share a queue per behavior,
+ * as the address of a key's actor (`ctx.sender`) shows only its behavior.
+ */
 function queueName(to: AnyRef, route: Route): string {
   return route === 'replicated' ? `actor ${to.id}` : `behavior ${targetOf(to).behavior}`
 }

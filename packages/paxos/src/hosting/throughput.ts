@@ -1,52 +1,59 @@
-// The throughput of a group while it has more to do than it can, as one of its clients sees it: so calls that could
-// only expire are refused at once.
+// Measures the throughput of a saturated group as one client sees it, so that calls that would only time out can be
+// refused at once.
 //
-// Invariants: what is measured is what the group can do, not what it is asked for: only times count in which many calls
-// waited all along. A time in which nothing at all is answered, as while a leader is replaced, says nothing; nor does a
-// short one, which may be a single slow round trip.
+// Invariants:
+// - The measure is capacity, not demand: only intervals in which many calls waited throughout are counted.
+// - An interval without any answer, as during an election, is ignored.
+// - A short measurement gives no estimate, as it may be a single slow round trip.
 
-/** ms that are measured before anything is known; and after which what was measured counts a third. */
-const [ENOUGH, MEMORY] = [500, 1_000]
-/** Where round trips are slow, ENOUGH holds too few of them. Then it takes so many, or all of MEMORY. */
+/** How long the throughput must be measured before there is an estimate. */
+const MIN_MEASURED_MS = 500
+/** The weight of a measurement falls to about a third after this long. */
+const DECAY_MS = 1_000
+/** With fewer round trips than this, an estimate needs DECAY_MS of measurement instead of MIN_MEASURED_MS. */
 const MIN_ROUND_TRIPS = 4
-/** ms without an answer after which it is no matter of speed. */
-const OUTAGE = 1_000
+/** A gap between answers of this length counts as an outage, not as low throughput. */
+const OUTAGE_MS = 1_000
 
 export class Throughput {
-  /** Answers, and the ms that they took, both fading; and all ms that were measured. */
+  /**
+   * The answers and (`#ms`) the time that they took, both decaying exponentially. `#measured` is the total time in ms.
+   */
   #calls = 0
   #ms = 0
   #measured = 0
-  /** All round trips that were measured: each is a window of calls. */
+  /** How many round trips were measured. One round trip is one window of calls. */
   #roundTrips = 0
-  /** Since the last measure. */
+  /** The answers since the last measurement. */
   #answered = 0
   #since = 0
-  /** It was answering a crowd then. Else the crowd may be there because it has paused. */
-  #isBusy = false
+  /**
+   * True if the group was saturated and answering at the last measurement. Otherwise a backlog may come from a pause.
+   */
+  #wasSaturated = false
 
   answered(): void {
     this.#answered++
   }
-  /** To be called all the time while calls wait. `isCrowded`: more than `window`, which the leader gets at a time. */
+  /** Takes a measurement. Call it regularly while calls wait. `isCrowded` is true if more than `window` calls wait. */
   measure(isCrowded: boolean, now: number, window: number): void {
     const ms = now - this.#since
     if (!isCrowded) this.#calls = this.#ms = this.#measured = this.#roundTrips = 0
-    else if (this.#answered === 0 && ms < OUTAGE) return
-    else if (ms < OUTAGE && this.#isBusy) {
-      const kept = Math.exp(-ms / MEMORY)
-      this.#calls = kept * this.#calls + this.#answered
-      this.#ms = kept * this.#ms + ms
+    else if (this.#answered === 0 && ms < OUTAGE_MS) return
+    else if (ms < OUTAGE_MS && this.#wasSaturated) {
+      const decay = Math.exp(-ms / DECAY_MS)
+      this.#calls = decay * this.#calls + this.#answered
+      this.#ms = decay * this.#ms + ms
       this.#measured += ms
       this.#roundTrips += this.#answered / window
     }
-    this.#isBusy = isCrowded && this.#answered > 0
+    this.#wasSaturated = isCrowded && this.#answered > 0
     this.#answered = 0
     this.#since = now
   }
-  /** How long so many calls take; 0 while that is not known. */
+  /** Estimates the ms that the group needs for this many calls. Returns 0 while there is no estimate. */
   msFor(calls: number): number {
-    const isKnown = this.#measured >= (this.#roundTrips < MIN_ROUND_TRIPS ? MEMORY : ENOUGH)
+    const isKnown = this.#measured >= (this.#roundTrips < MIN_ROUND_TRIPS ? DECAY_MS : MIN_MEASURED_MS)
     return isKnown ? (calls * this.#ms) / this.#calls : 0
   }
 }

@@ -1,16 +1,16 @@
-// When the replica of a key has to run, although nobody calls it. A node may have thousands of them on disk, and starts
-// only those that have a timer due, owe a tell, watch an actor or lack a replica.
+// A wake note records when the replica of a key must run even if it is not called. A node may have thousands of
+// replicas on disk, and starts only those that have a timer due, owe a tell, watch an actor or lack a replica.
 //
-// Invariant: a note speaks of the state after one slot. It counts only while the log ends there. Without a note that
-// counts, as after a crash in the middle of work, the replica is started to find out.
+// Invariant: a note describes the state after one slot, and is valid only while the log ends there. Without a valid
+// note, as after a crash in the middle of work, the replica is started to find out.
 import type { Store } from '../disk/store.ts'
 import type { GroupMachine } from './machine.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 
-/** Stored, and sent to other nodes. */
+/** When a replica must start, given its state after `slot`. Stored and sent to other nodes, so the names are fixed. */
 export interface WakeNote {
   readonly slot: number
-  /** ms since 1970; 0: at once; Infinity: only for a call. */
+  /** The start time in ms since 1970. 0 means at once, and Infinity means only when called. */
   readonly at: number
 }
 interface Progress {
@@ -19,10 +19,12 @@ interface Progress {
   readonly growsTo?: number
 }
 
-/** The name under which a store has the note of a member. */
+/** Returns the name under which a member's wake note is stored. */
 export const wakeName = (member: string): string => `wake of ${member}`
 
-/** The note for a replica's present state; undefined unless it is that of a key. `skewMs`: clock minus log time. */
+/**
+ * Returns the wake note for a replica's state, or undefined if the actor has no key. `skewMs` is clock minus log time.
+ */
 export function wakeNoteOf(
   { options, vacancies }: ReplicaSpec,
   machine: Pick<GroupMachine, 'due' | 'outgoing' | 'watched'>,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Costs, NARROWEST, WIDEST, Window } from './window.ts'
+import { Costs, MIN_WINDOW_CALLS, MAX_WINDOW_CALLS, Window } from './window.ts'
 
 /** A replica whose calls are the ms that they take, and a client of it whose quickest call took `trip`. */
 function group(trip = 1) {
@@ -21,7 +21,7 @@ const many = (count: number, ms: number): number[] => new Array<number>(count).f
 
 test('a slow handler gets few calls at a time, and more of them where the replicas are far apart', () => {
   expect([1, 50, 5_000].map(trip => group(trip)(many(500, 2)).writes)).toEqual([27, 125, 225])
-  expect(group()(many(4, 100)).writes).toBe(NARROWEST)
+  expect(group()(many(4, 100)).writes).toBe(MIN_WINDOW_CALLS)
 })
 
 test('a few quick calls between slow ones leave the window narrow', () => {
@@ -31,13 +31,13 @@ test('a few quick calls between slow ones leave the window narrow', () => {
 })
 
 test('reads and writes do not count for each other, even in one step', () => {
-  expect(group()(many(500, 2), many(1_000, 0))).toMatchObject({ writes: 27, reads: WIDEST })
-  expect(group()(many(1_000, 0), many(500, 2))).toMatchObject({ writes: WIDEST, reads: 27 })
+  expect(group()(many(500, 2), many(1_000, 0))).toMatchObject({ writes: 27, reads: MAX_WINDOW_CALLS })
+  expect(group()(many(1_000, 0), many(500, 2))).toMatchObject({ writes: MAX_WINDOW_CALLS, reads: 27 })
 })
 
 test.each([5, 100, 5_000])('a pause of %i ms narrows it for a few round trips only', pause => {
   const step = group()
   let trips = 0
-  for (let window = step([pause]); window.writes < WIDEST; trips++) window = step(many(window.writes, 0.01))
+  for (let window = step([pause]); window.writes < MAX_WINDOW_CALLS; trips++) window = step(many(window.writes, 0.01))
   expect(trips).toBeLessThan(20)
 })

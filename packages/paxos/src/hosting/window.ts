@@ -1,50 +1,55 @@
-// How many calls of one client the leader has at a time.
+// Sizes the window: how many calls of one client the leader has at a time. Each replica times its calls, the leader
+// reports the cost with its answers, and the client sends as many calls as fit into one batch.
 //
-//   each replica times its calls ─ the leader's costs, with its answers ─▶ the client sends what fits into a batch
+// Calls that arrive together are applied in one turn. So with a fixed window, a slow handler would block a group's
+// threads and heartbeats for seconds. A client cannot measure the cost itself: to it, a slow handler looks like an
+// uneven network, on which a narrow window would starve the group.
 //
-// Calls that come together are applied in one turn. So a window of a fixed size would stop the threads of a group with a
-// slow handler for seconds, its heartbeats too. A client cannot find the cost by itself: to it, a slow handler looks like an
-// uneven network, where a narrow window would starve the group.
-//
-// Invariants: a cost is a mean over calls, so a few quick ones do not open the window for a burst of slow ones, and a pause
-// of the machine narrows it for a few round trips only. A leader that says no cost, as older ones do, gets the widest window.
+// Invariants:
+// - A cost is a moving average, so a few quick calls do not widen the window, and one pause narrows it only briefly.
+// - A leader that reports no cost gets the widest window.
 import type { Machine } from '../log/state-machine.ts'
 
-export const [NARROWEST, WIDEST] = [8, 1_024]
-/** ms that a batch may take; and how many round trips more, in one of which the leader waits for the next batch. */
-const [BATCH, TRIPS] = [50, 4]
-/** ms of a round trip, at most: a longer batch would be taken for silence. */
-const FAR = 100
-/** Calls after which an earlier one counts a third. */
-const MEMORY = 32
+/** The smallest window, in calls. */
+export const MIN_WINDOW_CALLS = 8
+/** The largest window, in calls. */
+export const MAX_WINDOW_CALLS = 1_024
+/** How long the leader may take to apply one window of calls. */
+const BATCH_TARGET_MS = 50
+/** A batch may take this many round trips longer, as the leader idles for one round trip between batches. */
+const BATCH_ROUND_TRIPS = 4
+/** Caps the assumed round trip time, as a longer batch would look like a silent leader. */
+const MAX_ROUND_TRIP_MS = 100
+/** The weight of a call in the average falls to about a third after this many further calls. */
+const DECAY_CALLS = 32
 
 class Cost {
   #ms = 0
 
-  /** So many calls have taken so many ms together. */
+  /** Records that `calls` calls took `ms` in total. */
   add(calls: number, ms: number): void {
-    const kept = Math.exp(-calls / MEMORY)
-    this.#ms = kept * this.#ms + ((1 - kept) * ms) / calls
+    const decay = Math.exp(-calls / DECAY_CALLS)
+    this.#ms = decay * this.#ms + ((1 - decay) * ms) / calls
   }
-  /** ms of a call; undefined where that makes no window narrow, and need not be said. */
+  /** The average ms per call. Undefined if that is too low to narrow the window, and so need not be reported. */
   get ms(): number | undefined {
-    return this.#ms * WIDEST > BATCH ? this.#ms : undefined
+    return this.#ms * MAX_WINDOW_CALLS > BATCH_TARGET_MS ? this.#ms : undefined
   }
 }
 
 /**
- * The replica's part. Followers time the writes too: else a new leader would be given all that waits, fall silent over it,
- * and be replaced in its turn. Reads have a cost of their own, as there may be any number of quick ones between two writes.
- * Writes are timed by the step: the clock would slow a quick one down.
+ * Measures the cost of calls on a replica. Followers also time writes; otherwise a new leader would get the whole
+ * backlog, miss its heartbeats, and be replaced. Reads have their own cost, as many quick reads may come between two
+ * writes. Writes are timed per step, because reading the clock would slow a quick write down.
  */
 export class Costs {
   readonly write = new Cost()
   readonly read = new Cost()
-  /** In this step: how many writes were applied, and the ms that went into reads. */
+  /** How many writes the current step has applied. `#readMs` is the time that it spent on reads. */
   #writes = 0
-  #reading = 0
+  #readMs = 0
 
-  /** The same machine, of whose calls these are the costs. */
+  /** Wraps a machine so that its calls are measured. */
   watch<Command, Reply>(machine: Machine<Command, Reply>, now: () => number): Machine<Command, Reply> {
     return {
       apply: (command, at) => {
@@ -56,37 +61,37 @@ export class Costs {
         const reply = machine.query(command)
         const ms = now() - since
         this.read.add(1, ms)
-        this.#reading += ms
+        this.#readMs += ms
         return reply
       },
       snapshot: () => machine.snapshot(),
       restore: state => machine.restore(state),
     }
   }
-  /** A step of the replica has taken so long. */
+  /** Records that a step of the replica took `ms`. */
   stepped(ms: number): void {
-    if (this.#writes > 0) this.write.add(this.#writes, ms - this.#reading)
-    this.#writes = this.#reading = 0
+    if (this.#writes > 0) this.write.add(this.#writes, ms - this.#readMs)
+    this.#writes = this.#readMs = 0
   }
 }
 
-/** The client's part. */
+/** A client's limits on the writes and reads that it has in flight to the leader. */
 export class Window {
-  writes = WIDEST
-  reads = WIDEST
-  /** ms of the quickest call so far. */
-  #trip = FAR
+  writes = MAX_WINDOW_CALLS
+  reads = MAX_WINDOW_CALLS
+  /** The ms of the quickest call so far, which estimates the round trip time. */
+  #roundTripMs = MAX_ROUND_TRIP_MS
 
-  /** A call has taken so long; less than 0 says nothing. */
+  /** Records the latency of an answered call. Negative values are ignored. */
   answered(ms: number): void {
-    if (ms >= 0 && ms < this.#trip) this.#trip = ms
+    if (ms >= 0 && ms < this.#roundTripMs) this.#roundTripMs = ms
   }
   fit(writeCost: number | undefined, readCost: number | undefined): void {
     this.writes = this.#sizeFor(writeCost)
     this.reads = this.#sizeFor(readCost)
   }
   #sizeFor(cost: number | undefined): number {
-    const fits = cost === undefined ? WIDEST : Math.floor((BATCH + TRIPS * this.#trip) / cost)
-    return Math.max(NARROWEST, Math.min(WIDEST, fits))
+    const fits = cost === undefined ? MAX_WINDOW_CALLS : Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * this.#roundTripMs) / cost)
+    return Math.max(MIN_WINDOW_CALLS, Math.min(MAX_WINDOW_CALLS, fits))
   }
 }

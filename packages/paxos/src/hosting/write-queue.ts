@@ -1,7 +1,8 @@
-// A replica's records on their way to its disk, with the messages that must wait for them.
+// Queues a replica's records for its disk, together with the messages that must wait for them.
 //
-// Invariants: one write is under way at a time, and the next one takes all that has come together meanwhile. A message
-// is released when all records in front of it are on disk, and messages keep their order.
+// Invariants:
+// - One write is in progress at a time, and the next write takes all records that have accumulated meanwhile.
+// - A message is released when all records before it are on disk, and messages keep their order.
 import type { Sealed } from '@troupe/actors/hosting'
 import type { LogMessage } from '../log/messages.ts'
 import type { StoreEffect } from '../log/storage.ts'
@@ -40,7 +41,7 @@ export class WriteQueue {
     this.#gathered = { writes: [], sends: [] }
     return this.#writing.writes
   }
-  /** The write is on disk. Gives the messages that may leave. */
+  /** Marks the current write as synced, and returns the messages that may now be sent. */
   finish(): readonly Send[] {
     const { sends } = this.#writing!
     this.#writing = undefined

@@ -1,24 +1,25 @@
-// An acceptor of all slots of a log: one promise for all of them, and a vote in each (Lamport: The Part-Time
-// Parliament, 1998, section 3). In each ballot it accepts slot after slot, without a gap, beginning behind what it
-// knows to be decided. So how far it is can be said in one number, what was lost shows, and a new leader never finds a
-// gap that it would have to fill (as in Sequence Paxos: Haridi, Kroll, Carbone).
+// The acceptor for all slots of a log: one promise for all slots, and a vote in each (Lamport: The Part-Time
+// Parliament, 1998, section 3). In each ballot it accepts slots in order, starting after the decided ones. So one
+// number describes its progress, a lost message shows, and a new leader finds no gap to fill (as in Sequence Paxos:
+// Haridi, Kroll, Carbone).
 //
-// Invariants: the promise never falls; no vote is of a later ballot than it. Up to `upTo(ballot)` each slot is accepted
-// in that ballot, or decided. Nothing may be said of a promise or a vote before the record that its step gives is on
-// disk.
+// Invariants:
+// - The promised ballot never decreases, and no vote has a later ballot.
+// - Every slot up to `upTo(ballot)` is accepted in that ballot, or decided.
+// - No promise or vote may be sent before its record is on disk.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import type { Log } from './log.ts'
 import type { Vote } from '../decree/messages.ts'
 
-/** The part of a replica's promises and votes that is to be stored. What it leaves out stays as it was. */
+/** A change to a replica's stored promise and votes. Absent fields stay as they were. */
 export interface StoredRecord<Value> {
   readonly promised?: Ballot
-  /** Votes of the slots from `from` on; those behind them stay. */
+  /** The slot of the first of `votes`. Stored votes after the last of them are kept. */
   readonly from?: number
   readonly votes?: readonly Vote<Value>[]
-  /** Known by now to be decided. It need not be stored at once: what is too low is learned again. */
+  /** The last slot known to be decided. It may be stored late, as a replica relearns what is missing. */
   readonly decided: number
-  /** What is stored is as new as what the replica has said (`Stored.isCopy`). */
+  /** Clears `Stored.isCopy`: the stored data now covers everything that the replica has sent. */
   readonly isSure?: true
 }
 export interface LogAnswer<Value> {
@@ -30,7 +31,7 @@ export interface LogAnswer<Value> {
 export class LogAcceptor<Value> {
   readonly log: Log<Value>
   #promised: Ballot | undefined
-  /** In which ballot it has accepted last in this life, and how far. */
+  /** The ballot of this incarnation's last vote. `#last` is the last slot accepted in it. */
   #ballot: Ballot | undefined = undefined
   #last = 0
 
@@ -47,7 +48,7 @@ export class LogAcceptor<Value> {
     return isOfThis ? Math.max(this.#last, this.log.decided) : this.log.decided
   }
 
-  /** Undefined: a later one has been promised. A promise that is given again needs no record. */
+  /** Promises a ballot. Returns undefined if a later one was promised. A repeated promise needs no record. */
   promise(ballot: Ballot): { readonly record: StoredRecord<Value> | undefined } | undefined {
     const order = compareBallots(ballot, this.#promised)
     if (order < 0) return undefined
@@ -55,7 +56,7 @@ export class LogAcceptor<Value> {
     return { record: order === 0 ? undefined : { promised: ballot, decided: this.log.decided } }
   }
 
-  /** Undefined: a later ballot has been promised. */
+  /** Accepts values for the slots from `from` on. Returns undefined if a later ballot was promised. */
   accept(ballot: Ballot, from: number, values: readonly Value[]): LogAnswer<Value> | undefined {
     const promise = this.promise(ballot)
     if (promise === undefined) return undefined

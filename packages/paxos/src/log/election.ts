@@ -1,77 +1,79 @@
-// Which replica is to lead, found out in rounds of heartbeats (after the ballot leader election of OmniPaxos: Ng,
-// Haridi, Carbone, EuroSys 2023, section 5). Who gets answers of a quorum in a round can lead; of those that can, the
-// greatest ballot does. Who hears of none that can, and can itself, takes a ballot above all that it knows. So a leader
-// is found as long as one replica can reach a quorum directly, whoever else cannot.
+// Elects the leader in rounds of heartbeats, after the ballot leader election of OmniPaxos (Ng, Haridi, Carbone,
+// EuroSys 2023, section 5). A replica that a quorum answers in a round is a candidate, and the candidate with the
+// greatest ballot leads. A candidate that sees no eligible ballot takes one above all that it knows. So a leader is
+// found as long as one replica reaches a quorum directly.
 //
-// Invariants: its own ballot only grows; one that it has led with, or that lies below its promise, is never stood for
-// again. Who hears of a leader only through others keeps still: two that cannot hear each other would else depose each
-// other for ever. Nothing here is needed to be safe: the acceptors see to that.
+// Invariants:
+// - A replica's ballot only grows. It never stands again with a ballot that it has led with, or one below its promise.
+// - A replica that knows of a leader only through others does not compete; else the two would depose each other
+//   forever.
+// - Safety does not depend on the election. The acceptors ensure it.
 import { type Ballot, ballotAfter, compareBallots, laterBallot } from '../ballot.ts'
 import type { Alive, Heartbeat } from './messages.ts'
 import { isVoter, type Members } from '../membership.ts'
 
-/** What the replica knows of itself. */
+/** The replica's own state, as the election needs it. */
 export interface ElectionView {
   readonly members: Members
   readonly promised: Ballot | undefined
-  /** The ballot with which it leads, or prepares to. */
+  /** The ballot with which the replica leads or campaigns. */
   readonly leads: Ballot | undefined
   readonly decided: number
-  /** What it has accepted is known. */
+  /** True if the replica's disk has lost none of its votes. */
   readonly isWhole: boolean
-  /** It leaves the leadership to others. */
+  /** True if the replica must not stand for election. */
   readonly abstains?: boolean
 }
 export type Verdict =
-  /** It is to lead with this ballot, or to go on. */
+  /** This replica should start or continue to lead with this ballot. */
   | { readonly kind: 'lead'; readonly ballot: Ballot }
   | { readonly kind: 'follow'; readonly ballot: Ballot }
-  /** Nobody that it can hear leads; or it hears no quorum, or has no vote. */
+  /** No reachable replica leads; or this replica reaches no quorum, or is not a voter. */
   | { readonly kind: 'none'; readonly ballot?: undefined }
 
 export class Election {
   readonly #member: string
-  readonly #begun: number
+  readonly #firstRound: number
   #round: number
   #ballot: Ballot
-  /** The latest that it knows to have been stood for. */
+  /** The latest ballot that any replica is known to have stood with. */
   #known: Ballot | undefined
   #reaches = false
   #follows: Ballot | undefined = undefined
   #answers = new Map<string, Alive>()
-  /** Whom it has followed, and who has ended since the last verdict. */
+  /** The followed leader, if it has stopped since the last verdict. */
   #ended: string | undefined = undefined
   /**
-   * It leads on although answers of this round are missing: a quorum has just promised, or a new epoch has begun of which
-   * the others may not have known yet.
+   * True if the leader continues despite missing answers in this round: a quorum has just promised, or a new epoch has
+   * begun that the others may not know yet.
    */
   #leadsOn = false
 
   /**
-   * `promised`: by an earlier life. `isFirst`: of a new group, the one that is to lead it first if it can: above the
-   * ballots that the others begin with. `round`: after it, answers that an earlier life was given are not taken for
-   * this one's.
+   * `promised` comes from an earlier incarnation. `isFirst` marks the preferred first leader of a new group, whose
+   * ballot starts above the others'. Rounds are numbered after `round`, so answers to an earlier incarnation are not
+   * mistaken for new ones.
    */
   constructor(member: string, promised: Ballot | undefined, isFirst = false, round = 0) {
-    this.#begun = round
+    this.#firstRound = round
     this.#round = round
     this.#member = member
     this.#known = promised
     this.#ballot = { round: isFirst ? 2 : 0, node: member }
   }
 
-  /** The last round has found a leader. */
+  /** True if the last round found a leader. */
   get isFollowing(): boolean {
     return this.#follows !== undefined
   }
 
-  /** A quorum has answered in the last round. */
+  /** True if a quorum answered in the last round. */
   get reachesQuorum(): boolean {
     return this.#reaches
   }
 
-  /** What to ask all others, in a new round. */
-  ask(decided: number, stirs: boolean): Heartbeat {
+  /** Starts a new round, and returns the heartbeat to send to all other replicas. */
+  startRound(decided: number, stirs: boolean): Heartbeat {
     this.#answers = new Map()
     return { kind: 'heartbeat', round: ++this.#round, decided, ...(stirs && { stirs }) }
   }
@@ -82,23 +84,23 @@ export class Election {
       round,
       epoch: members.epoch,
       ballot: this.#ballot,
-      stands: this.#reaches && this.#isFit(view),
+      stands: this.#reaches && this.#mayStand(view),
       isWhole,
       promised,
       follows: this.#follows,
       decided,
     }
   }
-  /** Gives of how many rounds ago that is. */
-  heard(from: string, alive: Alive): number {
+  /** Records an answer to a heartbeat, and returns how many rounds late it is. */
+  recordAnswer(from: string, alive: Alive): number {
     if (alive.round === this.#round) this.#answers.set(from, alive)
     return this.#round - alive.round
   }
-  /** A quorum has promised. Those who had much to tell in their promises may answer the heartbeat late. */
+  /** Records that a quorum has promised. Replicas that sent large promises may answer this round's heartbeat late. */
   won(): void {
     this.#leadsOn = true
   }
-  /** Nobody is missed in this round: a quorum has answered, and whom it follows. */
+  /** True if this round needs no more answers: a quorum has answered, and so has the followed leader. */
   isSettled({ members, leads }: ElectionView): boolean {
     if (!isVoter(members, this.#member)) return true
     const { prepare, accept } = members.quorums
@@ -107,18 +109,18 @@ export class Election {
     return isLed && this.#answers.size + 1 >= Math.max(prepare, accept)
   }
 
-  /** Whether it answers what this life has asked. */
-  isOfThisLife({ round }: Alive): boolean {
-    return round > this.#begun && round <= this.#round
+  /** True if the message answers a heartbeat of this incarnation. */
+  isOfThisIncarnation({ round }: Alive): boolean {
+    return round > this.#firstRound && round <= this.#round
   }
 
   /**
-   * That one is said to have ended: gives whether it was to be followed. It is heard again if it has not. `hasLed`: it
-   * is known by what it proposes.
+   * Handles a hint that `member` has stopped, and returns true if it was the leader. A wrong hint is corrected by its
+   * next answer. `hasLed` is true if its `accept` messages have shown it to lead.
    */
   gone(member: string, hasLed: boolean): boolean {
     this.#answers.delete(member)
-    // what others say of it is older than this news
+    // other replicas' reports about the member are older than this hint
     for (const [from, alive] of this.#answers)
       if (alive.follows?.node === member) this.#answers.set(from, { ...alive, follows: undefined })
     if (this.#follows?.node !== member && !hasLed) return false
@@ -127,14 +129,14 @@ export class Election {
     return true
   }
 
-  /** The round is over. */
+  /** Ends the round, and decides whether this replica leads, follows, or knows no leader. */
   judge(view: ElectionView): Verdict {
     const { members, leads } = view
     const { prepare, accept } = members.quorums
     const [ended, leadsOn] = [this.#ended, this.#leadsOn]
     this.#ended = undefined
     this.#leadsOn = false
-    // nothing more will be heard of that one's ballot
+    // no more answers will mention the stopped leader's ballot
     if (ended !== undefined && view.promised?.node === ended) this.#known = laterBallot(this.#known, view.promised)
     const answers = [...this.#answers].filter(([from, { epoch }]) => epoch === members.epoch && isVoter(members, from))
     const promising = answers.filter(([, { isWhole }]) => isWhole)
@@ -142,8 +144,8 @@ export class Election {
     this.#follows = undefined
     this.#reaches = isVoter(members, this.#member) && (isEnough || (leadsOn && leads !== undefined))
     if (!this.#reaches) return { kind: 'none' }
-    // all who are left hear of it at about the same time, and take ballots of one round: the greatest would lead after
-    // the next round, and need not wait for that
+    // the survivors learn of the stop at about the same time, and take ballots of the same round; the greatest name
+    // would win the next round, so it need not wait for that
     const isNext = ended !== undefined && answers.every(([other]) => other < this.#member)
     return this.#choose(
       answers.map(([, alive]) => alive),
@@ -152,10 +154,11 @@ export class Election {
     )
   }
   #choose(answers: readonly Alive[], view: ElectionView, isNext: boolean): Verdict {
-    // the others have begun without their first founder, which nobody has heard stand yet
+    // the others have elected a leader without the first founder, which has not stood yet, so it gives up its head
+    // start
     const isLed = answers.some(({ ballot, stands, follows }) => stands && compareBallots(follows, ballot) === 0)
     if (isLed && this.#known === undefined && view.leads === undefined) this.#ballot = { ...this.#ballot, round: 0 }
-    let best = this.#isFit(view) ? this.#ballot : undefined
+    let best = this.#mayStand(view) ? this.#ballot : undefined
     let highest = laterBallot(this.#known, view.promised)
     let reported: Ballot | undefined
     for (const { ballot, stands, promised, follows } of answers) {
@@ -170,25 +173,28 @@ export class Election {
       return { kind: best.node === this.#member ? 'lead' : 'follow', ballot: best }
     }
     if (reported !== undefined && compareBallots(reported, highest) >= 0) this.#known = reported
-    // it has been promised within this round, too late for the answers: the next ones will tell
+    // a ballot was promised during this round, too late to show in the answers; wait for the next round
     else if (compareBallots(view.promised, this.#known) > 0) this.#known = view.promised
     else {
       this.#ballot = ballotAfter(highest, this.#member, view.members.epoch)
-      if (isNext && this.#isFit(view)) {
+      if (isNext && this.#mayStand(view)) {
         this.#known = this.#follows = this.#ballot
         return { kind: 'lead', ballot: this.#ballot }
       }
     }
     return { kind: 'none' }
   }
-  /** Ballots of round 0 are nobody's. One that has been promised may have been led with, by an earlier life. */
-  #isFit({ promised, leads, members, isWhole, abstains }: ElectionView): boolean {
+  /**
+   * True if this replica may stand with its ballot. Round 0 means no ballot, and an earlier incarnation may have led
+   * with a ballot that is already promised.
+   */
+  #mayStand({ promised, leads, members, isWhole, abstains }: ElectionView): boolean {
     if (!isWhole || abstains === true || this.#ballot.round === 0 || (this.#ballot.epoch ?? 0) !== members.epoch)
       return false
     return compareBallots(leads, this.#ballot) === 0 || compareBallots(this.#ballot, promised) > 0
   }
 
-  /** A new epoch begins. Who has led the last one may go on at once, with the ballot that this gives. */
+  /** Starts a new epoch. With `goesOn`, returns the ballot with which the previous leader may continue at once. */
   begin(epoch: number, goesOn: boolean): Ballot | undefined {
     this.#answers = new Map()
     this.#known = undefined

@@ -1,12 +1,11 @@
-// What a replica does with a ballot of its own: it campaigns with it, leads with it, and steps down; and what clients
-// want of it meanwhile.
+// A replica's role as candidate and leader, and the client requests that it serves. A candidate leads once a quorum has
+// promised. Both step down on a later ballot, on losing the quorum, or when the members change.
 //
-//   campaign ─▶ candidate ─ promises of a quorum ─▶ leader
-//   candidate, leader ─ a later ballot, no quorum, other members ─▶ step down
-//
-// Invariants: its own ballot is on disk before anybody is asked for a promise, and its own promise and votes go the way
-// of all others, behind the disk. Reads wait until it leads: before that it does not know what was decided. Once it has
-// stepped down, nothing of it waits.
+// Invariants:
+// - The replica's ballot is on disk before it asks for promises.
+// - Its own promise and votes are sent to itself like any other's, after they are on disk.
+// - Reads are served only once it leads, since a candidate does not know what was decided.
+// - No request waits here after it has stepped down.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import { LogProposer, type ProposerLimits } from './proposer.ts'
 import type { Learner } from './learner.ts'
@@ -17,8 +16,8 @@ import { type Freshness, type Lease, Reads } from './reads.ts'
 import type { ReplicaEvent, RequestId } from './replica-events.ts'
 import { Requests } from './requests.ts'
 
-/** What the parts of one replica share. */
-export interface Parts<Command, Reply> {
+/** The components of a replica that its `Leadership` uses. */
+export interface LeadershipDeps<Command, Reply> {
   readonly member: string
   readonly learner: Learner<Command, Reply>
   readonly acceptor: LogAcceptor<Entry<Command>>
@@ -30,16 +29,16 @@ export interface Parts<Command, Reply> {
 type Request<Command> = Exclude<ReplicaEvent<Command>, { on: 'tick' | 'wanted' | 'gone' | 'message' }>
 
 export class Leadership<Command, Reply> {
-  readonly #parts: Parts<Command, Reply>
+  readonly #deps: LeadershipDeps<Command, Reply>
   readonly #requests: Requests<Command, Reply>
   readonly #reads = new Reads<Command>()
   #proposer: LogProposer<Command> | undefined = undefined
 
-  constructor(parts: Parts<Command, Reply>) {
-    this.#parts = parts
-    this.#requests = new Requests((id, outcome) => parts.outbox.reply(id, outcome))
+  constructor(deps: LeadershipDeps<Command, Reply>) {
+    this.#deps = deps
+    this.#requests = new Requests((id, outcome) => deps.outbox.reply(id, outcome))
   }
-  /** The ballot that it leads with, or stands for. */
+  /** The ballot with which this replica leads or campaigns. */
   get ballot(): Ballot | undefined {
     return this.#proposer?.ballot
   }
@@ -56,44 +55,44 @@ export class Leadership<Command, Reply> {
     return this.#requests
   }
   get #decided(): number {
-    return this.#parts.learner.log.decided
+    return this.#deps.learner.log.decided
   }
 
   // ── requests ──────────────────────────────────────────────────────────────────────────────────────────────────
-  want(event: Request<Command>, now: number): void {
+  handleRequest(event: Request<Command>, now: number): void {
     const proposer = this.#proposer
     const isEntry = event.on === 'propose' || event.on === 'open'
     if (proposer === undefined || !(isEntry || proposer.isLeading)) return this.#refuse(event)
-    const time = this.#parts.learner.timeAt(now)
-    const room = this.#parts.limits.waiting - this.#requests.size - this.#reads.size
+    const time = this.#deps.learner.timeAt(now)
+    const room = this.#deps.limits.waiting - this.#requests.size - this.#reads.size
     if (event.on === 'propose') {
       for (const call of event.calls.slice(0, room)) this.#requests.command(call, time)
-      for (const { id } of event.calls.slice(room)) this.#parts.outbox.reply(id, { kind: 'full' })
+      for (const { id } of event.calls.slice(room)) this.#deps.outbox.reply(id, { kind: 'full' })
       return
     }
-    if (room <= 0) return this.#parts.outbox.reply(event.id, { kind: 'full' })
+    if (room <= 0) return this.#deps.outbox.reply(event.id, { kind: 'full' })
     switch (event.on) {
       case 'open':
         return this.#requests.open(event.id, time)
       case 'read':
         return this.#read(event.id, event.query, proposer, now)
       case 'reconfigure': {
-        const { electionTimeout, batch } = this.#parts.limits
+        const { electionTimeout, batch } = this.#deps.limits
         const { isClosed } = proposer
         const known = { decided: this.#decided, lag: batch, since: now - 2 * electionTimeout, now: time, isClosed }
-        return this.#requests.reconfigure(event, this.#parts.learner.state.members, known)
+        return this.#requests.reconfigure(event, this.#deps.learner.state.members, known)
       }
       default:
         return unknownEvent(event)
     }
   }
   #refuse(event: Request<Command>): void {
-    const { outbox } = this.#parts
-    const leader = outbox.leader === this.#parts.member ? undefined : outbox.leader
+    const { outbox } = this.#deps
+    const leader = outbox.leader === this.#deps.member ? undefined : outbox.leader
     const ids = event.on === 'propose' ? event.calls.map(({ id }) => id) : [event.id]
     for (const id of ids) outbox.reply(id, { kind: 'not-leader', leader })
   }
-  /** What has come goes out in one message, and to disk in one record; what is sent need not wait for that. */
+  /** Proposes all queued requests in one message and one record. The message need not wait for the disk. */
   propose(): void {
     const proposer = this.#proposer
     if (proposer === undefined || !proposer.isLeading || proposer.isClosed) return
@@ -104,7 +103,7 @@ export class Leadership<Command, Reply> {
     this.#write(proposer, from, entries)
   }
   #write(proposer: LogProposer<Command>, from: number, entries: readonly Entry<Command>[]): void {
-    const { acceptor, outbox } = this.#parts
+    const { acceptor, outbox } = this.#deps
     const answer = acceptor.accept(proposer.ballot, from, entries)
     if (answer === undefined) throw new Error('a leader has promised a later ballot than its own')
     for (const other of proposer.others) this.#replicate(proposer, other)
@@ -112,11 +111,11 @@ export class Leadership<Command, Reply> {
     this.#acknowledge(proposer)
   }
   #acknowledge({ ballot, probe }: LogProposer<Command>): void {
-    const { member, acceptor, outbox } = this.#parts
+    const { member, acceptor, outbox } = this.#deps
     outbox.send(member, { kind: 'accepted', ballot, upTo: acceptor.upTo(ballot), isMissing: false, probe })
   }
   #replicate(proposer: LogProposer<Command>, to: string): void {
-    const { learner, outbox } = this.#parts
+    const { learner, outbox } = this.#deps
     if (proposer.needsSnapshot(to, learner.log.first)) {
       const lacking = learner.answer({ decided: learner.log.first - 2 })
       if (lacking?.kind !== 'install') return
@@ -126,19 +125,19 @@ export class Leadership<Command, Reply> {
     for (const message of proposer.toSend(to, learner.log)) outbox.send(to, message, true)
   }
   #read(id: RequestId, query: Command, proposer: LogProposer<Command>, now: number): void {
-    if (this.#parts.lease.isValid(now) && this.#decided >= proposer.last) return this.#answer(id, query)
+    if (this.#deps.lease.isValid(now) && this.#decided >= proposer.last) return this.#answer(id, query)
     const isIdle = proposer.confirmed().probe === proposer.probe
     this.#reads.add({ id, query, slot: proposer.last, probe: proposer.probe + 1 })
-    if (isIdle) this.#ask(proposer, now)
+    if (isIdle) this.#probe(proposer, now)
   }
   #answer(id: RequestId, query: Command): void {
-    const { learner, outbox } = this.#parts
+    const { learner, outbox } = this.#deps
     outbox.reply(id, { kind: 'read', reply: learner.state.query(query), age: 0 })
   }
 
   // ── leading ───────────────────────────────────────────────────────────────────────────────────────────────────
   campaign(ballot: Ballot, now: number): void {
-    const { acceptor, learner, lease, limits, member, outbox } = this.#parts
+    const { acceptor, learner, lease, limits, member, outbox } = this.#deps
     this.#refuseReads()
     const promise = acceptor.promise(ballot)
     if (promise === undefined) return this.stepDown()
@@ -148,76 +147,84 @@ export class Leadership<Command, Reply> {
     this.#prepare(this.#proposer)
   }
   #prepare(proposer: LogProposer<Command>): void {
-    const { learner, member, outbox } = this.#parts
+    const { learner, member, outbox } = this.#deps
     const { ballot } = proposer
     for (const other of proposer.others) {
       if (!proposer.hasPromised(other)) outbox.send(other, { kind: 'prepare', ballot, decided: this.#decided })
     }
     outbox.send(member, learner.promise(ballot, this.#decided))
   }
-  /** Whether a promise is what it waits for. */
+  /** True if this replica is a candidate, and the promise is for its ballot. */
   awaits({ ballot }: Promised<Command>): boolean {
     return (
       this.#proposer !== undefined && !this.#proposer.isLeading && compareBallots(this.#proposer.ballot, ballot) === 0
     )
   }
-  /** What the promise says to be decided is learned by now, unless something is missing. */
+  /**
+   * Counts a promise, and starts leading once a quorum has promised. Ignores a promise whose decided slots are not
+   * learned yet.
+   */
   promised(from: string, promise: Promised<Command>, now: number): void {
     if (this.#proposer === undefined || !this.awaits(promise) || this.#decided < promise.decided) return
     const proposer = this.#proposer
     const entries = proposer.promised(from, promise, this.#decided)
     if (entries === undefined) return
-    this.#parts.outbox.setLeader(this.#parts.member)
+    this.#deps.outbox.setLeader(this.#deps.member)
     this.#write(proposer, this.#decided + 1, entries)
-    this.#ask(proposer, now)
+    this.#probe(proposer, now)
   }
-  /** A voter has answered: how far the log is decided now. */
-  heard(from: string, message: Accepted): number | undefined {
-    return this.#proposer?.heard(from, message) === true ? this.#proposer.decided() : undefined
+  /**
+   * Records a voter's acknowledgement, and returns the last slot that a quorum has accepted. Undefined if it is
+   * ignored.
+   */
+  recordAck(from: string, message: Accepted): number | undefined {
+    return this.#proposer?.recordAck(from, message) === true ? this.#proposer.decided() : undefined
   }
-  /** And that is applied: what comes next for this voter, and for reads. */
-  goOn(from: string, ballot: Ballot, now: number): void {
+  /**
+   * After an acknowledgement is applied: sends the voter its next entries, and answers the reads that are confirmed.
+   */
+  continueAfterAck(from: string, ballot: Ballot, now: number): void {
     const proposer = this.#proposer
     if (proposer === undefined || compareBallots(ballot, proposer.ballot) !== 0) return
-    if (from !== this.#parts.member) this.#replicate(proposer, from)
+    if (from !== this.#deps.member) this.#replicate(proposer, from)
     this.#confirm(proposer, now)
   }
-  /** A round of heartbeats is over, and it may go on. What was lost is sent again. */
-  beat(now: number): void {
+  /** Runs after each heartbeat round in which this replica keeps its ballot. Resends what may have been lost. */
+  afterRound(now: number): void {
     const proposer = this.#proposer
     if (proposer === undefined) return
     if (!proposer.isLeading) return this.#prepare(proposer)
     this.#acknowledge(proposer)
-    this.#ask(proposer, now)
+    this.#probe(proposer, now)
   }
-  #ask(proposer: LogProposer<Command>, now: number): void {
-    proposer.ask(now)
-    this.tell()
+  #probe(proposer: LogProposer<Command>, now: number): void {
+    proposer.startProbe(now)
+    this.broadcastProbe()
     this.#confirm(proposer, now)
   }
-  /** How far the log is decided, to all voters; and whether it still leads. */
-  tell(): void {
+  /** Sends all voters an empty `accept`, which carries the decided slot and probes whether this replica still leads. */
+  broadcastProbe(): void {
     const proposer = this.#proposer
     if (proposer === undefined || !proposer.isLeading) return
-    for (const other of proposer.others) this.#parts.outbox.send(other, proposer.question(other, this.#decided), true)
+    for (const other of proposer.others) this.#deps.outbox.send(other, proposer.probeMessage(other, this.#decided), true)
   }
-  /** What a quorum has answered by now. */
+  /** Acts on the latest probe that a quorum has answered: extends the lease, and answers the confirmed reads. */
   #confirm(proposer: LogProposer<Command>, now: number): void {
     const { probe, askedAt } = proposer.confirmed()
     if (askedAt !== undefined) {
-      this.#parts.lease.extend(askedAt)
-      this.#parts.freshness.told(Math.max(this.#decided, proposer.recovered), askedAt, this.#decided)
+      this.#deps.lease.extend(askedAt)
+      this.#deps.freshness.reported(Math.max(this.#decided, proposer.recovered), askedAt, this.#decided)
     }
     for (const { id, query } of this.#reads.take(probe, this.#decided)) this.#answer(id, query)
-    if (probe === proposer.probe && this.#reads.lastProbe > probe) this.#ask(proposer, now)
+    if (probe === proposer.probe && this.#reads.lastProbe > probe) this.#probe(proposer, now)
   }
 
-  /** A ballot is about. */
+  /** Steps down if `ballot` is later than this replica's own. */
   yieldTo(ballot: Ballot): void {
     if (this.#proposer !== undefined && compareBallots(ballot, this.#proposer.ballot) > 0) this.stepDown()
   }
   stepDown(): void {
-    const { lease, member, outbox } = this.#parts
+    const { lease, member, outbox } = this.#deps
     this.#proposer = undefined
     if (outbox.leader === member) outbox.setLeader(undefined)
     lease.end()
@@ -225,7 +232,7 @@ export class Leadership<Command, Reply> {
     this.#requests.refuseAll()
   }
   #refuseReads(): void {
-    for (const { id } of this.#reads.takeAll()) this.#parts.outbox.reply(id, { kind: 'not-leader', leader: undefined })
+    for (const { id } of this.#reads.takeAll()) this.#deps.outbox.reply(id, { kind: 'not-leader', leader: undefined })
   }
 }
 

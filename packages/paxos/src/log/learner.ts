@@ -1,7 +1,8 @@
-// A learner: applies what is decided, takes snapshots, forgets what they hold, and tells others what they lack.
+// The learner: applies decided entries, takes snapshots, compacts the log, and supplies what other replicas lack.
 //
-// Invariants: what is decided is applied at once, in order. A snapshot is kept that reaches at least to the slot in
-// front of the log's first one, so that a replica that knows less than that can be given it.
+// Invariants:
+// - Decided entries are applied at once, in order.
+// - The kept snapshot covers at least all slots before the log's first, so any lagging replica can catch up.
 import type { Ballot } from '../ballot.ts'
 import type { Entry, Fetch, Install, Learn, Promised } from './messages.ts'
 import { Log } from './log.ts'
@@ -21,11 +22,11 @@ export class Learner<Command, Reply> {
   readonly state: StateMachine<Command, Reply>
   readonly #limits: LearnerLimits
   #snapshot: Snapshot | undefined
-  /** When the last entry was applied, if it was decided just then. */
+  /** The local time at which the last entry was applied. Undefined if that entry may have been decided much earlier. */
   #seenAt: number | undefined = undefined
-  /** The last slot that an earlier life has accepted: its entries may be hours old when they are decided. */
+  /** The last slot accepted by an earlier incarnation. Entries up to it may be hours old when they are decided. */
   readonly #storedEnd: number
-  /** The slot at which a snapshot has last failed. The next attempt waits as long as after one that has worked. */
+  /** The slot at which a snapshot last failed. The next attempt waits as long as it would after a success. */
   #failedAt = 0
 
   constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits) {
@@ -45,7 +46,7 @@ export class Learner<Command, Reply> {
     return this.#snapshot
   }
 
-  /** All that this replica knows, with what it has promised. */
+  /** Returns the replica's whole state as a `Stored`, with the given promise. */
   stored(promised: Ballot | undefined): Stored<Command> {
     const { log } = this
     const snapshot = this.state.trySnapshot() ?? this.#snapshot
@@ -54,9 +55,9 @@ export class Learner<Command, Reply> {
     return { ...(promised && { promised }), ...(snapshot && { snapshot }), first, votes, decided: log.decided }
   }
   /**
-   * What a leader writes as the time now: log time goes on from the last entry by as much as has gone by here since,
-   * whatever the clocks of several leaders say of the time of day, which it approaches by a thousandth. A replica that
-   * has not seen that entry come has nothing to go by but its own clock.
+   * Returns the log time for a new entry: the last entry's time plus the local time elapsed since, whatever the
+   * leaders' clocks show. It slews towards the wall clock by at most 0.1 %. A replica that did not see the last entry
+   * arrive uses its own clock.
    */
   timeAt(now: number): number {
     if (this.#seenAt === undefined) return now
@@ -64,29 +65,31 @@ export class Learner<Command, Reply> {
     const time = this.state.time + passed
     return time + Math.max(-passed / 1_000, Math.min(passed / 1_000, now - time))
   }
-  /** Whether log time goes on from an entry that it has seen come, and not by its own clock. */
+  /** True if log time continues from an entry that this replica saw arrive, and not from its own clock. */
   get followsLogTime(): boolean {
     return this.#seenAt !== undefined
   }
-  /** The next slot is decided. `now`: undefined where that was long ago, perhaps. */
+  /** Marks the next slot as decided, and applies it. Omit `now` if the decision may be old. */
   decideNext(now?: number): Applied<Reply> {
     const slot = this.log.decided + 1
     this.#seenAt = slot > this.#storedEnd ? now : undefined
     this.log.decide(slot)
     return this.state.apply(slot, this.log.at(slot).value)
   }
-  /** These slots are decided: takes over those that are next, to be stored and then applied. */
+  /**
+   * Writes the decided votes that extend the log, and returns their record. The caller stores and then applies them.
+   */
   learn(
     from: number,
     votes: readonly Vote<Entry<Command>>[],
   ): (StoredRecord<Entry<Command>> & { readonly from: number }) | undefined {
     const next = this.log.decided + 1
-    const news = from > next ? [] : votes.slice(next - from)
-    if (news.length === 0) return undefined
-    this.log.write(next, news)
-    return { from: next, votes: news, decided: next + news.length - 1 }
+    const unlearned = from > next ? [] : votes.slice(next - from)
+    if (unlearned.length === 0) return undefined
+    this.log.write(next, unlearned)
+    return { from: next, votes: unlearned, decided: next + unlearned.length - 1 }
   }
-  /** Undefined: it is known already. */
+  /** Installs another replica's snapshot. Returns undefined if its slots are already decided here. */
   install(snapshot: Snapshot): StoreEffect<Command> | undefined {
     if (snapshot.slot <= this.log.decided) return undefined
     this.state.restore(snapshot)
@@ -95,7 +98,10 @@ export class Learner<Command, Reply> {
     this.#snapshot = snapshot
     return { do: 'snapshot', snapshot, first: this.log.first }
   }
-  /** Replaces the state by a snapshot of a decided slot, and applies the later slots again. Undefined: it is too old. */
+  /**
+   * Replaces the state with a snapshot of a decided slot, and reapplies the later slots. Undefined if the snapshot is
+   * too old.
+   */
   rebuild(snapshot: Snapshot): StoreEffect<Command> | undefined {
     if (snapshot.slot < (this.#snapshot?.slot ?? 0)) return undefined
     this.state.restore(snapshot)
@@ -104,7 +110,7 @@ export class Learner<Command, Reply> {
     this.log.drop(snapshot.slot - this.#limits.retain)
     return { do: 'snapshot', snapshot, first: this.log.first }
   }
-  /** A snapshot, if at least `slots` slots have been decided since the last one. */
+  /** Takes a snapshot and shortens the log, if at least `slots` slots were decided since the last snapshot. */
   compact(slots = this.#limits.compactAfter): StoreEffect<Command> | undefined {
     const { retain } = this.#limits
     const since = Math.max(this.#snapshot?.slot ?? 0, this.#failedAt)
@@ -119,12 +125,16 @@ export class Learner<Command, Reply> {
     return { do: 'snapshot', snapshot, first: this.log.first }
   }
 
-  /** A promise to who knows so much: all votes behind that, or behind the snapshot, which it has to be given first. */
+  /**
+   * Builds a promise with all votes after the candidate's `decided`. If some are compacted, send the snapshot first.
+   */
   promise(ballot: Ballot, decided: number): Promised<Command> {
     const from = Math.max(decided + 1, this.log.first)
     return { kind: 'promise', ballot, decided: this.log.decided, from, votes: this.log.slice(from, this.log.end) }
   }
-  /** What a replica lacks that knows so much; undefined: nothing that is known here. */
+  /**
+   * Returns the entries or snapshot for a replica that knows the log up to `decided`. Undefined if it lacks nothing.
+   */
   answer({ decided }: Pick<Fetch, 'decided'>): Learn<Command> | Install | undefined {
     if (decided >= this.log.decided) return undefined
     if (decided + 1 < this.log.first) return { kind: 'install', snapshot: this.#snapshot! }

@@ -1,19 +1,20 @@
-// The slots that a replica remembers: in each the entry that it has accepted last, and in which ballot; and how far
-// they are decided.
+// A replica's log in memory: the last accepted entry and ballot of each slot, and how far the slots are decided.
 //
-// Invariants: slots count from 1, and those from `first` to `end` are there without a gap. All up to `decided` are
-// decided and stay as they are; those behind it may be accepted again, in later ballots. What is in front of `first` is
-// in a snapshot: first <= decided + 1. Where a disk has lost votes, the log ends in front of them until all of them are
-// there again: decided, or accepted in a ballot that is no earlier.
+// Invariants:
+// - Slots count from 1, and those from `first` to `end` are present without a gap.
+// - Slots up to `decided` never change. Later slots may be accepted again in later ballots.
+// - Slots before `first` are in a snapshot: first <= decided + 1.
+// - If the disk has lost votes, the log ends before them until all are decided, or accepted in a ballot that is no
+//   earlier.
 import type { Vote } from '../decree/messages.ts'
 
-/** What a disk has lost of a log, and what it still has behind that. */
+/** The gap that a damaged disk has left in a log, and the votes that survive after it. */
 export interface Damage<Value> {
   /** The last slot whose vote may be lost. */
   readonly upTo: number
-  /** The votes behind it. */
+  /** The votes after slot `upTo`. */
   readonly rest: readonly Vote<Value>[]
-  /** Known to be decided, once all in front of it is there. */
+  /** The last slot known to be decided. It takes effect once the gap is filled. */
   readonly decided: number
 }
 
@@ -36,18 +37,18 @@ export class Log<Value> {
   get first(): number {
     return this.#first
   }
-  /** The last slot; first - 1 where there is none. */
+  /** The last slot; first - 1 if the log is empty. */
   get end(): number {
     return this.#first + this.#votes.length - 1
   }
   get decided(): number {
     return this.#decided
   }
-  /** What it has accepted is known, in all slots. */
+  /** True if the log has no gap from disk damage. */
   get isWhole(): boolean {
     return this.#damage === undefined
   }
-  /** Up to here the disk has known all to be decided, in front of what it had lost and behind it. */
+  /** The last slot that the damaged disk knew to be decided. 0 until the gap is filled. */
   get found(): number {
     return this.#found
   }
@@ -56,12 +57,12 @@ export class Log<Value> {
     if (vote === undefined) throw new RangeError(`slot ${slot} is not among ${this.#first} to ${this.end}`)
     return vote
   }
-  /** Both ends belong to it; what is in front of `first` or behind `end` is left out. */
+  /** Returns the votes from `from` to `to`, both inclusive, as far as the log has them. */
   slice(from: number, to: number): Vote<Value>[] {
     return this.#votes.slice(Math.max(0, from - this.#first), Math.max(0, to + 1 - this.#first))
   }
 
-  /** Accepts these, from slot `from` on; what is behind them stays. */
+  /** Writes votes from slot `from` on. Later slots are kept. */
   write(from: number, votes: readonly Vote<Value>[]): void {
     if (from <= this.#decided || from > this.end + 1)
       throw new RangeError(`slot ${from} cannot follow ${this.end}, of which ${this.#decided} are decided`)
@@ -73,21 +74,21 @@ export class Log<Value> {
       throw new RangeError(`slot ${slot} cannot be decided: ${this.#decided} are, and ${this.end} is the last`)
     this.#decided = slot
   }
-  /** Forgets all up to there, which is in a snapshot now. */
+  /** Drops the slots up to `slot`, which a snapshot now covers. */
   drop(slot: number): void {
     if (slot < this.#first) return
     if (slot > this.#decided) throw new RangeError(`slot ${slot} is needed: only ${this.#decided} are decided`)
     this.#votes = this.#votes.slice(slot + 1 - this.#first)
     this.#first = slot + 1
   }
-  /** A snapshot goes further than is decided here: what is behind it stays, if it is next to it. */
+  /** Advances to a snapshot that is ahead of the decided slots. Votes after the snapshot are kept. */
   skip(slot: number): void {
     this.#votes = slot < this.end ? this.#votes.slice(slot + 1 - this.#first) : []
     this.#first = slot + 1
     this.#decided = slot
     this.#join()
   }
-  /** What was lost is there again: so is what is behind it. */
+  /** Reattaches the surviving votes once the gap from disk damage is filled. */
   #join(): void {
     if (this.#damage === undefined || this.end < this.#damage.upTo) return
     const { upTo, rest, decided } = this.#damage

@@ -1,10 +1,10 @@
-// What a log of decisions consists of, and what the replicas that keep it say to each other. All of it is plain data.
-// Messages may be lost, doubled, or come in another order than they were sent in. docs/paxos.md has them as a table.
+// The entries of a log, and the messages between its replicas (see the table in docs/paxos.md). All are plain data with
+// fixed names. Messages may be lost, duplicated or reordered.
 //
-//   prepare   ─▶ promise    I take part in no earlier ballot any more; that is what I have accepted, and what I know to be decided
-//   accept    ─▶ accepted   up to that slot I have all that this ballot's leader has, on disk
-//   heartbeat ─▶ alive      which ballot I stand for or follow, so that leaders are found; how far I am
-//   fetch     ─▶ learn, or install where the log no longer goes back that far
+// - `prepare` is answered by `promise`, with the acceptor's votes and its last decided slot.
+// - `accept` is answered by `accepted`: the sender has this ballot's entries on disk up to that slot.
+// - `heartbeat` is answered by `alive`, with the ballot that the sender stands for or follows, and its progress.
+// - `fetch` is answered by `learn`, or by `install` if the log no longer reaches back that far.
 import type { Ballot } from '../ballot.ts'
 import type { Members } from '../membership.ts'
 import type { Vote } from '../decree/messages.ts'
@@ -20,7 +20,7 @@ export type Entry<Command> =
       readonly answered: number
       readonly command: Command
     }
-  /** A client gives a number up: if its command has not been applied by now, it never will be. */
+  /** A client abandons a number. If its command has not been applied by now, it never will be. */
   | {
       readonly kind: 'skip'
       readonly time: number
@@ -28,18 +28,18 @@ export type Entry<Command> =
       readonly number: number
       readonly answered: number
     }
-  /** A session begins, and is known by its slot. */
+  /** Opens a session, whose id is this entry's slot. */
   | { readonly kind: 'open'; readonly time: number }
-  /** The last one of its epoch: whoever decides the slots behind it is said here. */
+  /** The last entry of its epoch. It names the voters that decide the later slots. */
   | { readonly kind: 'members'; readonly time: number; readonly members: Members }
 
-/** To the acceptors, from who wants to lead; `decided`: how far it knows the log. */
+/** A candidate's request for promises. `decided` is the last slot that it knows to be decided. */
 export interface Prepare {
   readonly kind: 'prepare'
   readonly ballot: Ballot
   readonly decided: number
 }
-/** The votes of all slots from `from` on, of which those up to `decided` are decided. */
+/** An acceptor's promise, with its votes from slot `from` on. Those up to `decided` are decided. */
 export interface Promised<Command> {
   readonly kind: 'promise'
   readonly ballot: Ballot
@@ -47,14 +47,14 @@ export interface Promised<Command> {
   readonly from: number
   readonly votes: readonly Vote<Entry<Command>>[]
 }
-/** From the leader: these entries for the slots from `from` on; none is a question whether the leader still leads. */
+/** The leader's entries for the slots from `from` on. Without entries, it probes whether the sender still leads. */
 export interface Accept<Command> {
   readonly kind: 'accept'
   readonly ballot: Ballot
   readonly from: number
   readonly entries: readonly Entry<Command>[]
   readonly decided: number
-  /** Counts the leader's questions; the answer has the same number. */
+  /** The number of the leader's latest probe. The answer repeats it. */
   readonly probe: number
 }
 export interface Accepted {
@@ -62,7 +62,7 @@ export interface Accepted {
   readonly ballot: Ballot
   /** All slots up to here are accepted in this ballot, or decided. */
   readonly upTo: number
-  /** Something between that and what has just come is missing. */
+  /** True if the `accept` began after a gap, so the leader must resend from slot `upTo` + 1. */
   readonly isMissing: boolean
   readonly probe: number
 }
@@ -70,30 +70,33 @@ export interface Heartbeat {
   readonly kind: 'heartbeat'
   readonly round: number
   readonly decided: number
-  /** The log was at rest, and is wanted: who gets this begins a round, too. */
+  /** Set when an idle log gets a request. The receiver then also starts a round at once. */
   readonly stirs?: true
 }
 export interface Alive {
   readonly kind: 'alive'
   readonly round: number
   readonly epoch: number
-  /** Its own, and whether it could lead with it: it can reach a quorum. */
+  /** The sender's ballot. `stands` is true if the sender reaches a quorum and could lead with it. */
   readonly ballot: Ballot
   readonly stands: boolean
-  /** It would answer a `prepare`: its disk has lost nothing that it has not learned again. */
+  /** True if the sender would answer a `prepare`: its disk has lost nothing that it has not learned again. */
   readonly isWhole: boolean
   readonly promised: Ballot | undefined
-  /** The leader's that it has heard of from the leader itself, in its last round. */
+  /** The ballot of the leader that the sender reached directly in its last round. */
   readonly follows: Ballot | undefined
   readonly decided: number
-  /** The last slot that it has accepted something for. This and what follows is left out by earlier releases. */
+  /** The sender's last accepted slot. Older releases leave out this and the following fields. */
   readonly last?: number
-  /** Its disk is a copy, or was restored, and nothing has been decided since. */
+  /** Set if the sender's disk is a copy or a restored backup, and nothing has been decided since. */
   readonly isCopy?: true
-  /** Of whoever asks: what that has said to have on its disk. */
+  /** What the heartbeat's sender has earlier acknowledged to have on disk. It detects a rollback by this. */
   readonly heard?: Heard
 }
-/** The latest ballot that a replica has promised, and up to where it has accepted all, by what it has said. */
+/**
+ * The latest ballot that a replica has promised and the last slot that it has acknowledged, as another replica saw
+ * them.
+ */
 export interface Heard {
   readonly ballot: Ballot
   readonly upTo: number
@@ -102,12 +105,12 @@ export interface Fetch {
   readonly kind: 'fetch'
   readonly decided: number
 }
-/** Decided ones, from slot `from` on. */
+/** Decided entries from slot `from` on, for a replica that is behind. */
 export interface Learn<Command> {
   readonly kind: 'learn'
   readonly from: number
   readonly votes: readonly Vote<Entry<Command>>[]
-  /** How far the sender itself is. */
+  /** The last slot that the sender knows to be decided. */
   readonly decided: number
 }
 export interface Install {

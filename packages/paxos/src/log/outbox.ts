@@ -1,7 +1,8 @@
-// The effects of one step, in order, which all parts of a replica add to.
+// Collects the effects of one step, in order, from all components of a replica.
 //
-// Invariants: a record stands in front of all that is said of it. That another replica leads is said once, when it
-// becomes known.
+// Invariants:
+// - A record precedes every message that depends on it.
+// - A change of leader is reported once, when it becomes known.
 import type { StoredRecord } from './acceptor.ts'
 import type { Entry, LogMessage } from './messages.ts'
 import type { Outcome, ReplicaEffect, RequestId } from './replica-events.ts'
@@ -21,7 +22,7 @@ export class Outbox<Command, Reply> {
   add(effect: ReplicaEffect<Command, Reply>): void {
     this.#effects.push(effect)
   }
-  /** `ahead`: it need not wait for the disk. */
+  /** Queues a message. With `ahead`, it need not wait for the disk. */
   send(to: string, message: LogMessage<Command>, ahead = false): void {
     this.add({ do: 'send', to, message, ahead })
   }
@@ -31,7 +32,7 @@ export class Outbox<Command, Reply> {
   reply(id: RequestId, outcome: Outcome<Reply>): void {
     this.add({ do: 'reply', id, outcome })
   }
-  /** All of them; the next step begins with none. */
+  /** Removes and returns all collected effects. */
   take(): ReplicaEffect<Command, Reply>[] {
     const effects = this.#effects
     this.#effects = []

@@ -1,12 +1,11 @@
-// The proposer of all slots at once, with one ballot (Lamport: Paxos Made Simple, 2001, section 3). The first phase is
-// run once, for all slots behind the decided ones; what the promises tell of is proposed again, and new entries follow
-// behind it.
+// The proposer for all slots of one ballot (Lamport: Paxos Made Simple, 2001, section 3). Phase 1 runs once, for all
+// undecided slots. The votes in the promises are proposed again, and new entries follow them. The proposer is discarded
+// when the replica steps down.
 //
-//   preparing ─ a quorum has promised ─▶ leading ─ a later ballot leads, or no quorum is heard: the replica steps down
-//
-// Invariants: one entry a slot in this ballot. Nothing is proposed behind an entry that changes the members: others
-// decide there. Entries are sent to each voter in order; how far it has all of them is known by its answers, and what a
-// quorum has is decided.
+// Invariants:
+// - Each slot gets one entry in this ballot.
+// - Nothing is proposed after an entry that changes the members, since other voters decide those slots.
+// - Each voter is sent the entries in order, and acknowledges a prefix. A prefix that a quorum has is decided.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import type { Accept, Accepted, Entry, Promised } from './messages.ts'
 import type { Log } from './log.ts'
@@ -16,17 +15,17 @@ import type { Quorums } from '../quorum.ts'
 interface Follower {
   /** The next slot to be sent. */
   next: number
-  /** Up to here it has all. */
+  /** The follower has acknowledged all slots up to this one. */
   acked: number
-  /** The latest question that it has answered. */
+  /** The latest probe that the follower has answered. */
   probe: number
-  /** Where it has been sent from again, since the last tick. */
+  /** The slot after which entries were resent since the last probe; -1 if none were. */
   resent: number
 }
 export interface ProposerLimits {
-  /** Entries in one message at most. */
+  /** The most entries in one message. */
   readonly batch: number
-  /** Entries sent to one voter and not yet acknowledged at most. */
+  /** The most unacknowledged entries in flight to one voter. */
   readonly window: number
 }
 
@@ -41,12 +40,12 @@ export class LogProposer<Command> {
   readonly #followers = new Map<string, Follower>()
   #isLeading = false
   #last = 0
-  /** All that may have been decided before this ballot lies up to here. */
+  /** The last slot that may have been decided before this ballot. */
   #recovered = 0
   #isClosed = false
   #probe = 0
   readonly #probedAt = new Map<number, number>()
-  /** Entries that were sent last. */
+  /** The last `accept` with entries, cached for reuse with the next voter. */
   #sent: Accept<Command> | undefined = undefined
 
   constructor(member: string, ballot: Ballot, quorums: Quorums, limits: ProposerLimits) {
@@ -59,7 +58,7 @@ export class LogProposer<Command> {
   get isLeading(): boolean {
     return this.#isLeading
   }
-  /** Nothing may be proposed any more: the members change. */
+  /** True once a change of members is proposed. Nothing may be proposed after it. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -69,11 +68,11 @@ export class LogProposer<Command> {
   get recovered(): number {
     return this.#recovered
   }
-  /** The latest question, and the latest that a quorum has answered. */
+  /** The number of the latest probe, which asks the voters whether this replica still leads. */
   get probe(): number {
     return this.#probe
   }
-  /** How far each voter is known to be. */
+  /** The last acknowledged slot of each voter. */
   get acked(): ReadonlyMap<string, number> {
     return new Map([...this.#followers].map(([member, { acked }]) => [member, acked]))
   }
@@ -82,8 +81,8 @@ export class LogProposer<Command> {
   }
 
   /**
-   * A voter has promised; its decided slots are known here by now. Gives what is to be proposed again, behind the
-   * decided ones, once a quorum has promised.
+   * Records a voter's promise, whose decided slots must be learned by now. Once a quorum has promised, returns the
+   * entries to propose again after the decided slots.
    */
   promised(from: string, promise: Promised<Command>, decided: number): Entry<Command>[] | undefined {
     if (!this.#quorums.members.includes(from) || promise.from > decided + 1) return undefined
@@ -103,7 +102,7 @@ export class LogProposer<Command> {
     this.append(entries)
     return entries
   }
-  /** These take the next slots; whoever calls has stored, or will store, them there. */
+  /** Assigns the next slots to these entries. The caller writes them to the log. */
   append(entries: readonly Entry<Command>[]): void {
     if (this.#isClosed) throw new Error('nothing can be proposed behind a change of members')
     this.#last += entries.length
@@ -112,8 +111,8 @@ export class LogProposer<Command> {
   }
 
   /**
-   * What a voter is to be sent now. One that answers no longer gets no more than the window holds. Those that are
-   * equally far get the same message, so that it can be packed once.
+   * Returns the messages to send to a voter now, limited by the window. Voters at the same slot get the same message
+   * object, so that it is serialized once.
    */
   toSend(to: string, log: Log<Entry<Command>>): Accept<Command>[] {
     const follower = this.#followers.get(to)!
@@ -133,11 +132,11 @@ export class LogProposer<Command> {
     const entries = log.slice(from, to).map(({ value }) => value)
     return (this.#sent = this.#accept(from, entries, log.decided))
   }
-  /** Without entries: whether it is still the leader, and how far all is decided. */
-  question(to: string, decided: number): Accept<Command> {
+  /** Returns an empty `accept`, which probes the leadership and reports the decided slot. */
+  probeMessage(to: string, decided: number): Accept<Command> {
     return this.#accept(this.#followers.get(to)!.next, [], decided)
   }
-  /** A voter whose next slot is in a snapshot only has been sent that. */
+  /** Records that a voter was sent a snapshot up to `slot`. */
   skip(to: string, slot: number): void {
     this.#followers.get(to)!.next = slot + 1
   }
@@ -148,31 +147,31 @@ export class LogProposer<Command> {
     return { kind: 'accept', ballot: this.ballot, from, entries, decided, probe: this.#probe }
   }
 
-  /** An answer; whether it may be worth while to look what is decided, and what to send. */
-  heard(from: string, { ballot, upTo, isMissing, probe }: Accepted): boolean {
+  /** Records a voter's acknowledgement. Returns false if it is not for the current leadership. */
+  recordAck(from: string, { ballot, upTo, isMissing, probe }: Accepted): boolean {
     const follower = this.#followers.get(from)
     if (!this.#isLeading || follower === undefined || compareBallots(ballot, this.ballot) !== 0) return false
     follower.probe = Math.max(follower.probe, probe)
     follower.acked = Math.max(follower.acked, Math.min(upTo, this.#last))
     follower.next = Math.max(follower.next, follower.acked + 1)
-    // each message behind a lost one says so: one of them is enough
+    // every message after a lost one reports the gap; resend only once
     if (isMissing && follower.resent !== upTo) {
       follower.resent = upTo
       follower.next = upTo + 1
     }
     return true
   }
-  /** Up to where a quorum has all. */
+  /** Returns the last slot that a quorum has acknowledged. */
   decided(): number {
     return this.#ofQuorum('acked')
   }
 
-  /** Asks all whether it leads, from now on. */
-  ask(now: number): void {
+  /** Starts a new probe of whether this replica still leads. */
+  startProbe(now: number): void {
     this.#probedAt.set(++this.#probe, now)
     for (const follower of this.#followers.values()) follower.resent = -1
   }
-  /** The latest question that a quorum has answered, this replica among them, and when it was asked. */
+  /** Returns the latest probe that a quorum, including this replica, has answered, and when it was sent. */
   confirmed(): { readonly probe: number; readonly askedAt: number | undefined } {
     const self = this.#followers.get(this.#member)
     if (self !== undefined) self.probe = this.#probe
@@ -181,29 +180,32 @@ export class LogProposer<Command> {
     return { probe, askedAt: this.#probedAt.get(probe) }
   }
   /**
-   * The greatest number that a quorum has reached. They are few, and it is asked for with each answer: nothing is
-   * sorted, or allocated.
+   * Returns the greatest value of a field that a quorum has reached. It runs for each answer and voters are few, so it
+   * neither sorts nor allocates.
    */
   #ofQuorum(of: 'acked' | 'probe'): number {
-    let most = 0
-    for (const one of this.#followers.values()) {
-      const reached = one[of]
-      if (reached <= most) continue
+    let max = 0
+    for (const follower of this.#followers.values()) {
+      const reached = follower[of]
+      if (reached <= max) continue
       let count = 0
       for (const other of this.#followers.values()) if (other[of] >= reached) count++
-      if (count >= this.#quorums.accept) most = reached
+      if (count >= this.#quorums.accept) max = reached
     }
-    return most
+    return max
   }
 }
 
-/** A change of an epoch that is over may be left in a log, where it was never decided: it changes nothing now. */
+/**
+ * True if the entry ends the ballot's epoch. An undecided change from an earlier epoch may remain in a log, and has no
+ * effect.
+ */
 function endsEpoch<Command>(entry: Entry<Command>, { epoch = 0 }: Ballot): boolean {
   return entry.kind === 'members' && entry.members.epoch === epoch + 1
 }
 /**
- * In each slot the entry of the latest ballot that a promise tells of; nothing behind a change of members, as that
- * would be for others to decide.
+ * Picks, for each slot, the entry with the latest ballot in the promises. Stops at a change of members, as other voters
+ * decide the slots after it.
  */
 function adopted<Command>(promises: readonly Promised<Command>[], from: number, ballot: Ballot): Entry<Command>[] {
   const entries: Entry<Command>[] = []

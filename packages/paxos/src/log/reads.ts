@@ -1,23 +1,24 @@
-// Reads that see all that was acknowledged before they came, without an entry in the log (Ongaro: Consensus, 2014,
-// section 6.4). The leader notes how far the log is decided, asks a quorum whether it still leads, and answers when it
-// does and has applied that much. A lease lets it answer at once: as long as a quorum keeps to it, nobody else can lead
-// (Gray, Cheriton: Leases, SOSP 1989).
+// Linearizable reads without a log entry (Ongaro: Consensus, 2014, section 6.4). The leader notes the end of its log,
+// probes a quorum to confirm that it still leads, and answers once it has applied that much. With a lease it answers at
+// once, as no other replica can lead while a quorum honors the lease (Gray, Cheriton: Leases, SOSP 1989).
 //
-// Invariants: a question that confirms a read was asked after the read came. A leader counts its lease from when it
-// asked, voters theirs from when they heard, so its own is over first, if clocks drift by no more than is stated.
+// Invariants:
+// - The probe that confirms a read was sent after the read arrived.
+// - A leader counts its lease from sending, and voters from receiving. So the leader's ends first, within the stated
+//   drift.
 import type { Ballot } from '../ballot.ts'
 import type { ReadMode, RequestId } from './replica-events.ts'
 
 interface Read<Command> {
   readonly id: RequestId
   readonly query: Command
-  /** To be applied first. */
+  /** The slot that must be applied before the read is answered. */
   readonly slot: number
-  /** The question that has to be answered. */
+  /** The probe that a quorum must answer before the read is answered. */
   readonly probe: number
 }
 
-/** Reads of one leader that wait, in the order in which they came. */
+/** The reads that wait at a leader, in arrival order. */
 export class Reads<Command> {
   #waiting: Read<Command>[] = []
 
@@ -30,7 +31,7 @@ export class Reads<Command> {
   add(read: Read<Command>): void {
     this.#waiting.push(read)
   }
-  /** Those that may be answered now. */
+  /** Removes and returns the reads whose probe is confirmed and whose slot is applied. */
   take(probe: number, applied: number): Read<Command>[] {
     const end = this.#waiting.findIndex(read => read.probe > probe || read.slot > applied)
     return this.#waiting.splice(0, end === -1 ? this.#waiting.length : end)
@@ -40,35 +41,38 @@ export class Reads<Command> {
   }
 }
 
-/** Both ends of a lease: the leader's, and that of a voter that keeps to it. */
+/** Both sides of a leader lease: the leader's, and that of a voter that honors it. */
 export class Lease {
   readonly #mode: ReadMode
   #heldUntil = -Infinity
   #heldFor: string | undefined = undefined
   #until = -Infinity
 
-  /** Whom an earlier life has kept to is not known: nobody is promised anything for that long. */
-  constructor(mode: ReadMode, hasLived: boolean, now: number) {
+  /**
+   * After a restart (`hasRestarted`) the voter does not know whose lease it honored, so it promises nothing for one
+   * lease.
+   */
+  constructor(mode: ReadMode, hasRestarted: boolean, now: number) {
     this.#mode = mode
-    if (mode !== 'quorum' && hasLived) this.#heldUntil = now + mode.lease
+    if (mode !== 'quorum' && hasRestarted) this.#heldUntil = now + mode.lease
   }
-  /** A leader has been heard. */
+  /** Honors the lease of this ballot's leader, from `now` on. */
   hold({ node }: Ballot, now: number): void {
     if (this.#mode === 'quorum') return
     this.#heldFor = node
     this.#heldUntil = now + this.#mode.lease
   }
-  /** Whether this voter must keep to another leader than the ballot's. */
-  keeps({ node }: Ballot, now: number): boolean {
+  /** True if this voter must refuse the ballot, because it honors another leader's lease. */
+  blocks({ node }: Ballot, now: number): boolean {
     return now < this.#heldUntil && node !== this.#heldFor
   }
-  /** The members change: whoever has led them knew that before anybody else. */
+  /** Ends both sides of the lease when the members change. That is safe, as the leader learned of the change first. */
   release(): void {
     this.#heldUntil = -Infinity
     this.#until = -Infinity
   }
 
-  /** A quorum has answered what this leader asked then. */
+  /** Extends the leader's lease, because a quorum has answered the probe sent at `askedAt`. */
   extend(askedAt: number): void {
     if (this.#mode === 'quorum') return
     const { lease, drift } = this.#mode
@@ -77,19 +81,19 @@ export class Lease {
   isValid(now: number): boolean {
     return now < this.#until
   }
-  /** It leads no longer, or not yet. */
+  /** Ends the leader's side of the lease. */
   end(): void {
     this.#until = -Infinity
   }
 }
 
-/** How old the state of a replica may be, by its own clock. */
+/** Bounds the staleness of a replica's state, in ms by its own clock. */
 export class Freshness {
   #at = -Infinity
-  /** Its leader has said so much to be decided, when it was asked then. */
+  /** A decided slot that the leader reported as of time `at`, and that this replica has yet to apply. */
   #next: { readonly decided: number; readonly at: number } | undefined = undefined
 
-  told(decided: number, askedAt: number, applied: number): void {
+  reported(decided: number, askedAt: number, applied: number): void {
     if (this.#next === undefined || decided <= applied) this.#next = { decided, at: askedAt }
     this.applied(applied)
   }

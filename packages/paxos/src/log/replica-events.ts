@@ -1,9 +1,8 @@
-// What happens to a replica, and what it wants done: the whole of what it has to do with the world. docs/paxos.md says
-// what a host owes it.
+// The events and effects of a replica, which are its whole interface. docs/paxos.md lists the duties of a host.
 //
-// Effects are in order. What a `persist` or `snapshot` stores must be on disk before any `send` behind it leaves, also
-// one of a later step, unless the send is `ahead`: what that says is true of whatever is on disk already. Replies never
-// wait: what they tell is on the disks of a quorum.
+// Effects are ordered. A `persist` or `snapshot` must be on disk before any later `send` leaves, even one from a later
+// step. A send marked `ahead` need not wait, as it depends on nothing unwritten. Replies never wait, because their
+// results are on the disks of a quorum.
 import type { Ballot } from '../ballot.ts'
 import type { LogMessage } from './messages.ts'
 import type { Members } from '../membership.ts'
@@ -19,31 +18,31 @@ export type RequestId = string | number
 /** A command, with the session and number that let it be applied only once. */
 export interface Call<Command> {
   readonly id: RequestId
-  /** As `opened` has given it. */
+  /** The session's id, from the outcome `opened`. */
   readonly session: number
   /**
-   * From 1 on without a gap, the same each time that this command is sent. Commands of a session are applied in this
+   * The command's number in its session: from 1, without gaps, and the same on each retry. Commands are applied in this
    * order.
    */
   readonly number: number
-  /** The replies of all lower numbers have arrived. */
+  /** The client has received the replies to all numbers below this one. */
   readonly answered: number
-  /** Left out: the number is given up, so that those behind it need not wait for it. */
+  /** Leave the command out to abandon its number, so that later commands need not wait for it. */
   readonly command?: Command | undefined
 }
 /** What `replica.step` takes: a message, a request, or time that has passed. */
 export type ReplicaEvent<Command> =
-  /** Time has gone by: to be called at `deadline`, or in a steady beat. */
+  /** Runs timeouts. Send it at `deadline`, or at regular intervals. */
   | { readonly on: 'tick' }
-  /** Somebody looks for the leader: one that was lost while the log was at rest is replaced soon. */
+  /** A client is looking for the leader. A leader that was lost while the log was idle is then replaced soon. */
   | { readonly on: 'wanted' }
   /**
-   * Another replica is said to have ended: if it has led, the next leader is found sooner. Nothing is lost where that
-   * is wrong, or not said.
+   * A hint that another replica has stopped. If that was the leader, the next is elected sooner. A wrong or missing
+   * hint is harmless.
    */
   | { readonly on: 'gone'; readonly member: string }
   | { readonly on: 'message'; readonly from: string; readonly message: LogMessage<Command> }
-  /** Commands that have come together: they go out in one message, and to disk in one record. */
+  /** Commands that arrived together. They are sent in one message, and written in one record. */
   | { readonly on: 'propose'; readonly calls: readonly Call<Command>[] }
   | { readonly on: 'open'; readonly id: RequestId }
   | { readonly on: 'read'; readonly id: RequestId; readonly query: Command; readonly isStale?: boolean }
@@ -57,28 +56,28 @@ export type ReplicaEvent<Command> =
 /** The answer to a request. */
 export type Outcome<Reply> =
   | { readonly kind: 'done'; readonly reply: Reply }
-  /** The number has been given up: its command was not applied, and never will be. */
+  /** The number was abandoned: its command was not applied, and never will be. */
   | { readonly kind: 'skipped' }
-  /**
-   * Nothing has been done, as commands in front of this one are missing: send all again, in order, from number `next`
-   * on.
-   */
+  /** Not applied, because earlier commands are missing. Send all commands again, in order, from number `next` on. */
   | { readonly kind: 'early'; readonly next: number }
-  /** `age`: ms; so long ago at most this state held all that its leader knew to be decided. */
+  /** The result of a read. At most `age` ms ago, this state had everything that its leader knew to be decided. */
   | { readonly kind: 'read'; readonly reply: Reply; readonly age: number }
   | { readonly kind: 'opened'; readonly session: number }
   | { readonly kind: 'changed'; readonly members: Members }
   /** The session is gone. This call has changed nothing; an earlier one with the same number may have. */
   | { readonly kind: 'expired' }
-  /** The client has said that it has the reply to this number. */
+  /** The reply was dropped, because the client has already acknowledged it. */
   | { readonly kind: 'forgotten' }
   /** Nothing has been done: ask `leader`, if it is known. */
   | { readonly kind: 'not-leader'; readonly leader: string | undefined }
-  /** Nothing has been done: as many requests as may be are waiting here. Ask again later. */
+  /** Nothing has been done, because too many requests are waiting. Ask again later. */
   | { readonly kind: 'full' }
-  /** It may come to be decided, or not: ask again with the same number. */
+  /** The command may or may not be decided. Ask again with the same number. */
   | { readonly kind: 'unknown' }
-  /** Of a change of members. One is under way; or a new voter has not caught up yet; or it makes no sense. */
+  /**
+   * A change of members failed: another is in progress (`busy`), a new voter is `lagging`, or it is invalid
+   * (`refused`).
+   */
   | { readonly kind: 'busy' }
   | { readonly kind: 'lagging'; readonly replica: string }
   | { readonly kind: 'refused'; readonly error: PaxosError }
@@ -88,9 +87,9 @@ export type ReplicaEffect<Command, Reply> =
   | StoreEffect<Command>
   | { readonly do: 'send'; readonly to: string; readonly message: LogMessage<Command>; readonly ahead: boolean }
   | { readonly do: 'reply'; readonly id: RequestId; readonly outcome: Outcome<Reply> }
-  /** Who leads, as far as is known here. */
+  /** The leader has changed, as far as this replica knows. */
   | { readonly do: 'leader'; readonly leader: string | undefined }
-  /** Others vote from now on. */
+  /** The voters have changed. */
   | { readonly do: 'members'; readonly members: Members }
 
 /**
@@ -101,8 +100,8 @@ export type ReplicaEffect<Command, Reply> =
 export type ReadMode =
   | 'quorum'
   /**
-   * Voters that have heard from a leader keep to it for `lease` ms. `drift`: the part by which each clock may be too
-   * fast or too slow, 0.01 for one in a hundred. Clocks that jump, or drift more, break it: then a read may be old.
+   * Voters honor a leader for `lease` ms after its last message. `drift` is the share by which each clock may run fast
+   * or slow, such as 0.01. If clocks jump or drift more, a read may be stale.
    */
   | { readonly lease: number; readonly drift: number }
 
@@ -118,7 +117,7 @@ export interface ReplicaOptions<Command, Reply> {
   readonly contacts?: readonly string[]
   /** The state that commands are applied to. @default required */
   readonly machine: Machine<Command, Reply>
-  /** What earlier lives of this replica have stored. @default nothing */
+  /** What earlier incarnations of this replica have stored. @default nothing */
   readonly stored?: Stored<Command>
   /** After how many ms of silence a leader is replaced. @default 1,000 */
   readonly electionTimeout?: number
@@ -157,12 +156,12 @@ export interface ReplicaStatus {
   /** How many voters a recovered group is to have again. */
   readonly growsTo?: number
   readonly decided: number
-  /** The slots that are in the log, and not only in a snapshot. */
+  /** The first slot in the log; `last` is the last. Earlier slots are only in the snapshot. */
   readonly first: number
   readonly last: number
-  /** Its disk has lost nothing, or it has learned that again: only then it makes promises. */
+  /** True if the disk has lost nothing, or the replica has learned it again. Only then does it make promises. */
   readonly isWhole: boolean
   readonly sessions: number
-  /** Of a leader: how far each voter is known to be. */
+  /** On a leader, the last acknowledged slot of each voter. */
   readonly acked: ReadonlyMap<string, number>
 }

@@ -1,10 +1,11 @@
-// A replica of a log: acceptor, learner, and leader if it is elected, as one step from an event to effects in order.
-// Whoever hosts it has the network, the disk and the clock. The parts are pure too: acceptor.ts, learner.ts,
-// leadership.ts, election.ts, reads.ts.
+// A replica of a log: acceptor, learner and, if elected, leader, as a pure step from an event to ordered effects. The
+// host has the network, the disk and the clock.
 //
-// Invariants: what is decided is applied within the same step, and nothing else is. It takes part in ballots of its own
-// epoch only. A leader learns of its own quorum alone what is decided: if others know better it is none any more, and
-// finds out by heartbeats. It lets go of a ballot once, and leads again with a later one.
+// Invariants:
+// - An entry is applied in the step in which it is known to be decided, and never before.
+// - A replica takes part only in ballots of its own epoch.
+// - A leader learns decisions only from its own quorum. If others know more, it is deposed, and heartbeats reveal that.
+// - A replica that gives up a ballot leads again only with a later one.
 import { type Ballot, compareBallots } from '../ballot.ts'
 import { PeerProgress, RollbackCheck } from './rollback.ts'
 import { Election, type ElectionView } from './election.ts'
@@ -45,24 +46,24 @@ export class Replica<Command, Reply> {
   readonly #rounds: Rounds
   readonly #rollback: RollbackCheck
   readonly #progress = new PeerProgress()
-  /** The disk that it has begun with was a copy, of which so much was decided. */
+  /** If the replica started from a copied disk, the last decided slot on that disk. */
   readonly #copied: number | undefined
-  /** How far the log was decided when this round began, and the one before. */
-  #atRound = -1
-  #before = -1
-  /** Whether the leader has been missed in the last round, for the first time. */
+  /** The decided slot at the start of this heartbeat round. The next field is that of the previous round. */
+  #decidedAtRound = -1
+  #decidedAtLastRound = -1
+  /** True if the last round was the first in which the leader did not answer. */
   #isMissed = false
-  /** Whether another replica has sent entries as the leader: in this round, and in the last one. */
+  /** True if another leader has sent an `accept` in this round. `#wasLed` is the same for the last round. */
   #isLed = false
   #wasLed = false
-  /** Whether the next heartbeats tell the others that the log is at rest no more. */
-  #stirs = false
-  /** What it lacked when it last asked for it, in this round. */
+  /** True if the next heartbeats must tell the other replicas that the log is no longer idle. */
+  #wakesOthers = false
+  /** The decided slot at the last `fetch` of this round. Prevents duplicate fetches. */
   #fetched = -1
   /** While the host sets this, the replica votes, but leaves the leadership to others. */
   abstains = false
 
-  /** Begins where `stored` ends. Throws `bad-members` and `bad-quorum`. */
+  /** Starts from `options.stored`. Throws `bad-members` and `bad-quorum`. */
   constructor(options: ReplicaOptions<Command, Reply>, now: number) {
     const { member, machine, sessions, stored = emptyStore, reads = 'quorum' } = options
     this.#options = { ...DEFAULTS, ...options }
@@ -85,7 +86,7 @@ export class Replica<Command, Reply> {
       outbox: this.#outbox,
       limits: this.#options,
     })
-    // the others of a new log leave it to the first one, which may begin a little later
+    // in a new log, the other replicas wait for the first founder, which may start a little later
     this.#rounds = new Rounds(this.#options.electionTimeout, now, isFirst || !isNew, reads === 'quorum')
   }
 
@@ -97,11 +98,11 @@ export class Replica<Command, Reply> {
   get isLeading(): boolean {
     return this.#leadership.isLeading
   }
-  /** Whether this replica leads, and does not know yet all that earlier leaders may have had decided. */
+  /** Whether this replica leads, but has not yet applied everything that earlier leaders may have decided. */
   get isCatchingUp(): boolean {
     return this.#leadership.isCatchingUp
   }
-  /** Whether this replica votes, and has heard neither a quorum nor a leader in the last round of heartbeats. */
+  /** Whether this replica is a voter that reached neither a quorum nor a leader in the last round of heartbeats. */
   get lacksQuorum(): boolean {
     return this.#isVoter && !this.#election.reachesQuorum && !this.#wasLed
   }
@@ -113,19 +114,19 @@ export class Replica<Command, Reply> {
   logTime(now: number): number {
     return this.#learner.timeAt(now)
   }
-  /** All that this replica knows, on disk or not, for a later life elsewhere. */
+  /** The replica's whole state, on disk or not, from which another incarnation can start. */
   get stored(): Stored<Command> {
     return this.#learner.stored(this.#acceptor.promised)
   }
-  /** The last slot that it knows to be decided. */
+  /** The last slot that this replica knows to be decided. */
   get decided(): number {
     return this.#decided
   }
-  /** The latest snapshot that it has taken or been given. */
+  /** The latest snapshot that this replica has taken or received. */
   get lastSnapshot(): Snapshot | undefined {
     return this.#learner.lastSnapshot
   }
-  /** Its role, its leader, the voters, and how far its log is. */
+  /** The replica's role, its leader, the voters, and the extent of its log. */
   get status(): ReplicaStatus {
     const { epoch, quorums, growsTo } = this.#learner.state.members
     const { ballot, isLeading, acked } = this.#leadership
@@ -147,19 +148,19 @@ export class Replica<Command, Reply> {
   }
 
   /**
-   * Handles one event, and returns the effects to carry out. `now` is in ms, by one clock that does not jump during a
-   * life. A jump costs time; with a lease it can make reads old (`ReadMode`).
+   * Handles one event, and returns the effects to carry out. `now` is in ms, by one clock that does not jump during an
+   * incarnation. A jump costs time; with a lease it can make reads stale (`ReadMode`).
    */
   step(event: ReplicaEvent<Command>, now: number): ReplicaEffect<Command, Reply>[] {
-    if (wantsLog(event)) this.#stir(now)
+    if (wantsLog(event)) this.#wake(now)
     if (event.on === 'message') this.#receive(event.from, event.message, now)
     else if (event.on === 'tick') this.#tick(now)
     else if (event.on === 'gone') this.#gone(event.member, now)
     else if (event.on === 'read' && event.isStale === true) {
       const reply = this.#learner.state.query(event.query)
       this.#outbox.reply(event.id, { kind: 'read', reply, age: this.#freshness.age(now) })
-    } else if (event.on !== 'wanted') this.#leadership.want(event, now)
-    if (!this.#rollback.isSure) this.#assure()
+    } else if (event.on !== 'wanted') this.#leadership.handleRequest(event, now)
+    if (!this.#rollback.isSure) this.#checkRollback()
     this.#leadership.propose()
     return this.#outbox.take()
   }
@@ -201,24 +202,24 @@ export class Replica<Command, Reply> {
   #receive(from: string, message: LogMessage<Command>, now: number): void {
     switch (message.kind) {
       case 'prepare':
-        return this.#prepared(from, message, now)
+        return this.#onPrepare(from, message, now)
       case 'promise':
-        return this.#promised(from, message, now)
+        return this.#onPromise(from, message, now)
       case 'accept':
-        return this.#asked(from, message, now)
+        return this.#onAccept(from, message, now)
       case 'accepted':
-        return this.#accepted(from, message, now)
+        return this.#onAccepted(from, message, now)
       case 'heartbeat':
         this.#leadership.requests.seen(from, message.decided, now)
         this.#outbox.send(from, this.#answer(from, message.round), true)
-        // whoever asks may know of voters that this replica does not ask
-        return this.#ahead(from, message.decided)
+        // the sender may be ahead, and may be a voter that this replica does not know yet
+        return this.#fetchIfBehind(from, message.decided)
       case 'alive':
-        return this.#alive(from, message, now)
+        return this.#onAlive(from, message, now)
       case 'fetch':
         return this.#catchUp(from, message.decided)
       case 'learn': {
-        // a leader has proposed entries of its own for slots that others may know better
+        // a leader has proposed its own entries for these slots, and must not overwrite them
         if (this.#leadership.isLeading) return
         this.#learn(message.from, message.votes, now)
         return this.#decided < message.decided ? this.#fetch(from) : undefined
@@ -230,10 +231,10 @@ export class Replica<Command, Reply> {
     }
   }
 
-  #prepared(from: string, { ballot, decided }: Prepare, now: number): void {
+  #onPrepare(from: string, { ballot, decided }: Prepare, now: number): void {
     if (from !== this.#member) this.#progress.note(from, ballot)
-    if (!this.#isOfThisEpoch(from, ballot, decided) || this.#lease.keeps(ballot, now)) return
-    // it would have to tell of votes that its disk has lost
+    if (!this.#isOfThisEpoch(from, ballot, decided) || this.#lease.blocks(ballot, now)) return
+    // a promise would have to report votes that the disk has lost
     if (!this.#view.isWhole) return
     const promise = this.#acceptor.promise(ballot)
     if (promise === undefined) return
@@ -242,14 +243,14 @@ export class Replica<Command, Reply> {
     if (decided + 1 < this.#learner.log.first) this.#catchUp(from, decided)
     this.#outbox.send(from, this.#learner.promise(ballot, decided))
   }
-  #promised(from: string, promise: Promised<Command>, now: number): void {
+  #onPromise(from: string, promise: Promised<Command>, now: number): void {
     if (from !== this.#member) this.#progress.note(from, promise.ballot)
     if (!this.#leadership.awaits(promise)) return
     this.#learn(promise.from, promise.votes.slice(0, Math.max(0, promise.decided + 1 - promise.from)), now)
     this.#leadership.promised(from, promise, now)
     if (this.#leadership.isLeading) this.#election.won()
   }
-  #asked(from: string, { ballot, from: slot, entries, decided, probe }: Accept<Command>, now: number): void {
+  #onAccept(from: string, { ballot, from: slot, entries, decided, probe }: Accept<Command>, now: number): void {
     if (!this.#isOfThisEpoch(from, ballot, decided) || this.#rollback.asks) return
     const answer = this.#acceptor.accept(ballot, slot, entries)
     if (answer === undefined) return
@@ -262,14 +263,14 @@ export class Replica<Command, Reply> {
     this.#outbox.send(from, { kind: 'accepted', ballot, upTo, isMissing, probe })
     this.#decide(Math.min(decided, upTo), now)
   }
-  #accepted(from: string, message: Accepted, now: number): void {
+  #onAccepted(from: string, message: Accepted, now: number): void {
     if (from !== this.#member) this.#progress.note(from, message.ballot, message.upTo)
-    const decided = this.#leadership.heard(from, message)
+    const decided = this.#leadership.recordAck(from, message)
     if (decided === undefined) return
     this.#decide(decided, now)
-    this.#leadership.goOn(from, message.ballot, now)
+    this.#leadership.continueAfterAck(from, message.ballot, now)
   }
-  /** Whether it may vote in that ballot. Who is behind is helped, this replica or the other one. */
+  /** True if this replica may vote in the ballot's epoch. If the epochs differ, helps the lagging side to catch up. */
   #isOfThisEpoch(from: string, { epoch = 0 }: Ballot, decided: number): boolean {
     if (epoch > this.#epoch) this.#fetch(from)
     if (epoch < this.#epoch) this.#catchUp(from, decided)
@@ -281,10 +282,10 @@ export class Replica<Command, Reply> {
     const upTo = Math.max(to, this.#learner.log.found)
     while (this.#decided < upTo) {
       const epoch = this.#epoch
-      // after a restart of all, what a new leader takes over from the others is as old as what is on its own disk
+      // after a restart of all replicas, the entries that a new leader adopts are as old as those on its own disk
       const isOld = isLate || (this.#leadership.isCatchingUp && !this.#learner.followsLogTime)
       this.#leadership.requests.applied(this.#decided + 1, this.#learner.decideNext(isOld ? undefined : now))
-      if (this.#epoch !== epoch) this.#enter(now)
+      if (this.#epoch !== epoch) this.#enterEpoch(now)
     }
     this.#freshness.applied(this.#decided)
     const snapshot = this.#learner.compact()
@@ -301,7 +302,7 @@ export class Replica<Command, Reply> {
     if (effect === undefined) return
     this.#outbox.add(effect)
     this.#freshness.applied(this.#decided)
-    if (this.#epoch !== epoch) this.#enter(now)
+    if (this.#epoch !== epoch) this.#enterEpoch(now)
     this.#decide(this.#decided, now)
   }
   #catchUp(to: string, decided: number): void {
@@ -314,10 +315,10 @@ export class Replica<Command, Reply> {
     this.#outbox.send(from, { kind: 'fetch', decided: this.#decided })
   }
 
-  /** Others vote from now on. Who has led up to here goes on, if it is one of them. */
-  #enter(now: number): void {
+  /** Starts the epoch of new members. The previous leader continues if it is still a voter. */
+  #enterEpoch(now: number): void {
     const { isLeading } = this.#leadership
-    this.#leadership.tell()
+    this.#leadership.broadcastProbe()
     this.#outbox.add({ do: 'members', members: this.#learner.state.members })
     this.#lease.release()
     this.#progress.keep(this.#learner.state.members)
@@ -329,32 +330,32 @@ export class Replica<Command, Reply> {
 
   // ── rounds of heartbeats ──────────────────────────────────────────────────────────────────────────────────────
   #tick(now: number): void {
-    if (this.#rollback.asks) this.#rounds.stir(now) // it needs all answers, and soon
+    if (this.#rollback.asks) this.#rounds.wake(now) // the rollback check needs all answers soon
     if (!this.#rounds.isOver(now, this.#election.isSettled(this.#view))) return
-    this.#judge(now)
+    this.#endRound(now)
     this.#wasLed = this.#isLed
     this.#isLed = false
     this.#fetched = -1
-    ;[this.#before, this.#atRound] = [this.#atRound, this.#decided]
+    ;[this.#decidedAtLastRound, this.#decidedAtRound] = [this.#decidedAtRound, this.#decided]
     this.#rounds.begin(now)
-    const heartbeat = this.#election.ask(this.#decided, this.#stirs)
-    this.#stirs = false
+    const heartbeat = this.#election.startRound(this.#decided, this.#wakesOthers)
+    this.#wakesOthers = false
     const others = new Set([...this.#learner.state.members.quorums.members, ...(this.#options.contacts ?? [])])
     others.delete(this.#member)
     for (const other of others) this.#outbox.send(other, heartbeat, true)
   }
-  /** The log is at rest no more. */
-  #stir(now: number): void {
-    if (!this.#rounds.stir(now)) return
-    this.#stirs = true
+  /** Wakes an idle log by starting a heartbeat round at once. */
+  #wake(now: number): void {
+    if (!this.#rounds.wake(now)) return
+    this.#wakesOthers = true
     this.#tick(now)
   }
   #gone(member: string, now: number): void {
-    // who has led for less than a round is known by what it proposes, and not followed yet
+    // a leader of less than one round is known from its `accept` messages, but the election does not follow it yet
     if (this.#election.gone(member, this.#outbox.leader === member)) this.#rounds.hurry(now)
     this.#tick(now)
   }
-  #judge(now: number): void {
+  #endRound(now: number): void {
     const { isFollowing } = this.#election
     const verdict = this.#election.judge(this.#view)
     const { ballot } = this.#leadership
@@ -362,24 +363,24 @@ export class Replica<Command, Reply> {
     if (ballot !== undefined && !goesOn) this.#leadership.stepDown()
     const isMissedAgain = this.#isMissed && verdict.kind === 'none'
     this.#isMissed = isFollowing && verdict.kind === 'none'
-    // it may have been busy for one round; after two it is to be replaced, and all who are left know that
+    // a leader may be busy for one round; after two, all survivors know that it must be replaced
     if (isMissedAgain) return this.#rounds.hurry(now)
-    if (verdict.kind === 'none') return void this.#rounds.stir(now)
-    this.#rounds.rest()
+    if (verdict.kind === 'none') return void this.#rounds.wake(now)
+    this.#rounds.endShortRounds()
     if (verdict.kind === 'follow') return this.#outbox.setLeader(verdict.ballot.node)
-    if (goesOn) this.#leadership.beat(now)
+    if (goesOn) this.#leadership.afterRound(now)
     else this.#leadership.campaign(verdict.ballot, now)
   }
-  #alive(from: string, alive: Alive, now: number): void {
-    this.#rounds.answered(this.#election.heard(from, alive), now)
+  #onAlive(from: string, alive: Alive, now: number): void {
+    this.#rounds.answered(this.#election.recordAnswer(from, alive), now)
     const { epoch, ballot, stands, follows, decided } = alive
     if (stands && compareBallots(follows, ballot) === 0) {
-      this.#freshness.told(decided, this.#rounds.at, this.#decided)
-      // nobody else tells a learner who leads now
+      this.#freshness.reported(decided, this.#rounds.at, this.#decided)
+      // a learner finds out who leads only in this way
       if (!this.#isVoter && epoch >= this.#epoch) this.#outbox.setLeader(from)
     }
-    this.#ahead(from, decided, epoch)
-    this.#compare(from, alive)
+    this.#fetchIfBehind(from, decided, epoch)
+    this.#detectRollback(from, alive)
   }
   #answer(to: string, round: number): Alive {
     const heard = this.#progress.of(to)
@@ -391,38 +392,41 @@ export class Replica<Command, Reply> {
     }
   }
 
-  // ── a disk that may be older than what was said ───────────────────────────────────────────────────────────────
-  #compare(from: string, alive: Alive): void {
+  // ── detecting a disk that was rolled back ─────────────────────────────────────────────────────────────────────
+  #detectRollback(from: string, alive: Alive): void {
     const { log } = this.#learner
     const { promised } = this.#acceptor
     const { heard } = alive
-    // one that is damaged knows that it lacks something
+    // a damaged log already knows that it lacks something
     const isBehind = heard !== undefined && (compareBallots(heard.ballot, promised) > 0 || heard.upTo > log.end)
     if (isBehind && log.isWhole && this.#rollback.isSure) {
       this.#leadership.stepDown()
       this.#rollback.begin()
     }
-    if (this.#election.isOfThisLife(alive)) this.#rollback.heard(from, alive)
+    if (this.#election.isOfThisIncarnation(alive)) this.#rollback.recordAnswer(from, alive)
   }
-  /** What is promised again, or accepted, may be what was missing. */
-  #assure(): void {
+  /** Re-evaluates the rollback check after a step, as a new promise or vote may have supplied what was missing. */
+  #checkRollback(): void {
     const { log, state } = this.#learner
     const { promised } = this.#acceptor
     const upTo = promised === undefined ? log.decided : this.#acceptor.upTo(promised)
-    const own = { member: this.#member, members: state.members, promised, end: log.end, upTo }
-    const latest = this.#rollback.judge(own)
+    const local = { member: this.#member, members: state.members, promised, end: log.end, upTo }
+    const latest = this.#rollback.judge(local)
     if (latest !== undefined) this.#outbox.persist(this.#acceptor.promise(latest)?.record)
     if (this.#rollback.isSure) this.#outbox.persist({ decided: log.decided, isSure: true })
   }
 
-  /** Another replica knows more. A voter is told by its leader; only if that does not happen, it asks. */
-  #ahead(from: string, decided: number, epoch = this.#epoch): void {
+  /**
+   * Fetches entries from a replica that is ahead. A voter normally gets them from its leader, and fetches only if it
+   * stalls.
+   */
+  #fetchIfBehind(from: string, decided: number, epoch = this.#epoch): void {
     if (this.#leadership.isLeading || decided <= this.#decided) return
-    if (epoch > this.#epoch || !this.#isVoter || this.#decided === this.#before) this.#fetch(from)
+    if (epoch > this.#epoch || !this.#isVoter || this.#decided === this.#decidedAtLastRound) this.#fetch(from)
   }
 }
 
-/** Whether somebody needs a leader, or a change is under way; what replicas say to each other at rest is neither. */
+/** True if the event needs a leader or belongs to a change. The routine messages of an idle log do not. */
 function wantsLog<Command>(event: ReplicaEvent<Command>): boolean {
   if (event.on !== 'message') return event.on !== 'tick'
   const { message } = event

@@ -1,11 +1,12 @@
-// What clients want of a replica: entries that wait to be proposed, entries that wait to be decided, and what is said
-// of them.
+// The client requests at a candidate or leader: entries that wait to be proposed or decided, and their replies.
 //
-// Invariants: each request is answered once. While there is no leader here none waits: what was never proposed has
-// certainly not been done (`not-leader`), of what was nothing is known (`unknown`), and its client asks again with the
-// same number. Leadership sees to it that not too many wait.
+// Invariants:
+// - Each request is answered once.
+// - No request waits after the replica steps down. One that was never proposed gets `not-leader`. One that was proposed
+//   gets `unknown`, and its client retries with the same number.
+// - `Leadership` limits how many requests wait.
 import type { Entry } from './messages.ts'
-import { isSame, type Members, successors } from '../membership.ts'
+import { hasSameVoters, type Members, successors } from '../membership.ts'
 import { PaxosError } from '../paxos-error.ts'
 import type { Call, Outcome, ReplicaEvent, RequestId } from './replica-events.ts'
 import type { Applied } from './state-machine.ts'
@@ -14,13 +15,16 @@ interface Waiting<Command> {
   readonly id: RequestId
   readonly entry: Entry<Command>
 }
-/** How far this leader is, by how much a new voter may be behind, and since when it must have been heard. */
+/**
+ * The leader's data for a change of members. A new voter must be within `lag` slots of `decided`, and seen after
+ * `since`.
+ */
 interface LeaderView {
   readonly decided: number
   readonly lag: number
   readonly since: number
   readonly now: number
-  /** A change that it has not asked for itself is under way. */
+  /** True if a change of members is in progress, perhaps adopted from an earlier leader. */
   readonly isClosed: boolean
 }
 type Reconfigure = Extract<ReplicaEvent<never>, { readonly on: 'reconfigure' }>
@@ -28,9 +32,9 @@ type Reconfigure = Extract<ReplicaEvent<never>, { readonly on: 'reconfigure' }>
 export class Requests<Command, Reply> {
   readonly #reply: (id: RequestId, outcome: Outcome<Reply>) => void
   #queue: Waiting<Command>[] = []
-  /** By slot. */
+  /** The ids of proposed requests, by slot. */
   readonly #waiting = new Map<number, RequestId>()
-  /** How far others have said to be, and when. */
+  /** The decided slot that each other replica last reported, and when. */
   readonly #seen = new Map<string, { readonly decided: number; readonly at: number }>()
   #isChanging = false
 
@@ -38,7 +42,7 @@ export class Requests<Command, Reply> {
     this.#reply = reply
   }
 
-  /** How many wait for their answers. */
+  /** How many requests wait for their answers. */
   get size(): number {
     return this.#queue.length + this.#waiting.size
   }
@@ -51,11 +55,11 @@ export class Requests<Command, Reply> {
   open(id: RequestId, now: number): void {
     this.#queue.push({ id, entry: { kind: 'open', time: now } })
   }
-  /** A change of members: answered at once where it is so already, or cannot be now. */
+  /** Queues a change of members. Answers at once if it would change nothing, or is not possible now. */
   reconfigure({ id, voters, sizes }: Reconfigure, members: Members, known: LeaderView): void {
     if (this.#isChanging || known.isClosed) return this.#reply(id, { kind: 'busy' })
     try {
-      if (isSame(members, voters, sizes)) return this.#reply(id, { kind: 'changed', members })
+      if (hasSameVoters(members, voters, sizes)) return this.#reply(id, { kind: 'changed', members })
       const next = successors(members, voters, sizes)
       const isBehind = (voter: string): boolean => {
         const { at, decided } = this.#seen.get(voter) ?? { at: -Infinity, decided: 0 }
@@ -70,18 +74,18 @@ export class Requests<Command, Reply> {
       this.#reply(id, { kind: 'refused', error })
     }
   }
-  /** A replica has said how far it is. */
+  /** Records the decided slot that a replica has reported. */
   seen(from: string, decided: number, at: number): void {
     this.#seen.set(from, { decided, at })
   }
 
-  /** What is to be proposed now, in the slots from `from` on: not more than up to a change of members. */
+  /** Removes and returns the entries to propose in the slots from `from` on. Stops after a change of members. */
   take(from: number): Entry<Command>[] {
     if (this.#queue.length === 0) return []
     const change = this.#isChanging ? this.#queue.findIndex(({ entry }) => entry.kind === 'members') : -1
-    const wishes = this.#queue.splice(0, change === -1 ? this.#queue.length : change + 1)
-    for (const [at, { id }] of wishes.entries()) this.#waiting.set(from + at, id)
-    return wishes.map(({ entry }) => entry)
+    const taken = this.#queue.splice(0, change === -1 ? this.#queue.length : change + 1)
+    for (const [at, { id }] of taken.entries()) this.#waiting.set(from + at, id)
+    return taken.map(({ entry }) => entry)
   }
   applied(slot: number, outcome: Applied<Reply>): void {
     const id = this.#waiting.get(slot)
@@ -90,7 +94,7 @@ export class Requests<Command, Reply> {
     this.#waiting.delete(slot)
     this.#reply(id, outcome)
   }
-  /** This replica leads no longer. */
+  /** Answers all waiting requests when the replica steps down. */
   refuseAll(): void {
     for (const id of this.#waiting.values()) this.#reply(id, { kind: 'unknown' })
     for (const { id } of this.#queue.splice(0)) this.#reply(id, { kind: 'not-leader', leader: undefined })

@@ -1,26 +1,22 @@
-// Whether a disk was rolled back: restored from a backup, or copied, it may have forgotten promises and votes that
-// others count on.
+// Detects a disk that was rolled back. A restored or copied disk may lack promises and votes that other replicas rely
+// on. The check first asks every other voter ('asks'). If one knows more, the replica must catch up ('lacks') before it
+// is 'sure'.
 //
-//   asks ─ every other voter has answered ─┬─ nobody knows of more, or all disks are copies ─▶ sure
-//                                          └─▶ lacks something ─ all is there again that there was ─▶ sure
-//
-// Invariants: who asks takes no part in any ballot, and who lacks something makes no promises. That is enough: whoever
-// it has promised something to has promised as much itself, and of what it has accepted, and somebody was told of,
-// another voter has the same. Where all disks are copies, and nothing has been decided since, there is nobody left who
-// could count on more. A release that does not say how far its log goes is taken at what it knows to be decided.
+// Invariants:
+// - A replica that asks takes part in no ballot, and one that lacks data makes no promises. That suffices: any
+//   candidate that it promised has promised as much itself, and another voter has each vote that a client relies on.
+// - If all disks are copies and nothing was decided since, no replica can rely on more, so all are sure.
+// - A replica that does not report the end of its log is taken to end at its last decided slot.
 import { type Ballot, compareBallots, laterBallot } from '../ballot.ts'
 import type { Alive, Heard } from './messages.ts'
 import type { Members } from '../membership.ts'
 
-/** What a replica has to show. */
-interface Own {
+/** The local replica's state, which the check compares with the other voters' answers. */
+interface LocalProgress {
   readonly member: string
   readonly members: Members
   readonly promised: Ballot | undefined
-  /**
-   * The last slot that it has accepted something for; and up to where all are decided, or accepted in the latest
-   * ballot.
-   */
+  /** The last accepted slot. All slots up to `upTo` are decided, or accepted in the promised ballot. */
   readonly end: number
   readonly upTo: number
 }
@@ -28,7 +24,7 @@ interface Own {
 export class RollbackCheck {
   #state: 'asks' | 'lacks' | 'sure'
   readonly #answers = new Map<string, Alive>()
-  /** It has to know all slots up to here. */
+  /** The slot that the replica must reach to be sure. */
   #upTo = 0
 
   constructor(isCopy: boolean) {
@@ -40,23 +36,26 @@ export class RollbackCheck {
   get asks(): boolean {
     return this.#state === 'asks'
   }
-  /** Others vote now, or somebody has heard more from it than it knows of: all are to be asked. */
+  /**
+   * Restarts the check, because the voters have changed or another replica has seen more from this one than its disk
+   * has.
+   */
   begin(): void {
     this.#state = 'asks'
     this.#answers.clear()
   }
-  /** An answer to a question of this life. */
-  heard(from: string, alive: Alive): void {
+  /** Records an answer to one of this incarnation's heartbeats. */
+  recordAnswer(from: string, alive: Alive): void {
     if (this.asks) this.#answers.set(from, alive)
   }
-  /** Gives the latest promise that this replica may have made, once that is known. */
-  judge({ member, members, promised, end, upTo }: Own): Ballot | undefined {
+  /** Advances the check, and returns the latest ballot that this replica may have promised, as far as is known. */
+  judge({ member, members, promised, end, upTo }: LocalProgress): Ballot | undefined {
     if (this.#state === 'lacks' && upTo >= this.#upTo) this.#state = 'sure'
     if (!this.asks) return promised
     const others = members.quorums.members.filter(other => other !== member)
     const answers = others.flatMap(other => this.#answers.get(other) ?? [])
     if (answers.length < others.length || answers.some(({ epoch }) => epoch > members.epoch)) return promised
-    const latest = answers.reduce((last, one) => laterBallot(last, one.promised), promised)
+    const latest = answers.reduce((last, answer) => laterBallot(last, answer.promised), promised)
     this.#upTo = Math.max(end, ...answers.map(({ last, decided }) => last ?? decided))
     const isSame = this.#upTo === end && compareBallots(latest, promised) === 0
     this.#state = isSame || answers.every(({ isCopy }) => isCopy === true) ? 'sure' : 'lacks'
@@ -65,24 +64,24 @@ export class RollbackCheck {
 }
 
 /**
- * What each of the others has shown to be on its disk, so that one that comes back with less can be told. It is noted
- * with each answer: nothing is allocated for that.
+ * Tracks what each other replica has acknowledged to have on disk, so that one that returns with less can be warned. It
+ * is updated for each answer, so it avoids allocation.
  */
 export class PeerProgress {
-  readonly #heard = new Map<string, { ballot: Ballot; upTo: number }>()
+  readonly #progress = new Map<string, { ballot: Ballot; upTo: number }>()
 
   of(member: string): Heard | undefined {
-    const heard = this.#heard.get(member)
+    const heard = this.#progress.get(member)
     return heard && { ...heard }
   }
   note(member: string, ballot: Ballot, upTo = 0): void {
-    const known = this.#heard.get(member)
-    if (known === undefined) return void this.#heard.set(member, { ballot, upTo })
+    const known = this.#progress.get(member)
+    if (known === undefined) return void this.#progress.set(member, { ballot, upTo })
     if (upTo > known.upTo) known.upTo = upTo
     if (compareBallots(ballot, known.ballot) > 0) known.ballot = ballot
   }
-  /** Others vote now. */
+  /** Drops the replicas that are no longer voters. */
   keep({ quorums }: Members): void {
-    for (const member of this.#heard.keys()) if (!quorums.members.includes(member)) this.#heard.delete(member)
+    for (const member of this.#progress.keys()) if (!quorums.members.includes(member)) this.#progress.delete(member)
   }
 }

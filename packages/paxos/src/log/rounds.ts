@@ -1,90 +1,95 @@
-// How long rounds of heartbeats last: two of them are an election timeout.
+// Times the heartbeat rounds. Two normal rounds make one election timeout.
 //
-// If all answers came after their round, there would never be a leader. So a round in which somebody is missed goes on
-// for twice as long as answers have taken of late; all others end on time. When a life begins, or a leader has ended, a
-// round ends as soon as nobody is missed in it, until a leader is found or some rounds have passed. A log at rest needs
-// no leader: after CALM rounds without a request each round is twice as long as the last, up to LONGEST of them. The
-// next request begins a round at once, and asks the others to do the same (Heartbeat.stirs).
-// Invariants: a round in which somebody is missed has at least its usual length, as answers that are on their way would
-// come too late for a shorter one, again and again. It ends after SLOWEST times that at most, whoever answers.
+// If all answers came after their round, no leader would be elected. So a round with missing answers lasts twice as
+// long as recent answers took. After a start or a leader's stop, rounds are short: they end once no answer is missing,
+// until a leader is found or SHORT_ROUNDS have passed. An idle log needs no leader, so its rounds double in length. The
+// next request starts a round at once, and asks the others to do the same (Heartbeat.stirs).
+//
+// Invariant: a round with missing answers lasts at least the normal length, as answers in flight would always miss a
+// shorter one, and at most MAX_SLOW_FACTOR times that.
 
-const [A_TIMEOUT, SLOWEST] = [2, 8]
-/** How many short rounds there are in a usual one, and in a row at most. */
-const SHORT = 25
-/** Rounds after which a log that nobody wants anything of rests; and how many usual ones the longest takes then. */
-const [CALM, LONGEST] = [20, 64]
-/** Rounds of which late answers tell how slow they are. */
-const REMEMBERED = 8
+/** How many normal rounds make one election timeout. */
+const ROUNDS_PER_TIMEOUT = 2
+/** A round that waits for slow answers lasts at most this many normal rounds. */
+const MAX_SLOW_FACTOR = 8
+/** How many short rounds fit into a normal one; also the most short rounds in a row. */
+const SHORT_ROUNDS = 25
+/** A log is idle after this many rounds without a request. */
+const IDLE_AFTER_ROUNDS = 20
+/** A round of an idle log lasts at most this many normal rounds. */
+const MAX_IDLE_FACTOR = 64
+/** For how many rounds the start time is kept, to measure late answers. */
+const TRACKED_ROUNDS = 8
 
 export class Rounds {
-  /** ms */
-  readonly #usual: number
-  /** When they began, the latest first. */
-  #begun: readonly number[] = []
+  /** The length of a normal round. */
+  readonly #normalMs: number
+  /** The start times of recent rounds, the latest first. */
+  #startTimes: readonly number[] = []
   #next: number
-  /** ms that the slowest answer has taken since this round began; and, fading, before that. */
+  /** The latency in ms of the slowest answer in this round. The next field is the same for earlier rounds, decaying. */
   #slowest = 0
-  #before = 0
-  /** How many short ones are still to come. */
+  #slowestBefore = 0
+  /** How many short rounds remain. */
   #short = 0
-  /** How many in a row nobody has wanted anything in; always 0 where a lease has to be kept up. */
-  #calm = 0
-  readonly #rests: boolean
+  /** Consecutive rounds without a request. Always 0 if a lease must be kept up. */
+  #quietRounds = 0
+  readonly #mayIdle: boolean
 
-  constructor(electionTimeout: number, now: number, hurries: boolean, rests = false) {
-    this.#rests = rests
-    this.#usual = electionTimeout / A_TIMEOUT
+  constructor(electionTimeout: number, now: number, hurries: boolean, mayIdle = false) {
+    this.#mayIdle = mayIdle
+    this.#normalMs = electionTimeout / ROUNDS_PER_TIMEOUT
     this.#next = now
     if (hurries) this.hurry(now)
   }
-  /** This one may end now, and those that follow are short. */
+  /** Lets the current round end now, and makes the next rounds short. */
   hurry(now: number): void {
-    this.#calm = 0
+    this.#quietRounds = 0
     this.#next = Math.min(this.#next, now)
-    this.#short = SHORT
+    this.#short = SHORT_ROUNDS
   }
-  /** Somebody wants something: true where this one had been made longer, and may end now. */
-  stir(now: number): boolean {
-    const isResting = this.#calm > CALM
-    this.#calm = 0
-    if (isResting) this.#next = Math.min(this.#next, now)
-    return isResting
+  /** Records a request. Returns true if the log was idle, in which case the current round may end now. */
+  wake(now: number): boolean {
+    const isIdle = this.#quietRounds > IDLE_AFTER_ROUNDS
+    this.#quietRounds = 0
+    if (isIdle) this.#next = Math.min(this.#next, now)
+    return isIdle
   }
-  /** Whoever was to be found is found. */
-  rest(): void {
+  /** Returns to normal rounds, because a leader has been found. */
+  endShortRounds(): void {
     this.#short = 0
   }
-  /** When this one began. */
+  /** When the current round began. */
   get at(): number {
-    return this.#begun[0] ?? -Infinity
+    return this.#startTimes[0] ?? -Infinity
   }
-  /** When it may be over. */
+  /** The earliest time at which the current round may end. */
   get next(): number {
     return this.#next
   }
-  /** `isSettled`: nobody is missed. */
+  /** True if the current round has ended. `isSettled` means that no answer is missing. */
   isOver(now: number, isSettled: boolean): boolean {
-    // a clock that has gone back would make it wait for long
+    // a clock that has gone back would otherwise prolong the round
     if (now < this.at) return true
     if (now < this.#next) return false
-    const needed = Math.min(2 * Math.max(this.#slowest, this.#before), SLOWEST * this.#usual)
-    const end = this.at + Math.max(this.#usual, needed)
+    const needed = Math.min(2 * Math.max(this.#slowest, this.#slowestBefore), MAX_SLOW_FACTOR * this.#normalMs)
+    const end = this.at + Math.max(this.#normalMs, needed)
     if (isSettled || now >= end) return true
-    this.#next = Math.min(now + (this.#short > 0 ? this.#usual / SHORT : this.#usual / 4), end)
+    this.#next = Math.min(now + (this.#short > 0 ? this.#normalMs / SHORT_ROUNDS : this.#normalMs / 4), end)
     return false
   }
   begin(now: number): void {
-    this.#before = Math.max(this.#slowest, this.#before / 2)
+    this.#slowestBefore = Math.max(this.#slowest, this.#slowestBefore / 2)
     this.#slowest = 0
-    this.#begun = [now, ...this.#begun.slice(0, REMEMBERED - 1)]
-    if (this.#rests) this.#calm++
-    const longer = this.#calm > CALM ? Math.min(LONGEST, 2 ** (this.#calm - CALM)) : 1
-    this.#next = now + (this.#short > 0 ? this.#usual / SHORT : this.#usual * longer)
+    this.#startTimes = [now, ...this.#startTimes.slice(0, TRACKED_ROUNDS - 1)]
+    if (this.#mayIdle) this.#quietRounds++
+    const longer = this.#quietRounds > IDLE_AFTER_ROUNDS ? Math.min(MAX_IDLE_FACTOR, 2 ** (this.#quietRounds - IDLE_AFTER_ROUNDS)) : 1
+    this.#next = now + (this.#short > 0 ? this.#normalMs / SHORT_ROUNDS : this.#normalMs * longer)
     if (this.#short > 0) this.#short--
   }
-  /** An answer has come, of so many rounds ago. */
+  /** Records the latency of an answer to the heartbeat of `ago` rounds ago. */
   answered(ago: number, now: number): void {
-    const begun = this.#begun[ago]
+    const begun = this.#startTimes[ago]
     if (begun !== undefined) this.#slowest = Math.max(this.#slowest, now - begun)
   }
 }

@@ -1,21 +1,21 @@
-// Sessions: each command is applied once, and in its client's order, however often it is sent (Ongaro: Consensus, 2014,
-// section 6.3). A client opens a session, which is known by the slot of that entry, and numbers its commands from 1 on.
-// It may have many under way: one that comes up before those in front of it is not applied, so the client sends them
-// again in order. The table is a part of what is replicated.
+// Client sessions: each command is applied once and in its client's order, however often it is sent (Ongaro: Consensus,
+// 2014, section 6.3). A session's id is the slot that opened it, and its commands are numbered from 1. A command that
+// overtakes an earlier one is not applied, and the client resends them in order.
 //
-// Invariants: the table depends on nothing but the log. Numbers are applied or given up one after the other, without a
-// gap: `next` is the first that was not. Replies are kept from `answered` on, which is what the client has not said to
-// have. Sessions are in the order of their last use; the oldest go first, when there are too many or by log time.
-// Whether a command of one that is gone was applied is not known any more.
+// Invariants:
+// - The table is replicated, and depends only on the log.
+// - Numbers are applied or abandoned without gaps; `next` is the first that was neither.
+// - Replies are kept from `answered` on, the first number that the client has not acknowledged.
+// - The least recently used sessions expire first, by count or log time. Their commands' outcomes are then unknown.
 
 /**
  * How many client sessions a log keeps (`most`, 10,000 by default), and for how many ms without a command (`idle`, an
  * hour by default).
  */
 export interface SessionLimits {
-  /** How many there are at most; 10,000. */
+  /** The maximum number of sessions; 10,000 by default. */
   readonly most?: number
-  /** ms of log time without a command after which one is forgotten; an hour. */
+  /** A session expires after this many ms of log time without a command; an hour by default. */
   readonly idle?: number
 }
 /** A client session in a snapshot. */
@@ -24,7 +24,7 @@ export interface StoredSession {
   readonly used: number
   readonly answered: number
   readonly next: number
-  /** Of numbers from `answered` up to `next`; those that are not there were given up. */
+  /** The replies to the numbers from `answered` up to `next`. A missing number was abandoned. */
   readonly replies: readonly (readonly [number: number, reply: unknown])[]
 }
 interface Session<Reply> {
@@ -33,31 +33,31 @@ interface Session<Reply> {
   answered: number
   next: number
   readonly replies: Map<number, Reply>
-  /** Those that were used just before and after it; undefined: the end. */
+  /** The neighbors in the list of sessions by last use; undefined at its ends. */
   older: Session<Reply> | undefined
   newer: Session<Reply> | undefined
 }
 export type Recorded<Reply> =
   | { readonly kind: 'done'; readonly reply: Reply }
-  /** The number was given up before its command was applied, which it never will be. */
+  /** The number was abandoned, so its command will never be applied. */
   | { readonly kind: 'skipped' }
-  /** Not applied, as others must be first: to be sent again, from number `next` on. */
+  /** Not applied, because earlier commands are missing. The client must resend from number `next` on. */
   | { readonly kind: 'early'; readonly next: number }
-  /** `forgotten`: the client has said that it has the reply. */
+  /** The session has `expired`, or the reply is `forgotten` because the client has acknowledged it. */
   | { readonly kind: 'expired' | 'forgotten' }
 
-const MOST = 10_000
-const IDLE = 3_600_000
+const DEFAULT_MAX_SESSIONS = 10_000
+const DEFAULT_IDLE_MS = 3_600_000
 
 export class Sessions<Reply> {
-  readonly #most: number
+  readonly #maxSessions: number
   readonly #idle: number
   readonly #table = new Map<number, Session<Reply>>()
   #oldest: Session<Reply> | undefined = undefined
   #newest: Session<Reply> | undefined = undefined
 
-  constructor({ most = MOST, idle = IDLE }: SessionLimits = {}) {
-    this.#most = most
+  constructor({ most = DEFAULT_MAX_SESSIONS, idle = DEFAULT_IDLE_MS }: SessionLimits = {}) {
+    this.#maxSessions = most
     this.#idle = idle
   }
   get size(): number {
@@ -66,12 +66,12 @@ export class Sessions<Reply> {
 
   open(session: number, time: number): void {
     this.expire(time)
-    if (this.#table.size >= this.#most && this.#oldest !== undefined) this.#end(this.#oldest)
+    if (this.#table.size >= this.#maxSessions && this.#oldest !== undefined) this.#end(this.#oldest)
     this.#begin({ session, used: time, answered: 1, next: 1, replies: [] })
   }
   #begin({ replies, ...rest }: StoredSession): void {
-    const there = new Map(replies as readonly (readonly [number, Reply])[])
-    const session = { ...rest, replies: there, older: undefined, newer: undefined }
+    const replyMap = new Map(replies as readonly (readonly [number, Reply])[])
+    const session = { ...rest, replies: replyMap, older: undefined, newer: undefined }
     this.#table.set(rest.session, session)
     this.#append(session)
   }
@@ -92,7 +92,9 @@ export class Sessions<Reply> {
     if (newer === undefined) this.#newest = older
     else newer.older = older
   }
-  /** A number comes up in the log. `apply` is called if it is the next one; without it the number is given up. */
+  /**
+   * Handles a session's command from the log. Calls `apply` if `number` is next; without `apply`, abandons the number.
+   */
   apply(
     session: number,
     number: number,
@@ -118,15 +120,15 @@ export class Sessions<Reply> {
     }
     return known.replies.has(number) ? { kind: 'done', reply: known.replies.get(number)! } : { kind: 'skipped' }
   }
-  /** Forgets those that nobody has used for long. */
+  /** Removes the sessions that have been idle for too long. */
   expire(time: number): void {
     while (this.#oldest !== undefined && this.#oldest.used + this.#idle < time) this.#end(this.#oldest)
   }
 
   stored(): StoredSession[] {
     const all: StoredSession[] = []
-    for (let one = this.#oldest; one !== undefined; one = one.newer) {
-      const { session, used, answered, next, replies } = one
+    for (let current = this.#oldest; current !== undefined; current = current.newer) {
+      const { session, used, answered, next, replies } = current
       all.push({ session, used, answered, next, replies: [...replies] })
     }
     return all

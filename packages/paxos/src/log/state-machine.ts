@@ -1,9 +1,9 @@
-// What the decided log makes: the user's state, the table of sessions, the members, and log time. The same on each
-// replica after the same slot.
+// The state that the decided log produces: the user's state, the sessions, the members and log time.
 //
-// Invariants: entries are applied in the order of their slots, each once. Log time never falls, whatever the clocks of
-// leaders do. A snapshot holds all that the entries up to its slot have made, so that a replica that has it needs none
-// of them.
+// Invariants:
+// - Entries are applied once each, in slot order, so the state is the same on each replica after the same slot.
+// - Log time never decreases, whatever the leaders' clocks do.
+// - A snapshot has the effects of all entries up to its slot, so a replica with the snapshot needs none of them.
 import type { Entry } from './messages.ts'
 import type { Members } from '../membership.ts'
 import { type Recorded, type SessionLimits, Sessions, type StoredSession } from './sessions.ts'
@@ -13,17 +13,20 @@ import { type Recorded, type SessionLimits, Sessions, type StoredSession } from 
  * no clock, no randomness, no I/O, and it never throws.
  */
 export interface Machine<Command, Reply> {
-  /** A command that fails is one that replies with its failure. */
+  /** Applies a command, and returns its reply. A command that fails returns its failure as the reply. */
   apply(command: Command, at: { readonly slot: number; readonly time: number }): Reply
-  /** Changes nothing. */
+  /** Answers a read without changing the state. */
   query(command: Command): Reply
-  /** Plain data that later calls of `apply` leave as it is. */
+  /** Returns the state as plain data that later calls of `apply` do not change. */
   snapshot(): unknown
-  /** `slot`: the last one that the state covers. */
+  /** Replaces the state with a snapshot. `slot` is the last slot that the snapshot covers. */
   restore(state: unknown, slot?: number): void
   /** While this gives false, the replica takes no snapshot, and keeps its log instead. @default always true */
   canSnapshot?(): boolean
-  /** Gets what `snapshot` has thrown, and the replica keeps its log instead. Without it, the replica throws that. */
+  /**
+   * Called with the error if `snapshot` throws; the replica then keeps its log. Without this method, the replica
+   * rethrows.
+   */
   snapshotFailed?(error: unknown): void
 }
 /** The state of a log up to one slot, as plain data. */
@@ -39,8 +42,8 @@ export type Applied<Reply> =
   | { readonly kind: 'opened'; readonly session: number }
   | { readonly kind: 'changed'; readonly members: Members }
 
-/** The session of commands that are right however often they are applied: slots, and so sessions, begin at 1. */
-export const NOBODY = 0
+/** The session id of idempotent commands, which need no session. Real ids are slots, which begin at 1. */
+export const NO_SESSION = 0
 
 export class StateMachine<Command, Reply> {
   readonly #machine: Machine<Command, Reply>
@@ -78,14 +81,14 @@ export class StateMachine<Command, Reply> {
         return { kind: 'opened', session: slot }
       case 'command': {
         const { session, number, answered, command } = entry
-        // a leader's own, which does no harm if it is applied again
-        if (session === NOBODY) return { kind: 'done', reply: this.#machine.apply(command, { slot, time }) }
+        // the leader's own command, which is idempotent
+        if (session === NO_SESSION) return { kind: 'done', reply: this.#machine.apply(command, { slot, time }) }
         return this.#sessions.apply(session, number, answered, time, () => this.#machine.apply(command, { slot, time }))
       }
       case 'skip':
         return this.#sessions.apply(entry.session, entry.number, entry.answered, time, undefined)
       case 'members':
-        // one of an epoch that is over was never decided there, and says nothing now
+        // a change from a past epoch was never decided in that epoch, and has no effect
         if (entry.members.epoch === this.#members.epoch + 1) this.#members = entry.members
         return { kind: 'changed', members: this.#members }
       default:
@@ -95,7 +98,7 @@ export class StateMachine<Command, Reply> {
   query(command: Command): Reply {
     return this.#machine.query(command)
   }
-  /** Undefined if the machine can give none at present. */
+  /** Returns a snapshot, or undefined if the machine cannot give one now. */
   trySnapshot(): Snapshot | undefined {
     if (!this.canSnapshot) return undefined
     try {

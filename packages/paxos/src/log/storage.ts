@@ -1,9 +1,10 @@
-// What a replica has on disk, and what its effects make of it. disk/store.ts keeps it; a host with a store of its own
-// does the same there.
+// A replica's data on disk, and how its effects change that data. disk/store.ts implements this; a host with its own
+// store must do the same.
 //
-// Invariants: one effect is stored as a whole or not at all, and in the order in which effects came. Votes are without
-// a gap, and begin at the latest behind the snapshot. Where some cannot be read any more, `votes` ends in front of
-// them, and `damage` has what is behind.
+// Invariants:
+// - Effects are stored atomically and in order.
+// - Votes have no gap, and begin no later than the slot after the snapshot.
+// - If some votes are unreadable, `votes` ends before them, and `damage` has those after them.
 import type { Ballot } from '../ballot.ts'
 import type { StoredRecord } from './acceptor.ts'
 import type { Entry } from './messages.ts'
@@ -18,20 +19,20 @@ export interface Stored<Command> {
   /** The slot of the first vote. */
   readonly first: number
   readonly votes: readonly Vote<Entry<Command>>[]
-  /** Known to be decided. */
+  /** The last slot known to be decided. */
   readonly decided: number
   /** The disk has lost votes: the replica makes no promise until it has learned what was there. */
   readonly damage?: Damage<Entry<Command>>
   /**
-   * It may be older than what the replica has said: the disk was restored from a backup, or copied. The replica takes
-   * no part until the others have told it what it lacks.
+   * Set if the disk is a copy or a restored backup, and so may lack what the replica has promised or accepted. The
+   * replica takes no part until the others have reported what it lacks.
    */
   readonly isCopy?: true
 }
 /** An effect that the host must store on disk. */
 export type StoreEffect<Command> =
   | { readonly do: 'persist'; readonly record: StoredRecord<Entry<Command>> }
-  /** Store it in place of the last one; votes of slots below `first` are not needed any more. */
+  /** Replaces the stored snapshot. Votes for slots below `first` may be deleted. */
   | { readonly do: 'snapshot'; readonly snapshot: Snapshot; readonly first: number }
 
 /** What a new replica has on its disk. */
@@ -80,7 +81,7 @@ export interface Remains<Command> {
 export function salvaged<Command>({ promised, snapshot, first, votes, decided }: Remains<Command>): Stored<Command> {
   const known = { ...(promised === undefined ? {} : { promised }), ...(snapshot === undefined ? {} : { snapshot }) }
   const upTo = lastLost(votes) + first
-  // what is lost in front of the snapshot is in it; without one, all is needed from the beginning
+  // the snapshot covers votes lost before its slot; without a snapshot, all votes from slot 1 are needed
   const begin = snapshot === undefined ? 1 : lastLost(votes.slice(0, snapshot.slot + 1 - first)) + first + 1
   const there = begin < first ? [] : (votes.slice(begin - first) as Vote<Entry<Command>>[])
   if (upTo < begin) return { ...known, first: begin, votes: there, decided }
