@@ -94,7 +94,7 @@ const actors: Package = {
     {
       title: 'Refs',
       whole: ['Ref', 'AskOptions'],
-      rows: ['RefOf', 'AnyRef', 'ActorId', 'ProtocolOf', 'Asks', 'Tells', 'ReplyOf'],
+      rows: ['RefOf', 'AnyRef', 'ActorId', 'ProtocolOf', 'Asks', 'Tells', 'ReplyOf', 'checked', 'SelfCalls', 'forwarded', 'Forwarded'],
     },
     {
       title: 'spawn',
@@ -479,12 +479,12 @@ const overNats: Package = {
   sections: [
     {
       title: 'Nodes over NATS',
-      text: 'From `@troupe/actors/nats`. The guide is [nodes.md](nodes.md#over-nats).',
+      text: 'From `@troupe/actors/nats`. The guide is [nats.md](nats.md).',
       whole: ['nats', 'NatsOptions'],
     },
     {
       title: 'Other clusters',
-      text: 'From `@troupe/actors/nats`. The guide is [nodes.md](nodes.md#other-clusters).',
+      text: 'From `@troupe/actors/nats`. The guide is [nats.md](nats.md#other-clusters).',
       whole: ['expose', 'Exposed'],
     },
     {
