@@ -62,8 +62,8 @@ const output: OutputOptions = {
       { name: 'path-memory', test: /paths[\\/]memory\.ts$|socket-path\.ts$/, priority: 2 },
       { name: 'sockets', test: /runtime[\\/](net|paths)[\\/][\w-]+\.ts$/, minShareCount: 2 },
       // it would take the name of the entry that it is shared with
-      { name: 'fields', test: /mergeable[\\/](?!index|text|travels)[\w-]+\.ts$/, minShareCount: 2 },
-      { name: 'fields.d', test: /mergeable[\\/](?!index|text|travels)[\w-]+\.d\.ts$/, minShareCount: 2 },
+      { name: 'fields', test: /mergeable[\\/](?!index|text|codec)[\w-]+\.ts$/, minShareCount: 2 },
+      { name: 'fields.d', test: /mergeable[\\/](?!index|text|codec)[\w-]+\.d\.ts$/, minShareCount: 2 },
     ],
   },
 }

@@ -1,11 +1,12 @@
-// What the page shows: totals, the busiest airports, and on which node and thread each one runs. All of it follows the
-// tower's live answers; the page keeps nothing that a fresh answer would not tell it.
+// The script of the demo's page. It shows totals, the busiest airports, and the node and thread of each airport. All
+// data comes from the tower's live answers.
 //
-// Invariants: an airport keeps its place among the others of its thread, so that only what moves is seen to move. The
-// table is sorted again now and then, not with each answer, as nobody can read rows that jump.
+// Invariants:
+// - Airports keep their order within a thread, so only real moves are visible.
+// - The table is sorted only occasionally, because rows that jump with each answer cannot be read.
 import { client } from '@troupe/actors/client'
 import type { Api } from '../src/serve/doors.ts'
-import type { Cluster, Order, Seen } from '../src/serve/tower.ts'
+import type { Cluster, Order, ObservedAirport } from '../src/serve/tower.ts'
 
 const byId = (id: string): HTMLElement => document.getElementById(id)!
 function make(tag: string, of: { text?: string; name?: string }, ...children: Node[]): HTMLElement {
@@ -15,7 +16,7 @@ function make(tag: string, of: { text?: string; name?: string }, ...children: No
   element.append(...children)
   return element
 }
-const whole = new Intl.NumberFormat('en')
+const integers = new Intl.NumberFormat('en')
 const tenths = new Intl.NumberFormat('en', { minimumFractionDigits: 1, maximumFractionDigits: 1 })
 const mean = (total: number, count: number): string =>
   count === 0 ? '–' : tenths.format(total / count).replace('-', '−')
@@ -23,34 +24,34 @@ const mean = (total: number, count: number): string =>
 let answers = 0
 
 // ── the totals ──
-/** Answers over which the flights of a second are counted. */
-const SPAN = 6
+/** The landing rate is averaged over this many answers. */
+const RATE_WINDOW_ANSWERS = 6
 const landings: { readonly at: number; readonly landed: number }[] = []
 
-function showTotals(airports: readonly Seen[]): void {
-  const sum = (of: (airport: Seen) => number): number => airports.reduce((all, airport) => all + of(airport), 0)
+function showTotals(airports: readonly ObservedAirport[]): void {
+  const sum = (of: (airport: ObservedAirport) => number): number => airports.reduce((all, airport) => all + of(airport), 0)
   const now = { at: performance.now(), landed: sum(airport => airport.landed) }
-  if (answers > 0 && landings.push(now) > SPAN) landings.shift() // nobody knows how old the first one is
+  if (answers > 0 && landings.push(now) > RATE_WINDOW_ANSWERS) landings.shift() // skips the first answer, whose age is unknown
   const first = landings[0] ?? now
   const seconds = (now.at - first.at) / 1_000
-  byId('landed').textContent = whole.format(now.landed)
-  byId('rate').textContent = seconds === 0 ? '–' : whole.format(Math.round((now.landed - first.landed) / seconds))
+  byId('landed').textContent = integers.format(now.landed)
+  byId('rate').textContent = seconds === 0 ? '–' : integers.format(Math.round((now.landed - first.landed) / seconds))
   byId('delay').textContent = `${mean(
     sum(airport => airport.delayTotal),
     now.landed,
   )} min`
-  byId('count').textContent = whole.format(airports.length)
+  byId('count').textContent = integers.format(airports.length)
 }
 
 // ── the table ──
 const ROWS = 14
-/** Answers after which it is sorted again. */
-const SORTED_FOR = 5
+/** The table is sorted again after this many answers. */
+const RESORT_EVERY_ANSWERS = 5
 let shown: readonly string[] = []
 
-function showBusiest(airports: readonly Seen[]): void {
-  if (answers % SORTED_FOR === 0 || shown.length < ROWS) {
-    const traffic = ({ departed, landed }: Seen): number => departed + landed
+function showBusiest(airports: readonly ObservedAirport[]): void {
+  if (answers % RESORT_EVERY_ANSWERS === 0 || shown.length < ROWS) {
+    const traffic = ({ departed, landed }: ObservedAirport): number => departed + landed
     shown = airports
       .toSorted((a, b) => traffic(b) - traffic(a))
       .slice(0, ROWS)
@@ -65,8 +66,8 @@ function showBusiest(airports: readonly Seen[]): void {
       'tr',
       {},
       make('td', {}, make('span', { text: code, name: 'code' }), make('span', { text: city, name: 'city' })),
-      make('td', { text: whole.format(departed), name: 'wide' }),
-      make('td', { text: whole.format(landed) }),
+      make('td', { text: integers.format(departed), name: 'wide' }),
+      make('td', { text: integers.format(landed) }),
       make('td', { text: mean(delayTotal, landed) }),
       make('td', { text: `${node} · ${thread}`, name: 'place' }),
     )
@@ -74,19 +75,19 @@ function showBusiest(airports: readonly Seen[]): void {
   byId('rows').replaceChildren(...rows)
 }
 
-// ── where they run ──
-/** ms for which one that has moved stands out. */
-const NEW_FOR = 5_000
+// ── where the airports run ──
+/** How long an airport stays highlighted after a move. */
+const HIGHLIGHT_MS = 5_000
 interface Chip {
   readonly element: HTMLElement
   place: string
   flights: number
-  /** Its flights of late, the last ones counting most. */
+  /** The airport's recent flights per answer, as an exponential moving average. */
   heat: number
 }
 const chips = new Map<string, Chip>()
 
-function showPlaces(airports: readonly Seen[], { nodes }: Cluster): void {
+function showPlaces(airports: readonly ObservedAirport[], { nodes }: Cluster): void {
   for (const airport of airports) update(airport)
   const hottest = Math.max(1, ...[...chips.values()].map(({ heat }) => heat))
   for (const { element, heat } of chips.values())
@@ -100,9 +101,9 @@ function showPlaces(airports: readonly Seen[], { nodes }: Cluster): void {
     )
     const threads = [...here]
       .toSorted(([a], [b]) => a - b)
-      .map(([thread, those]) => {
-        const label = make('p', { text: `Thread ${thread} · ${those.length} airports` })
-        const row = make('div', { name: 'airports' }, ...those.map(({ code }) => chips.get(code)!.element))
+      .map(([thread, onThread]) => {
+        const label = make('p', { text: `Thread ${thread} · ${onThread.length} airports` })
+        const row = make('div', { name: 'airports' }, ...onThread.map(({ code }) => chips.get(code)!.element))
         return make('div', { name: 'thread' }, label, row)
       })
     const none = make('div', { name: 'thread' }, make('p', { text: 'No airports yet' }))
@@ -111,7 +112,7 @@ function showPlaces(airports: readonly Seen[], { nodes }: Cluster): void {
   byId('nodes').replaceChildren(...panels)
 }
 
-function update({ code, node, thread, departed, landed }: Seen): void {
+function update({ code, node, thread, departed, landed }: ObservedAirport): void {
   const [place, flights] = [`${node} ${thread}`, departed + landed]
   const chip = chips.get(code)
   if (chip === undefined) {
@@ -120,15 +121,15 @@ function update({ code, node, thread, departed, landed }: Seen): void {
   }
   if (chip.place !== place) {
     chip.element.className = 'new'
-    setTimeout(() => (chip.element.className = ''), NEW_FOR)
+    setTimeout(() => (chip.element.className = ''), HIGHLIGHT_MS)
   }
   Object.assign(chip, { place, flights, heat: chip.heat * 0.7 + (flights - chip.flights) * 0.3 })
 }
 
 // ── the gateway ──
-const words = { open: 'Live', waiting: 'Connecting again', refused: 'Load this page again' }
-const show = (state: keyof typeof words): void => {
-  byId('state').textContent = words[state]
+const stateLabels = { open: 'Live', waiting: 'Connecting again', refused: 'Load this page again' }
+const show = (state: keyof typeof stateLabels): void => {
+  byId('state').textContent = stateLabels[state]
   byId('state').dataset['state'] = state
 }
 const { tower } = client<Api>('/api', { state: show, changed: () => show('refused') })
@@ -140,10 +141,10 @@ tower.live('airports', airports => {
   showPlaces(airports, cluster)
   answers++
 })
-/** Airports that have moved since nodes have begun to change. */
+/** How many airports have moved since the current change of nodes started. */
 let moves = 0
 function showMoves(): void {
-  const text = moves > 0 ? `${whole.format(moves)} have moved` : 'One moment …'
+  const text = moves > 0 ? `${integers.format(moves)} have moved` : 'One moment …'
   byId('moves').textContent = moves > 0 || cluster.changing ? text : ''
 }
 tower.live('cluster', now => {

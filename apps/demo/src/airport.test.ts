@@ -2,7 +2,7 @@ import { ThreadLost } from '@troupe/actors'
 import { probe, stub } from '@troupe/actors/testing'
 import type { Grant, LockServer } from '@troupe/lock'
 import { expect, test } from 'vitest'
-import { airport, answered, type Destination, type Figures, keptAirport } from './airport.ts'
+import { airport, retryOnThreadLoss, type Destination, type Figures, checkpointedAirport } from './airport.ts'
 
 const permit = (token: bigint): Grant => ({ token, oldest: token })
 /** Runways that are always free. */
@@ -61,7 +61,7 @@ test('a flight that lands counts with its delay, and one whose permit is older t
 })
 
 test('a kept airport does not let depart what it knows no route for: the message that opened it may be lost', async () => {
-  const here = probe(keptAirport, free)
+  const here = probe(checkpointedAirport, free)
   here.tell.depart(7, 9, -4)
   expect(await here.ask.figures()).toEqual(nowhere)
   here.tell.open(7, stub<Destination>({}))
@@ -77,7 +77,7 @@ test('word of an approach that was given up when the thread was lost changes not
       return new Promise<never>(() => {})
     },
   })
-  const here = probe(keptAirport, locks)
+  const here = probe(checkpointedAirport, locks)
   here.tell.open(7, stub<Destination>({}))
   here.tell.depart(7, 9, -4)
   const [now] = asked
@@ -97,8 +97,8 @@ test('who asks again does so only where the answer was lost with a thread', asyn
     if (answer instanceof Error) throw answer
     return answer
   }
-  expect(await answered(ask)).toBe(5)
-  await expect(answered(ask)).rejects.toThrow('fog')
+  expect(await retryOnThreadLoss(ask)).toBe(5)
+  await expect(retryOnThreadLoss(ask)).rejects.toThrow('fog')
 })
 
 test('the busiest hour is the one with most departures, the earlier on a tie', async () => {

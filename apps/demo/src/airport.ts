@@ -4,17 +4,22 @@
 // - `landed` only grows, by one for each flight. So an older answer is a lower bound of the current number.
 // - A route is opened before the first flight on it departs, as one sender sends both messages in that order. Airports
 //   have numbers, as in the batches of flights, because codes would make each message larger.
-// - A kept airport has a checkpoint after each turn. If its thread is lost, it continues on another one, without the
-//   messages in its mailbox. So no flight departs on an unknown route. Each request for a runway has an id, because the
-//   permit of an earlier one may still arrive.
+// - A checkpointed airport saves its state after each turn. If its thread is lost, it continues on another one, without
+//   the messages in its mailbox. So no flight departs on an unknown route. Each request for a runway has an id, because
+//   the permit of an earlier request may still arrive.
 import { behavior, type Context, type Later, type Ref, ThreadLost } from '@troupe/actors'
-import { surroundings } from '@troupe/actors/hosting'
+import { environmentOf } from '@troupe/actors/hosting'
 import { type Grant, guard, type LockServer } from '@troupe/lock'
 import { runway, vacate } from './runways.ts'
 
-/** What an origin knows of a destination. Behaviors that know each other do so through an interface. */
+/**
+ * The protocol of a destination, as its origins see it. Behaviors that refer to each other do so through an interface.
+ */
 export interface Destination {
-  /** Flights that have a runway: the delay of each. Refused with StaleToken once others have it. */
+  /**
+   * Lands flights under a runway permit, given the delay of each. Refused with StaleToken if the permit has been
+   * superseded.
+   */
   land(permit: Grant, delays: readonly number[]): void
   landed(): number
 }
@@ -22,30 +27,30 @@ export interface Destination {
 export interface Figures {
   departed: number
   landed: number
-  /** Minutes, over the landed flights. */
+  /** The sum of the delays of all landed flights, in minutes. */
   delayTotal: number
-  /** Minutes: the greatest delay of a landed flight, negative if all were early; 0 without landings. */
+  /** The greatest delay of a landed flight, in minutes: negative if all were early, 0 without landings. */
   longestDelay: number
   /** The hour, 0–23, in which most flights depart; the earlier on a tie; null without departures. */
   busiestHour: number | null
 }
 
-/** Its figures, and where it runs. */
-export interface Sight extends Figures {
+/** An airport's figures, and the node and thread that it runs on. */
+export interface AirportStatus extends Figures {
   readonly node: string
   readonly thread: number
 }
 
 interface Airport {
   readonly locks: Ref<LockServer>
-  /** Those that have departed and wait for a runway, by their destination: the delay of each. */
+  /** The delays of the departed flights that wait for a runway, by destination. */
   readonly waiting: Map<number, number[]>
-  /** The destination at which a runway is asked for, or had, and the permit's id: one at a time. */
+  /** The current runway request or permit: its destination and id. An airport has one at a time. */
   approach: { readonly destination: number; readonly id: string } | undefined
   approaches: number
-  /** Who wants to know when there are none. */
+  /** Deferred replies to `cleared`, resolved when no flight is waiting. */
   clearing: Later<void>[]
-  /** The newest permit that flights have landed with. */
+  /** The fencing token of the newest permit that flights have landed with. */
   newest: bigint
   routes: Map<number, Ref<Destination>>
   departures: number[]
@@ -55,7 +60,7 @@ interface Airport {
   longestDelay: number
 }
 
-const opened = (locks: Ref<LockServer>): Airport => ({
+const initialState = (locks: Ref<LockServer>): Airport => ({
   locks,
   waiting: new Map(),
   approach: undefined,
@@ -70,11 +75,11 @@ const opened = (locks: Ref<LockServer>): Airport => ({
   longestDelay: 0,
 })
 
-const airportNamed = (name: string, kept: boolean) =>
+const airportNamed = (name: string, hasCheckpoint: boolean) =>
   behavior(import.meta, {
     name,
     version: 1,
-    state: opened,
+    state: initialState,
     started(ctx, why) {
       if (why === 'revived') revived(ctx)
     },
@@ -85,7 +90,7 @@ const airportNamed = (name: string, kept: boolean) =>
       depart(ctx, destination: number, hour: number, delay: number) {
         const { state } = ctx
         const to = state.routes.get(destination)
-        if (to === undefined && kept) return
+        if (to === undefined && hasCheckpoint) return
         state.departed++
         state.departures[hour] = (state.departures[hour] ?? 0) + 1
         const others = state.waiting.get(destination)
@@ -93,7 +98,7 @@ const airportNamed = (name: string, kept: boolean) =>
         else others.push(delay)
         if (state.approach === undefined) approachNext(ctx)
       },
-      /** A runway is free: all that wait for it land. */
+      /** Handles a granted runway permit: all flights that wait for that destination land. */
       permitted(ctx, id: string, permit: Grant) {
         const { waiting, approach, routes } = ctx.state
         if (approach?.id !== id) return
@@ -104,7 +109,7 @@ const airportNamed = (name: string, kept: boolean) =>
         if (to.id === ctx.self.id) {
           land(ctx.state, permit, delays)
           ctx.self.tell.down(id, permit)
-        } else ctx.pipe(down(to, permit, delays, kept), 'down', id, permit)
+        } else ctx.pipe(down(to, permit, delays, hasCheckpoint), 'down', id, permit)
       },
       down(ctx, id: string, permit: Grant) {
         const { locks, approach } = ctx.state
@@ -124,16 +129,16 @@ const airportNamed = (name: string, kept: boolean) =>
         return reply
       },
       figures: ctx => figuresOf(ctx.state),
-      seen: ctx => sightOf(ctx),
+      seen: ctx => statusOf(ctx),
     },
     options: { landed: { readonly: true }, figures: { readonly: true }, seen: { readonly: true } },
-    supervision: { onFault: 'stop' }, // started afresh it would have lost its figures, and go on with wrong ones
-    ...(kept ? { checkpoint: 'turn' as const } : {}),
+    supervision: { onFault: 'stop' }, // a restart would lose the figures, and continue with wrong ones
+    ...(hasCheckpoint ? { checkpoint: 'turn' as const } : {}),
   })
 
 /**
- * What was asked for, or under way, is lost with the thread. So may be the word that the runway before is free; not that of
- * an earlier one, as the request behind it was answered.
+ * Recovers after the loss of the airport's thread. The current runway request is lost, and the release of the previous
+ * permit may be too, so both are given up. Earlier releases did arrive, since the requests after them were answered.
  */
 function revived(ctx: Context<Airport, 'permitted'>): void {
   const { state } = ctx
@@ -143,7 +148,7 @@ function revived(ctx: Context<Airport, 'permitted'>): void {
   approachNext(ctx)
 }
 
-/** Asks for a runway for those that have waited longest, if there are any. */
+/** Requests a runway for the flights that have waited longest, if there are any. */
 function approachNext(ctx: Context<Airport, 'permitted'>): void {
   const { state } = ctx
   const [destination] = state.waiting.keys()
@@ -159,12 +164,12 @@ function approachNext(ctx: Context<Airport, 'permitted'>): void {
 
 const idOf = (ctx: Context<Airport, 'permitted'>, approach: number): string => `${ctx.self.id} ${approach}`
 
-/** Resolves when they have landed, or are lost with a thread. */
-async function down(to: Ref<Destination>, permit: Grant, delays: readonly number[], kept: boolean): Promise<void> {
+/** Lands flights at their destination. Resolves when they have landed, or are lost with a thread. */
+async function down(to: Ref<Destination>, permit: Grant, delays: readonly number[], hasCheckpoint: boolean): Promise<void> {
   try {
-    await to.with({ deadline: PATIENCE }).ask.land(permit, delays)
+    await to.with({ deadline: ANSWER_TIMEOUT_MS }).ask.land(permit, delays)
   } catch (error) {
-    if (!(kept && error instanceof ThreadLost)) throw error
+    if (!(hasCheckpoint && error instanceof ThreadLost)) throw error
   }
 }
 
@@ -180,13 +185,13 @@ function land(state: Airport, permit: Grant, delays: readonly number[]): void {
 }
 
 export const airport = airportNamed('airport', false)
-export const keptAirport = airportNamed('kept-airport', true)
+export const checkpointedAirport = airportNamed('kept-airport', true)
 
-/** Milliseconds in which an airport must answer. */
-export const PATIENCE = 30_000
+/** The time within which an airport must answer. */
+export const ANSWER_TIMEOUT_MS = 30_000
 
-/** Asks again for as long as the answer is lost with a thread: the airport is revived, and answers then. */
-export async function answered<T>(ask: () => Promise<T>): Promise<T> {
+/** Repeats an ask while it fails with ThreadLost. The airport is revived, and then answers. */
+export async function retryOnThreadLoss<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await ask()
@@ -196,8 +201,8 @@ export async function answered<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
-function sightOf(ctx: Context<Airport>): Sight {
-  const { node = '', thread } = surroundings(ctx)
+function statusOf(ctx: Context<Airport>): AirportStatus {
+  const { node = '', thread } = environmentOf(ctx)
   return { ...figuresOf(ctx.state), node, thread }
 }
 function figuresOf({ departed, landed, delayTotal, longestDelay, departures }: Airport): Figures {
@@ -205,6 +210,6 @@ function figuresOf({ departed, landed, delayTotal, longestDelay, departures }: A
 }
 
 function busiest(departures: readonly number[]): number | null {
-  const most = Math.max(...departures)
-  return most === 0 ? null : departures.indexOf(most)
+  const max = Math.max(...departures)
+  return max === 0 ? null : departures.indexOf(max)
 }

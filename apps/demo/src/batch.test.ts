@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { BATCH, Batcher, type Columns } from './batch.ts'
+import { BATCH_SIZE, Batcher, type Columns } from './batch.ts'
 
 const code = fc.constantFrom('AAA', 'BBB', 'CCC', 'DDDD')
 const flight = fc.record({
@@ -43,7 +43,7 @@ test('gives back what was added, whatever is taken when; each airport is mention
 
 test('holds a whole batch, of thirteen bytes a flight', () => {
   const batcher = new Batcher()
-  const flights = Array.from({ length: BATCH }, (_, at) => ({
+  const flights = Array.from({ length: BATCH_SIZE }, (_, at) => ({
     origin: `A${at % 99}`,
     destination: `B${at % 98}`,
     hour: at % 24,
@@ -54,5 +54,5 @@ test('holds a whole batch, of thirteen bytes a flight', () => {
   expect(flightsOf([batch])).toEqual(flights)
   const { origins, destinations, hours, delays } = batch
   const bytes = [origins, destinations, hours, delays].reduce((sum, { buffer }) => sum + buffer.byteLength, 0)
-  expect(bytes).toBe(13 * BATCH)
+  expect(bytes).toBe(13 * BATCH_SIZE)
 })

@@ -1,14 +1,13 @@
-// Flights on their way from the reader to the feeder: in batches, as columns.
+// Batches of flights, stored as columns, which the reader sends to the feeder.
 //
 // Invariants:
-// - Thirteen bytes a flight, whatever the file holds, and no object for each of them: for its receiver a batch is
-//   copied as four blocks of bytes, on whichever thread that stands.
-// - Airports are numbers, given in the order in which they are first mentioned. A batch says which it is the first to
-//   mention, so whoever has had all batches before it knows every number in it.
+// - A flight takes thirteen bytes and no object. A batch is copied to any thread as four blocks of bytes.
+// - Airports are numbered in order of first appearance. Each batch lists the airports that it introduces, so a receiver
+//   of all earlier batches knows every number in it.
 import type { Flight } from './input/flights.ts'
 
-/** Flights in a batch; the last one of a file may have fewer. */
-export const BATCH = 4_096
+/** The number of flights in a batch. The last batch of a file may have fewer. */
+export const BATCH_SIZE = 4_096
 
 export interface Columns {
   /** The codes of the airports that no batch before this one has mentioned. */
@@ -20,28 +19,26 @@ export interface Columns {
 }
 
 export interface Batch extends Columns {
-  /**
-   * The part of all flights, those of later passes included, that has been read with it; undefined where it is unknown.
-   */
+  /** The fraction of all flights, over all passes, that has been read up to this batch; undefined if unknown. */
   readonly read: number | undefined
 }
 
 /** Puts flights into columns. */
 export class Batcher {
   readonly #numbers = new Map<string, number>()
-  readonly #origins = new Uint32Array(BATCH)
-  readonly #destinations = new Uint32Array(BATCH)
-  readonly #hours = new Uint8Array(BATCH)
-  readonly #delays = new Int32Array(BATCH)
+  readonly #origins = new Uint32Array(BATCH_SIZE)
+  readonly #destinations = new Uint32Array(BATCH_SIZE)
+  readonly #hours = new Uint8Array(BATCH_SIZE)
+  readonly #delays = new Int32Array(BATCH_SIZE)
   #newcomers: string[] = []
   #length = 0
 
-  /** Flights that have been added, and not taken. */
+  /** The number of flights added since the last `take`. */
   get length(): number {
     return this.#length
   }
 
-  /** There must be room for it: fewer than BATCH have been added. */
+  /** Adds a flight. The batcher must hold fewer than BATCH_SIZE flights. */
   add({ origin, destination, hour, delay }: Omit<Flight, 'distance'>): void {
     const at = this.#length++
     this.#origins[at] = this.#number(origin)
@@ -50,7 +47,7 @@ export class Batcher {
     this.#delays[at] = delay
   }
 
-  /** All that have been added since the last time. */
+  /** Returns the flights added since the last call, and empties the batcher. */
   take(): Columns {
     const length = this.#length
     const columns: Columns = {

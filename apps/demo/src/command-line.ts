@@ -1,41 +1,44 @@
-// The command line: what may be said on it, and the one line that says what is wrong with it.
+// Parses the demo's command line, and reports a mistake in one line.
 //
-// Invariant: what comes out is complete and in range; nobody behind this file checks an option again.
+// Invariant: the returned options are complete and in range, so no other code validates them.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { type DateOrder, dateOrders, type Decimal, decimals } from './input/cells.ts'
 
 export interface Options {
-  /** The file that was named; undefined for the flights that come with the demo. */
+  /** The input file; undefined for the flights that come with the demo. */
   input: string | undefined
-  /** What comes first in the file's dates, and what its numbers have before their fraction, where it does not show. */
+  /**
+   * The order of day and month in the file's dates, for files that are ambiguous. `decimal` is the same for the decimal
+   * mark.
+   */
   dates: DateOrder | undefined
   decimal: Decimal | undefined
   /** How many times the file is replayed. */
   repeat: number
-  /** Threads beside the main one; 0 puts every actor on it. */
+  /** The number of worker threads; 0 runs every actor on the main thread. */
   threads: number
-  /** Processes that the airports are spread over, this one included. */
+  /** The number of processes that the airports are spread over, this one included. */
   nodes: number
-  /** `nats`, or the address of a NATS server, over which they speak; undefined: over Unix sockets. */
+  /** `nats` or the address of a NATS server, to connect the processes over NATS; undefined for Unix sockets. */
   over: string | undefined
   /** How many times an airport moves to another thread, or node, while flights are in the air. */
   moves: number
-  /** Whether one more node joins half-way, and one leaves. */
+  /** Whether one more node joins half-way. `leave` is whether one leaves. */
   join: boolean
   leave: boolean
   /** Whether a thread is lost half-way. */
   killThread: boolean
-  /** Whether it replays without end, and serves the airports there. */
+  /** Whether to replay endlessly and serve the airports over HTTP. */
   serve: boolean
   port: number
-  /** Undefined: for this machine alone. */
+  /** The address to listen on; undefined to accept only local connections. */
   host: string | undefined
   json: boolean
   help: boolean
 }
 
-/** The command line makes no sense; the message is one line for the user. */
+/** Thrown for an invalid command line. The message is one line for the user. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
@@ -102,7 +105,7 @@ const options = {
   help: { type: 'boolean', short: 'h' },
 } as const
 
-/** Where nothing is said. */
+/** The values of options that are not given. */
 const defaults: Omit<Options, 'threads'> & { threads: number | undefined } = {
   input: undefined,
   dates: undefined,
@@ -124,10 +127,10 @@ const defaults: Omit<Options, 'threads'> & { threads: number | undefined } = {
 
 export function parseCommandLine(args: readonly string[]): Options {
   // Package managers pass the -- that ends their own options on to the script.
-  const own = args[0] === '--' ? args.slice(1) : [...args]
-  // Not strict: its messages run over several lines, and it takes the -1 of `--repeat -1` for an option.
-  const { tokens } = parseArgs({ args: own, options, strict: false, tokens: true })
-  const said = { ...defaults }
+  const ownArgs = args[0] === '--' ? args.slice(1) : [...args]
+  // Strict mode has multi-line messages, and takes the -1 of `--repeat -1` for an option.
+  const { tokens } = parseArgs({ args: ownArgs, options, strict: false, tokens: true })
+  const parsed = { ...defaults }
   for (const token of tokens) {
     if (token.kind === 'option-terminator') continue
     if (token.kind === 'positional')
@@ -135,36 +138,36 @@ export function parseCommandLine(args: readonly string[]): Options {
     const { name, rawName, value } = token
     switch (name) {
       case 'input':
-        said.input = text(rawName, value, 'a file')
+        parsed.input = text(rawName, value, 'a file')
         break
       case 'dates':
-        said.dates = oneOf(rawName, value, dateOrders)
+        parsed.dates = oneOf(rawName, value, dateOrders)
         break
       case 'decimal':
-        said.decimal = oneOf(rawName, value, decimals)
+        parsed.decimal = oneOf(rawName, value, decimals)
         break
       case 'repeat':
-        said.repeat = whole(rawName, value, 1, MAX_REPEAT)
+        parsed.repeat = parseInteger(rawName, value, 1, MAX_REPEAT)
         break
       case 'threads':
-        said.threads = whole(rawName, value, 0, MAX_THREADS)
+        parsed.threads = parseInteger(rawName, value, 0, MAX_THREADS)
         break
       case 'nodes':
-        said.nodes = whole(rawName, value, 1, MAX_NODES)
+        parsed.nodes = parseInteger(rawName, value, 1, MAX_NODES)
         break
       case 'over':
         if (value === undefined || !/^(nats$|(nats|tls):\/\/.)/.test(value))
           throw new UsageError(`${rawName} needs nats, or the address of a server, such as nats://host:4222`)
-        said.over = value
+        parsed.over = value
         break
       case 'moves':
-        said.moves = whole(rawName, value, 0, MAX_MOVES)
+        parsed.moves = parseInteger(rawName, value, 0, MAX_MOVES)
         break
       case 'port':
-        said.port = whole(rawName, value, 0, 65_535)
+        parsed.port = parseInteger(rawName, value, 0, 65_535)
         break
       case 'host':
-        said.host = text(rawName, value, 'a name or an address')
+        parsed.host = text(rawName, value, 'a name or an address')
         break
       case 'json':
       case 'help':
@@ -173,24 +176,24 @@ export function parseCommandLine(args: readonly string[]): Options {
       case 'leave':
       case 'kill-thread':
         if (value !== undefined) throw new UsageError(`${rawName} takes no value`)
-        said[name === 'kill-thread' ? 'killThread' : name] = true
+        parsed[name === 'kill-thread' ? 'killThread' : name] = true
         break
       default:
         throw new UsageError(`unknown option ${rawName}; --help lists them`)
     }
   }
-  const checked = { ...said, threads: said.threads ?? share(said.nodes) }
-  checkTogether(checked)
+  const checked = { ...parsed, threads: parsed.threads ?? defaultThreads(parsed.nodes) }
+  checkCombinations(checked)
   return checked
 }
 
-/** Threads of each of so many nodes, if nothing is said: one a core, and at least one. */
-function share(nodes: number): number {
+/** Returns the default number of threads per node: the cores divided among the nodes, and at least one. */
+function defaultThreads(nodes: number): number {
   return Math.min(Math.max(1, Math.floor(availableParallelism() / nodes)), MAX_THREADS)
 }
 
-/** What makes sense by itself may not make sense together. */
-function checkTogether({ moves, threads, nodes, over, killThread, join, leave, serve, json, repeat }: Options): void {
+/** Throws UsageError for options that are valid alone but cannot be combined. */
+function checkCombinations({ moves, threads, nodes, over, killThread, join, leave, serve, json, repeat }: Options): void {
   if (serve && (moves > 0 || killThread || join || leave || json || repeat > 1))
     throw new UsageError(
       '--serve replays without end; combine it only with --input, --threads, --nodes, --port and --host',
@@ -215,16 +218,16 @@ function text(option: string, value: string | undefined, what: string): string {
 }
 
 function oneOf<T extends string>(option: string, value: string | undefined, choices: readonly T[]): T {
-  const said = text(option, value, choices.join(' or '))
-  const choice = choices.find(each => each === said)
+  const parsed = text(option, value, choices.join(' or '))
+  const choice = choices.find(each => each === parsed)
   if (choice !== undefined) return choice
-  throw new UsageError(`${option} must be ${choices.join(' or ')}, not '${said}'`)
+  throw new UsageError(`${option} must be ${choices.join(' or ')}, not '${parsed}'`)
 }
 
-function whole(option: string, value: string | undefined, least: number, most: number): number {
-  const range = `a whole number from ${least} to ${most}`
+function parseInteger(option: string, value: string | undefined, min: number, max: number): number {
+  const range = `a whole number from ${min} to ${max}`
   const digits = text(option, value, range)
   const number = /^\d+$/.test(digits) ? Number(digits) : NaN
-  if (number >= least && number <= most) return number
+  if (number >= min && number <= max) return number
   throw new UsageError(`${option} must be ${range}, not '${digits}'`)
 }

@@ -1,9 +1,10 @@
-// The demo's command: replays the flights, prints what came of it, and says by its exit code whether it was right.
+// The demo's command: replays the flights, prints the result, and reports by its exit code whether the result is
+// correct.
 //
 // Invariants:
-// - With --json standard output holds one JSON object and nothing else; what has to be said besides goes to stderr.
-// - The process ends by itself once everything is closed, and Ctrl-C takes the same way out: it stops the reading, and
-//   what has been read lands. Only a second Ctrl-C, for whoever cannot wait, cuts it short.
+// - With --json, standard output holds one JSON object and nothing else. Other messages go to stderr.
+// - The process exits by itself once everything is closed. Ctrl-C takes the same path: it stops the reader, and the
+//   flights already read land. Only a second Ctrl-C ends the process at once.
 import { basename } from 'node:path'
 import { inspect } from 'node:util'
 import { createSystem, type Keyed, type Ref, type System, TroupeError } from '@troupe/actors'
@@ -16,19 +17,19 @@ import { BAD_FILE } from './input/flight-file.ts'
 import { type Replaced, replacedThread } from './faults/losses.ts'
 import { Nodes } from './faults/nodes.ts'
 import { dataFile, namesOf } from './input/airport-names.ts'
-import { headed, type Progress, progressOn, silent } from './output/progress.ts'
+import { withHeading, type Progress, progressOn, silent } from './output/progress.ts'
 import { differences } from './reference.ts'
 import { replay, type Replayed } from './replay.ts'
 import { openRunways } from './runways.ts'
 import {
   counted,
   jsonReport,
-  listed,
-  type Outcome,
+  listDifferences,
+  type ReplayOutcome,
   report,
-  right,
+  isCorrect,
   type ThreadLoss,
-  unexplainedListed,
+  listUnexplained,
 } from './output/report.ts'
 import { screenOn } from './output/screen.ts'
 
@@ -37,8 +38,8 @@ const INTERRUPTED = 130
 
 const now = (): number => performance.now()
 
-async function main(given: readonly string[]): Promise<number> {
-  const args = given[0] === '--' ? given.slice(1) : given
+async function main(argv: readonly string[]): Promise<number> {
+  const args = argv[0] === '--' ? argv.slice(1) : argv
   if (args[0] === 'cap') return (await import('./cap/cap.ts')).cap(args.slice(1))
   const options = parseCommandLine(args)
   if (options.help) {
@@ -52,16 +53,16 @@ async function main(given: readonly string[]): Promise<number> {
     await serving({ ...options, path }, url => screen.write(`The airports are at ${url}\nCtrl-C ends it.\n`))
     return 0
   }
-  const progress = options.json ? silent : headed(progressOn(screen, now), screen, heading(options, path))
-  const outcome = await flown({ ...options, path }, progress).finally(() => progress.end())
-  if (outcome.airports.size === 0) return INTERRUPTED // before there was anything to show
-  if (options.json) tellPrograms(outcome)
+  const progress = options.json ? silent : withHeading(progressOn(screen, now), screen, heading(options, path))
+  const outcome = await runReplay({ ...options, path }, progress).finally(() => progress.end())
+  if (outcome.airports.size === 0) return INTERRUPTED // interrupted before there was anything to show
+  if (options.json) printJson(outcome)
   else screen.write(report(outcome, await namesOf(outcome.airports.keys()), screen))
-  return outcome.differences === undefined ? INTERRUPTED : right(outcome) ? 0 : 1
+  return outcome.differences === undefined ? INTERRUPTED : isCorrect(outcome) ? 0 : 1
 }
 
-/** What the replay has come to, or what it had come to when it was interrupted. */
-async function flown(options: Options & { path: string }, progress: Progress): Promise<Outcome> {
+/** Runs the replay and returns its result, which is partial if the replay was interrupted. */
+async function runReplay(options: Options & { path: string }, progress: Progress): Promise<ReplayOutcome> {
   await using nodes = new Nodes(options.nodes, options.threads, false, options.over)
   await using system = await createSystem({ threads: options.threads, ...nodes.self })
   await nodes.together(system)
@@ -76,8 +77,8 @@ async function flown(options: Options & { path: string }, progress: Progress): P
     spelling: { dates: options.dates, decimal: options.decimal },
     nodes,
     locks,
-    airports: nodes.unlessLost(byKey(system, options, locks)),
-    halfWay: turnOf(system, nodes, options, changes),
+    airports: nodes.unlessLost(openShardedAirports(system, options, locks)),
+    halfWay: halfWayAction(system, nodes, options, changes),
   }
   const { done, stop } = replay(system, plan, standing => progress.update(standing))
   process.once('SIGINT', stop)
@@ -94,8 +95,8 @@ async function flown(options: Options & { path: string }, progress: Progress): P
   }
 }
 
-/** Airports are those of a sharded group, but where it matters on which thread each is. */
-async function byKey(
+/** Opens the airports as a sharded group, unless the options need control over each airport's thread. */
+async function openShardedAirports(
   system: System,
   { moves, killThread }: Options,
   locks: Ref<LockServer>,
@@ -103,12 +104,12 @@ async function byKey(
   return moves === 0 && !killThread ? await system.spawn(sharded(airport, { init: locks })) : undefined
 }
 
-/** What becomes of the cluster half-way: who has joined, and who has left by now, or will have. */
+/** The cluster changes made half-way: the node that joined, and the node that has left or is leaving. */
 interface Changes {
   joined: string | undefined
   left: Promise<string> | undefined
 }
-function turnOf(
+function halfWayAction(
   system: System,
   nodes: Nodes,
   { join, leave }: Options,
@@ -118,26 +119,26 @@ function turnOf(
   return async () => {
     if (join) changes.joined = await nodes.join(system)
     if (!leave) return
-    changes.left = nodes.leave() // flights go on meanwhile
-    changes.left.catch(() => {}) // if the flights fail first, that is what is reported
+    changes.left = nodes.leave() // the flights continue meanwhile
+    changes.left.catch(() => {}) // if the flights fail first, their error is reported
   }
 }
 async function settled({ joined, left }: Changes): Promise<{ joined: string | undefined; left: string | undefined }> {
   return { joined, left: await left }
 }
 
-function lossOf(heard: Replaced | undefined, { airports, reference, crashed }: Replayed): ThreadLoss | undefined {
-  if (heard === undefined) return undefined
+function lossOf(replaced: Replaced | undefined, { airports, reference, crashed }: Replayed): ThreadLoss | undefined {
+  if (replaced === undefined) return undefined
   const reconciled = reference && reconcile(airports, reference, new Set(crashed))
-  return { ...heard, revived: crashed.length, reconciled }
+  return { ...replaced, revived: crashed.length, reconciled }
 }
 
-function tellPrograms(outcome: Outcome): void {
+function printJson(outcome: ReplayOutcome): void {
   process.stdout.write(jsonReport(outcome))
-  if (right(outcome)) return
+  if (isCorrect(outcome)) return
   const { differences, loss } = outcome
-  if (loss?.reconciled !== undefined) process.stderr.write(`demo: ${unexplainedListed(loss.reconciled.unexplained)}\n`)
-  else if (differences !== undefined) process.stderr.write(`demo: ${listed(differences)}\n`)
+  if (loss?.reconciled !== undefined) process.stderr.write(`demo: ${listUnexplained(loss.reconciled.unexplained)}\n`)
+  else if (differences !== undefined) process.stderr.write(`demo: ${listDifferences(differences)}\n`)
 }
 
 function heading({ repeat, threads, nodes }: Options, path: string): string {
@@ -149,19 +150,19 @@ function heading({ repeat, threads, nodes }: Options, path: string): string {
 
 /** Runs the command with these arguments, and sets the exit code. */
 export async function runCommand(args: readonly string[]): Promise<void> {
-  // Whoever reads our output may stop before its end (`| head`): then nobody is left to tell.
+  // The reader of the output may close it early (`| head`). There is then nowhere to report to.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1))
   try {
     process.exitCode = await main(args)
   } catch (error) {
     const isUsers = error instanceof UsageError || (error instanceof TroupeError && error.code === BAD_FILE)
     process.exitCode = isUsers ? 2 : 1
-    process.stderr.write(`demo: ${told(error)}\n`)
+    process.stderr.write(`demo: ${formatError(error)}\n`)
   }
 }
 
-/** One line for what users and machines do wrong; where we did, all that helps to find it. */
-function told(error: unknown): string {
+/** Formats an error: one line for a mistake of the user or a failure of the machine, and all details for a bug. */
+function formatError(error: unknown): string {
   if (!(error instanceof UsageError || error instanceof TroupeError)) return inspect(error)
   const { message, cause } = error
   return cause === undefined ? message : `${message}\n${inspect(cause)}`

@@ -1,61 +1,61 @@
-// The feeder: a goroutine that lets the flights it receives depart, and tells how far it is. Its result is the
+// The feeder: a goroutine that makes the flights it receives depart, and reports its progress. Its result is the
 // airports' figures once every flight has landed.
 //
 // Invariants:
-// - It receives no batch before the one before it has departed, so a reader that is ahead waits at the channel.
-// - The airports are its children: they end with it, however it ends. So does the channel of standings.
-// - Moves that are wanted begin behind a batch, and nothing waits for them before all flights have landed.
-// - Half-way it lets others crash a thread, if that is wanted, and goes on when what can land has landed.
+// - The feeder receives a batch only after sending the previous one, so a reader that is ahead waits at the channel.
+// - The airports that it spawns, and the progress channel, end with the feeder, however it ends.
+// - Requested moves start after a batch, and are awaited only after all flights have landed.
+// - If a thread is to crash, the feeder signals that half-way, and continues once the surviving flights have landed.
 import { goroutine, type Keyed, type Receiver, type Ref, type Sender } from '@troupe/actors'
 import type { LockServer } from '@troupe/lock'
 import type { airport } from './airport.ts'
 import type { Batch } from './batch.ts'
 import type { Loss } from './faults/losses.ts'
-import { type Moved, Moves } from './faults/moves.ts'
-import type { Standing } from './output/progress.ts'
+import { type MoveCounts, Moves } from './faults/moves.ts'
+import type { ProgressReport } from './output/progress.ts'
 import type { AllFigures } from './reference.ts'
 import type { Placement } from './faults/placement.ts'
 import { Traffic } from './traffic.ts'
 
-export interface Flown {
+export interface FeederResult {
   readonly airports: AllFigures
-  readonly moved: Moved
+  readonly moved: MoveCounts
   /** The codes of the airports that were on the thread that has crashed. */
   readonly crashed: readonly string[]
 }
 
-/** That a thread is to be lost half-way. */
+/** The request to crash a thread half-way, and the channels that coordinate the crash. */
 export interface ThreadCrash {
   readonly thread: number
-  /** Takes the word that it is time. */
+  /** The feeder sends on this channel when the crash is due. */
   readonly due: Sender<null>
-  /** Gives the word that it is done. */
+  /** The feeder receives on this channel when the crash has happened. */
   readonly done: Receiver<null>
 }
 
-/** Airports by key, and a turn half-way, if something is to happen then: flights are fed again once it has begun. */
+/**
+ * The sharded airports, and optional channels for an action half-way. The feeder sends on `due`, and waits for `done`.
+ */
 export interface Sharded {
   readonly airports: Keyed<typeof airport>
   readonly turn?: { readonly due: Sender<null>; readonly done: Receiver<null> } | undefined
 }
 
-/**
- * Spreads the airports over these places, with their runways at that lock server, and makes so many moves among them.
- */
+/** Spreads the airports over `placement`, with their runways at the lock server `locks`, and makes `wanted` moves. */
 export const feeder = goroutine(
   import.meta,
   'feeder',
   async (
     ctx,
     batches: Receiver<Batch>,
-    standings: Sender<Standing>,
+    standings: Sender<ProgressReport>,
     losses: Receiver<Loss>,
     placement: Placement,
     locks: Ref<LockServer>,
     wanted: number,
     crash: ThreadCrash | undefined,
     sharded?: Sharded,
-  ): Promise<Flown> => {
+  ): Promise<FeederResult> => {
     const traffic = new Traffic(ctx, losses, placement, locks, crash !== undefined, sharded?.airports)
     let turn = sharded?.turn
     let crashed: string[] | undefined
@@ -79,7 +79,8 @@ export const feeder = goroutine(
           await turn.done.receive()
           turn = undefined
         }
-        standings.trySend(standing(traffic, batch.read)) // one that nobody has looked at yet will do as well
+        // dropped if the previous report is still unread, which is good enough
+        standings.trySend(standing(traffic, batch.read))
       }
       await traffic.allLanded()
       const moved = await moves.over()
@@ -93,7 +94,9 @@ export const feeder = goroutine(
   },
 )
 
-/** Fed is not yet landed: of the part that has been read, what has landed is done. */
-function standing({ landed, fed }: Traffic, read: number | undefined): Standing {
+/**
+ * Returns the progress: the fraction of the input that was read, times the fraction of fed flights that have landed.
+ */
+function standing({ landed, fed }: Traffic, read: number | undefined): ProgressReport {
   return { landed, fraction: read === undefined ? undefined : (read * landed) / fed }
 }

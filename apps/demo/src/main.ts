@@ -6,5 +6,5 @@ import { enableCompileCache, flushCompileCache } from 'node:module'
 
 enableCompileCache()
 const { runCommand } = await import('./command.ts')
-flushCompileCache() // host threads load the same modules, and Node.js would write the cache only at the exit
+flushCompileCache() // worker threads load the same modules, and Node.js would write the cache only at exit
 await runCommand(process.argv.slice(2))

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { ActorStopped, type Channel, createSystem, type System } from '@troupe/actors'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type Batch, BATCH } from './batch.ts'
+import { type Batch, BATCH_SIZE } from './batch.ts'
 import { BAD_FILE, type FlightFile } from './input/flight-file.ts'
 import type { Flight } from './input/flights.ts'
 import { batchesOf, reader } from './reader.ts'
@@ -70,19 +70,19 @@ function reduced(flights: readonly Row[], times: number) {
 
 describe('what it makes of a file', () => {
   test('every flight once a pass, in order, in batches; each reduced once', async () => {
-    const someLengths = fc.constantFrom(1, BATCH - 1, BATCH, BATCH + 1, 3 * BATCH)
+    const someLengths = fc.constantFrom(1, BATCH_SIZE - 1, BATCH_SIZE, BATCH_SIZE + 1, 3 * BATCH_SIZE)
     await fc.assert(
       fc.asyncProperty(someLengths, fc.integer({ min: 1, max: 4 }), fc.boolean(), async (length, repeat, fits) => {
         const flights = rows(length)
         const { file, seen } = fileOf(flights)
         const reference = new Reference()
-        const keep = Math.ceil(length / BATCH) - (fits ? 0 : 1)
+        const keep = Math.ceil(length / BATCH_SIZE) - (fits ? 0 : 1)
         const batches = await Array.fromAsync(batchesOf(file, reference, repeat, { keep }))
         const plain = flights.map(({ origin, destination, hour, delay }) => ({ origin, destination, hour, delay }))
         expect(rowsOf(batches)).toEqual(new Array(repeat).fill(plain).flat())
         const sizes = batches.map(({ origins }) => origins.length)
-        expect(Math.max(...sizes)).toBeLessThanOrEqual(BATCH)
-        expect(sizes).toHaveLength(repeat * Math.ceil(length / BATCH))
+        expect(Math.max(...sizes)).toBeLessThanOrEqual(BATCH_SIZE)
+        expect(sizes).toHaveLength(repeat * Math.ceil(length / BATCH_SIZE))
         expect(seen.readings).toBe(fits ? 1 : repeat) // a file that is too long to keep is read again
         expect(reference.figures()).toEqual(reduced(flights, 1))
       }),
@@ -91,15 +91,15 @@ describe('what it makes of a file', () => {
   })
 
   test('reads no further than the batch that is wanted', async () => {
-    const { file, seen } = fileOf(rows(3 * BATCH))
+    const { file, seen } = fileOf(rows(3 * BATCH_SIZE))
     let batches = 0
-    for await (const _ of batchesOf(file, new Reference(), 1)) expect(seen.rows).toBe(++batches * BATCH)
+    for await (const _ of batchesOf(file, new Reference(), 1)) expect(seen.rows).toBe(++batches * BATCH_SIZE)
     expect(batches).toBe(3)
   })
 
   test('tells how much has been read, from pass to pass', async () => {
     const parts = async (keep: number) =>
-      (await Array.fromAsync(batchesOf(fileOf(rows(2 * BATCH)).file, new Reference(), 4, { keep }))).map(
+      (await Array.fromAsync(batchesOf(fileOf(rows(2 * BATCH_SIZE)).file, new Reference(), 4, { keep }))).map(
         ({ read }) => read! * 8,
       )
     // While it reads, the file says how far it is, here always half; of what is kept that is known.
@@ -136,26 +136,26 @@ describe('the goroutine', () => {
 
   test('sends the batches, closes the channel behind them, and gives the plain reduce', async () => {
     const batches = system.channel<Batch>({ capacity: 1 })
-    const task = system.go(reader(await csv(BATCH + 5), 2, batches))
+    const task = system.go(reader(await csv(BATCH_SIZE + 5), 2, batches))
     const flights = rowsOf(await received(batches))
-    expect(flights).toHaveLength(2 * (BATCH + 5))
+    expect(flights).toHaveLength(2 * (BATCH_SIZE + 5))
     expect(await task.done).toEqual(reduced(flights, 1))
   })
 
   test('a file that is no good is a refusal, behind what could be read of it', async () => {
     const batches = system.channel<Batch>()
-    const path = await csv(2 * BATCH, 'nonsense\n')
+    const path = await csv(2 * BATCH_SIZE, 'nonsense\n')
     const task = system.go(reader(path, 1, batches))
-    expect(rowsOf(await received(batches))).toHaveLength(2 * BATCH)
-    const message = `${path}: row ${2 * BATCH + 1}, column date: 'nonsense' is not a date and time such as 2001/01/31 17:05`
+    expect(rowsOf(await received(batches))).toHaveLength(2 * BATCH_SIZE)
+    const message = `${path}: row ${2 * BATCH_SIZE + 1}, column date: 'nonsense' is not a date and time such as 2001/01/31 17:05`
     await expect(task.done).rejects.toMatchObject({ code: BAD_FILE, message })
   })
 
   test('stopped, it closes the channel behind what it has sent', async () => {
     const batches = system.channel<Batch>({ capacity: 1 })
-    const task = system.go(reader(await csv(BATCH), 1_000_000, batches))
+    const task = system.go(reader(await csv(BATCH_SIZE), 1_000_000, batches))
     const first = await batches.receive()
-    expect(rowsOf([first.value!])).toHaveLength(BATCH)
+    expect(rowsOf([first.value!])).toHaveLength(BATCH_SIZE)
     await task.stop()
     await expect(task.done).rejects.toBeInstanceOf(ActorStopped)
     // one that was waiting in the channel, at most

@@ -1,25 +1,24 @@
-// The reader: a goroutine that reads a file of flights, once or many times over, and sends them on in batches. Beside
-// that it reduces them plainly; what that comes to is its result.
+// The reader: a goroutine that reads a file of flights, once or repeatedly, and sends them on in batches. It also
+// computes the plain reduce, which is its result.
 //
 // Invariants:
-// - The file streams: a batch is read, checked and reduced, then the channel has to have room for it. So a pipe will
-//   do, and the file is never in memory.
-// - Later passes send the columns of the first one again. A file that is too long for that is not kept, but read again.
-// - However it ends, the channel is closed behind the last batch; and a file that is no good is a refusal, which says
-//   why.
+// - The file is streamed: each batch is read, validated and reduced, and then waits for room in the channel. So a pipe
+//   works, and the file is never in memory.
+// - Later passes resend the columns of the first. A file too long to cache is read again.
+// - The channel is closed after the last batch, however the reader ends. A bad file causes a refusal that explains why.
 import { goroutine, type Sender } from '@troupe/actors'
-import { type Batch, BATCH, Batcher, type Columns } from './batch.ts'
+import { type Batch, BATCH_SIZE, Batcher, type Columns } from './batch.ts'
 import { FlightFile } from './input/flight-file.ts'
-import type { Spelling } from './input/flights.ts'
+import type { FormatHints } from './input/flights.ts'
 import { type AllFigures, Reference } from './reference.ts'
 
-/** Batches that are kept for later passes: 8 million flights. */
-const KEEP = 2_000
+/** The most batches that are cached for later passes: 8 million flights. */
+const MAX_CACHED_BATCHES = 2_000
 
 export const reader = goroutine(
   import.meta,
   'reader',
-  async (ctx, path: string, repeat: number, batches: Sender<Batch>, spelling: Spelling = {}): Promise<AllFigures> => {
+  async (ctx, path: string, repeat: number, batches: Sender<Batch>, spelling: FormatHints = {}): Promise<AllFigures> => {
     const reference = new Reference()
     try {
       const passes = batchesOf(new FlightFile(path, spelling), reference, repeat, { signal: ctx.signal })
@@ -31,12 +30,12 @@ export const reader = goroutine(
   },
 )
 
-/** The file's flights, so many times over; the reference gets each of them once. Ends with the signal's reason. */
+/** Yields the file's flights `repeat` times, and adds each to `reference` once. Throws the signal's reason on abort. */
 export async function* batchesOf(
   file: FlightFile,
   reference: Reference,
   repeat: number,
-  { signal, keep = KEEP }: { signal?: AbortSignal; keep?: number } = {},
+  { signal, keep = MAX_CACHED_BATCHES }: { signal?: AbortSignal; keep?: number } = {},
 ): AsyncGenerator<Batch, void, undefined> {
   const batcher = new Batcher()
   let kept: Columns[] | undefined = repeat > 1 ? [] : undefined
@@ -64,7 +63,7 @@ async function* onePass(
   for await (const flight of file.flights(signal)) {
     reference?.add(flight)
     batcher.add(flight)
-    if (batcher.length === BATCH) yield batcher.take()
+    if (batcher.length === BATCH_SIZE) yield batcher.take()
   }
   if (batcher.length > 0) yield batcher.take()
 }

@@ -1,9 +1,8 @@
-// What the airports must come to: a plain reduce over the rows, in one thread, without an actor in it.
+// The reference result that the airports must match: a plain single-threaded reduce over the rows, without actors.
 //
 // Invariants:
-// - It shares no code with the airports that it checks, only the shape of their figures.
-// - It sees each row once. Replaying a file n times multiplies its counts and sums by n and changes nothing else, so
-//   that the figures of n replays follow from those of one.
+// - The reduce shares no code with the airports that it checks, only the type of their figures.
+// - It processes each row once. Replaying a file n times only multiplies the counts and sums by n.
 import type { Figures } from './airport.ts'
 import type { Flight } from './input/flights.ts'
 
@@ -28,7 +27,7 @@ export class Reference {
     there.worst = Math.max(there.worst ?? delay, delay)
   }
 
-  /** The figures after the rows have been replayed so many times over. */
+  /** Returns the figures that result from replaying the rows `times` times. */
   figures(times = 1): AllFigures {
     const figures: AllFigures = new Map()
     for (const [code, { landings, delays, worst, departuresByHour }] of this.#tallies) {
@@ -63,7 +62,7 @@ export interface Difference {
 
 const names = ['departed', 'landed', 'delayTotal', 'longestDelay', 'busiestHour'] as const satisfies (keyof Figures)[]
 
-/** Every figure that differs, airports that only one side knows included. Empty: verified. */
+/** Returns every figure that differs, including airports that only one side knows. An empty list means verified. */
 export function differences(actors: AllFigures, reference: AllFigures): Difference[] {
   const found: Difference[] = []
   for (const airport of [...new Set([...reference.keys(), ...actors.keys()])].sort()) {

@@ -17,17 +17,17 @@ import { simulate, type Simulation } from '@troupe/actors/testing'
 import type { LockServer } from '@troupe/lock'
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type Batch, BATCH, Batcher } from './batch.ts'
+import { type Batch, BATCH_SIZE, Batcher } from './batch.ts'
 import { reconcile } from './faults/reconciliation.ts'
-import { feeder, type Flown, type ThreadCrash } from './feeder.ts'
+import { feeder, type FeederResult, type ThreadCrash } from './feeder.ts'
 import { BAD_FILE } from './input/flight-file.ts'
 import { firstLossOf } from './faults/losses.ts'
-import type { Standing } from './output/progress.ts'
+import type { ProgressReport } from './output/progress.ts'
 import { type AllFigures, Reference } from './reference.ts'
 import { replay } from './replay.ts'
 import { openRunways } from './runways.ts'
 import { placementOf } from './faults/placement.ts'
-import { MOST_IN_AIR } from './traffic.ts'
+import { MAX_IN_AIR } from './traffic.ts'
 
 const codes = ['AAA', 'BBB', 'CCC', 'DDD', 'EEE']
 const flight = fc.record({
@@ -61,13 +61,13 @@ const byCode = (figures: AllFigures): object => Object.fromEntries(figures)
 describe('the feeder, simulated', () => {
   interface Stage {
     batches: Channel<Batch>
-    standings: Channel<Standing>
-    feeding: Task<Flown>
+    standings: Channel<ProgressReport>
+    feeding: Task<FeederResult>
     locks: Ref<LockServer>
   }
   async function stage(sim: Simulation, threads: number, on: Place, moves = 0, crash?: ThreadCrash): Promise<Stage> {
     const batches = sim.channel<Batch>({ capacity: 2 })
-    const standings = sim.channel<Standing>({ capacity: 1 })
+    const standings = sim.channel<ProgressReport>({ capacity: 1 })
     const losses = firstLossOf(sim, crash !== undefined)
     const locks = await openRunways(sim)
     const feeding = sim.go(feeder(batches, standings, losses, placementOf(threads), locks, moves, crash), { on })
@@ -94,7 +94,7 @@ describe('the feeder, simulated', () => {
           async sim => {
             const { batches: all, figures } = made(flights)
             const { batches, standings, feeding } = await stage(sim, threads, thread(at))
-            const told = Array.fromAsync(standings as AsyncIterable<Standing>)
+            const told = Array.fromAsync(standings as AsyncIterable<ProgressReport>)
             await send(all, batches)
             expect(byCode((await feeding.done).airports)).toEqual(byCode(figures))
             expect((await told).length).toBeLessThanOrEqual(all.length)
@@ -220,7 +220,7 @@ describe('the feeder, simulated', () => {
       async sim => {
         const { batches, feeding } = await stage(sim, 1, thread(0))
         const { batches: all, figures } = made(
-          new Array<Row[]>(12).fill(new Array<Row[]>(BATCH / 4).fill(toOne.slice(1)).flat()),
+          new Array<Row[]>(12).fill(new Array<Row[]>(BATCH_SIZE / 4).fill(toOne.slice(1)).flat()),
         )
         let sent = 0
         const sending = (async () => {
@@ -229,7 +229,7 @@ describe('the feeder, simulated', () => {
         })()
         await sim.sleep(1) // in which no message has come to its airport
         expect(sent).toBeGreaterThan(2)
-        expect(sent).toBeLessThanOrEqual(2 + 1 + MOST_IN_AIR / BATCH)
+        expect(sent).toBeLessThanOrEqual(2 + 1 + MAX_IN_AIR / BATCH_SIZE)
         await sending
         expect(byCode((await feeding.done).airports)).toEqual(byCode(figures))
       },
@@ -280,7 +280,7 @@ describe.each([0, 2])('over files, on %i threads', threads => {
   }
 
   test('the figures of the airports and of the plain reduce are the same; it tells how far it is', async () => {
-    const standings: Standing[] = []
+    const standings: ProgressReport[] = []
     const plan = { path: await csv(20_000), repeat: 3, threads, moves: threads * 50, killThread: false }
     const { airports, reference, moved } = await replay(system, plan, standing => void standings.push(standing)).done
     expect(byCode(airports)).toEqual(byCode(reference!))

@@ -1,25 +1,25 @@
-// A replay: the reader and the feeder, each a goroutine, and the channels that join them.
+// Runs a replay: starts the reader and the feeder, two goroutines, and connects them by channels.
 //
-//   file ─▶ reader ─ batches ─▶ feeder ─ messages ─▶ airports      standings go out of the feeder, losses come into it
-//                       └ where somebody watches, through `paced`
+//   file ─▶ reader ─ batches (throttled for --serve) ─▶ feeder ─ messages ─▶ airports
+//
 // Invariants:
-// - Backpressure is the channel's: while the feeder waits for the airports the reader reads on, but only a few batches.
-// - Stopped, it ends as it does at the end of the file: the reader closes its channel, and what it has sent lands.
-// - What one of the two throws rejects `done`; the other one ends with the system.
-// - Both stand on the first thread, where nothing else computes; elsewhere they would take their time from the
-//   airports.
+// - The channel provides backpressure: while the feeder waits for the airports, the reader gets only a few batches
+//   ahead.
+// - A stopped replay ends as at the end of the file: the reader closes its channel, and the flights already sent land.
+// - An error in either goroutine rejects `done`. The other goroutine ends with the system.
+// - Both run on the otherwise idle main thread. Elsewhere they would take processor time from the airports.
 import { ActorStopped, type Keyed, type Receiver, type Ref, type System, thread } from '@troupe/actors'
 import type { LockServer } from '@troupe/lock'
 import type { airport } from './airport.ts'
 import type { Batch } from './batch.ts'
 import { feeder, type Sharded, type ThreadCrash } from './feeder.ts'
-import type { Spelling } from './input/flights.ts'
+import type { FormatHints } from './input/flights.ts'
 import { crashThread } from './faults/crash.ts'
 import { firstLossOf } from './faults/losses.ts'
-import type { Moved } from './faults/moves.ts'
+import type { MoveCounts } from './faults/moves.ts'
 import type { Nodes } from './faults/nodes.ts'
 import { type Pace, paced } from './serve/pace.ts'
-import type { Standing } from './output/progress.ts'
+import type { ProgressReport } from './output/progress.ts'
 import { reader } from './reader.ts'
 import type { AllFigures } from './reference.ts'
 import { openRunways } from './runways.ts'
@@ -27,59 +27,59 @@ import { placementOf } from './faults/placement.ts'
 
 export interface Plan {
   readonly path: string
-  /** How the file is to be read where it could be read in two ways. */
-  readonly spelling?: Spelling
+  /** The user's choices for dates and numbers that are ambiguous in the file. */
+  readonly spelling?: FormatHints
   readonly repeat: number
-  /** As many as the system has beside the first. */
+  /** The number of worker threads that the system has. */
   readonly threads: number
-  /** The processes that have the airports; left out, this one has them. */
+  /** The processes that run the airports; by default, only this one. */
   readonly nodes?: Nodes
-  /** How many times an airport moves to another thread, or node, meanwhile. */
+  /** How many times an airport moves to another thread or node during the replay. */
   readonly moves: number
-  /** Whether a thread is lost half-way; the airports are kept ones then. */
+  /** Whether a thread crashes half-way. The airports then have checkpoints. */
   readonly killThread: boolean
   /**
-   * The airports, where they are those of keys, and neither move by order nor lose a thread. The file is read while
-   * their group opens.
+   * The airports as a sharded group, for replays without requested moves or a crash. The file is read while the group
+   * opens.
    */
   readonly airports?: Keyed<typeof airport> | Promise<Keyed<typeof airport> | undefined> | undefined
-  /** Where the runways' semaphores are; left out, a server of this replay's own. */
+  /** The lock server for the runways' semaphores; by default, the replay spawns its own. */
   readonly locks?: Ref<LockServer>
-  /** Where somebody watches; left out, flights depart as fast as they can. */
+  /** Throttles the flights for a viewer; by default, they depart as fast as possible. */
   readonly pace?: Pace
-  /** What is to happen half-way; the flights go on when it resolves. */
+  /** An action to run half-way. The flights continue when it resolves. */
   readonly halfWay?: (() => Promise<void>) | undefined
 }
 
 export interface Replayed {
   readonly airports: AllFigures
-  /** What the plain reduce has come to; undefined when the replay was stopped before the last batch was read. */
+  /** The result of the plain reduce; undefined if the replay was stopped before the last batch was read. */
   readonly reference: AllFigures | undefined
-  readonly moved: Moved
+  readonly moved: MoveCounts
   /** The codes of the airports that were on the thread that was lost. */
   readonly crashed: readonly string[]
 }
 
 export interface Replay {
-  /** Rejects with the refusal of the reader, whose file is no good, or of the feeder, whose flights are lost. */
+  /** The result. Rejects with the reader's refusal for a bad file, or the feeder's for lost flights. */
   readonly done: Promise<Replayed>
   stop(): void
 }
 
-/** Batches between the reader and the feeder. */
-const AHEAD = 4
+/** How many batches the channel between the reader and the feeder holds. */
+const BUFFERED_BATCHES = 4
 
-/** `show` is told how far it is, again and again. */
+/** Starts a replay. `show` is called repeatedly with its progress. */
 export function replay(
   system: System,
-  { path, spelling = {}, repeat, threads, moves, killThread, nodes, airports, locks, pace, halfWay: happens }: Plan,
-  show: (standing: Standing) => void = () => {},
+  { path, spelling = {}, repeat, threads, moves, killThread, nodes, airports, locks, pace, halfWay: action }: Plan,
+  show: (standing: ProgressReport) => void = () => {},
 ): Replay {
   const on = thread(0)
-  const batches = system.channel<Batch>({ capacity: AHEAD })
+  const batches = system.channel<Batch>({ capacity: BUFFERED_BATCHES })
   const fed = pace === undefined ? batches : system.channel<Batch>()
-  if (pace !== undefined) paced(batches.receiver, fed.sender, pace).catch(() => {}) // the system has closed: nobody watches any more
-  const standings = system.channel<Standing>({ capacity: 1 })
+  if (pace !== undefined) paced(batches.receiver, fed.sender, pace).catch(() => {}) // the system has closed
+  const standings = system.channel<ProgressReport>({ capacity: 1 })
   const reading = system.go(reader(path, repeat, batches, spelling), { on })
   const losses = firstLossOf(system, killThread, lose => {
     nodes?.listen(what => what.kind === 'lost' && lose(what.loss))
@@ -87,34 +87,34 @@ export function replay(
   const crash = killThread ? halfWay(system, threads) : undefined
   const placement = placementOf(threads, nodes?.names)
   const feeding = Promise.all([locks ?? openRunways(system), airports]).then(([locks, airports]) => {
-    const sharded: Sharded | undefined = airports && { airports, turn: happens && turning(system, happens) }
+    const sharded: Sharded | undefined = airports && { airports, turn: action && onSignal(system, action) }
     return system.go(feeder(fed, standings, losses, placement, locks, moves, crash, sharded), { on }).done
   })
-  const done = Promise.all([feeding, reading.done.catch(nothingIfStopped), shown(standings, show)])
+  const done = Promise.all([feeding, reading.done.catch(nothingIfStopped), forwardProgress(standings, show)])
   return {
     done: done.then(([flown, reference]) => ({ ...flown, reference })),
     stop: () => void reading.stop(),
   }
 }
 
-/** Ends a thread when the feeder says that it is time. */
+/** Arranges to crash the thread `at` when the feeder signals half-way. */
 function halfWay(system: System, at: number): ThreadCrash {
-  return { thread: at, ...turning(system, () => crashThread(system, at)) }
+  return { thread: at, ...onSignal(system, () => crashThread(system, at)) }
 }
-/** Does something when the feeder says that it is time, and says when it is done. */
-function turning(system: System, happens: () => Promise<void>): Omit<ThreadCrash, 'thread'> {
+/** Returns two channels: a signal on `due` runs the action, and `done` signals when it has finished. */
+function onSignal(system: System, action: () => Promise<void>): Omit<ThreadCrash, 'thread'> {
   const due = system.channel<null>()
   const done = system.channel<null>()
   const turned = async (): Promise<void> => {
     if ((await due.receive()).done) return
-    await happens()
+    await action()
     await done.send(null)
   }
-  turned().catch(() => done.close()) // the system has closed meanwhile, or what ails it is a loss, of which the feeder hears
+  turned().catch(() => done.close()) // the system has closed, or a loss occurred, which the feeder receives separately
   return { due: due.sender, done: done.receiver }
 }
 
-async function shown(standings: Receiver<Standing>, show: (standing: Standing) => void): Promise<void> {
+async function forwardProgress(standings: Receiver<ProgressReport>, show: (standing: ProgressReport) => void): Promise<void> {
   for await (const standing of standings) show(standing)
 }
 

@@ -5,10 +5,10 @@ import { simulate, stub } from '@troupe/actors/testing'
 import type { LockServer } from '@troupe/lock'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Batch, BATCH } from './batch.ts'
+import { type Batch, BATCH_SIZE } from './batch.ts'
 import type { Loss } from './faults/losses.ts'
 import { placementOf } from './faults/placement.ts'
-import { MAX_IN_AIR_IF_SHARDED, MOST_IN_AIR, Traffic } from './traffic.ts'
+import { MAX_IN_AIR_IF_SHARDED, MAX_IN_AIR, Traffic } from './traffic.ts'
 
 /** Airports that count. Each question handles so many of the messages that are waiting. */
 class Scene {
@@ -76,9 +76,9 @@ class Scene {
 
   async fly(flights: number): Promise<void> {
     if (this.places.length === 0) void this.traffic.build(codes)
-    for (let fed = 0; fed < flights; fed += BATCH) {
+    for (let fed = 0; fed < flights; fed += BATCH_SIZE) {
       await this.traffic.room()
-      this.traffic.depart(batchOf(Math.min(BATCH, flights - fed)))
+      this.traffic.depart(batchOf(Math.min(BATCH_SIZE, flights - fed)))
     }
   }
 }
@@ -131,8 +131,8 @@ test('never too many in the air, however slowly they land; all have landed when 
         let asked = 0
         scene.handling = () => paces[asked++ % paces.length]!
         await scene.fly(40_000)
-        expect(scene.mostInAir).toBeLessThanOrEqual(MOST_IN_AIR)
-        expect(scene.mostInAir).toBeGreaterThan(BATCH) // it does not wait for each flight either
+        expect(scene.mostInAir).toBeLessThanOrEqual(MAX_IN_AIR)
+        expect(scene.mostInAir).toBeGreaterThan(BATCH_SIZE) // it does not wait for each flight either
         await scene.traffic.allLanded()
         const { fed, landed } = scene.traffic
         expect([scene.departures, scene.inAir, fed, landed]).toEqual([40_000, 0, 40_000, 40_000])
@@ -151,11 +151,11 @@ test('sharded airports get more flights than their mailboxes hold, but only betw
     const scene = new Scene(sim.channel<Loss>({ capacity: 1 }), 0, true)
     let askedAt = 0
     scene.handling = () => {
-      expect(scene.departures - askedAt).toBeLessThanOrEqual(MOST_IN_AIR)
+      expect(scene.departures - askedAt).toBeLessThanOrEqual(MAX_IN_AIR)
       askedAt = scene.departures
-      return scene.inAir > MAX_IN_AIR_IF_SHARDED - BATCH ? Infinity : 0
+      return scene.inAir > MAX_IN_AIR_IF_SHARDED - BATCH_SIZE ? Infinity : 0
     }
-    await scene.fly(MAX_IN_AIR_IF_SHARDED + 2 * BATCH)
+    await scene.fly(MAX_IN_AIR_IF_SHARDED + 2 * BATCH_SIZE)
     expect(scene.mostInAir).toBe(MAX_IN_AIR_IF_SHARDED)
   }))
 
@@ -185,7 +185,7 @@ test.for(losses)(
     for (const waiting of ['room', 'allLanded'] as const) {
       await scene(async scene => {
         scene.handling = () => 0
-        await scene.fly(MOST_IN_AIR)
+        await scene.fly(MAX_IN_AIR)
         const [error] = await Promise.all([
           scene.traffic[waiting]().catch((error: unknown) => error as Refusal),
           scene.losses.send(loss),
@@ -221,17 +221,17 @@ test('waits for the very last flight', () =>
 test('what is lost with a thread is in the air no more, and routes are opened again', () =>
   scene(async scene => {
     scene.handling = () => 0
-    await scene.fly(MOST_IN_AIR)
+    await scene.fly(MAX_IN_AIR)
     scene.lose(100)
     scene.handling = () => Infinity
     await scene.traffic.recovered()
     expect(scene.cleared).toBe(3)
-    expect(scene.traffic.landed).toBe(MOST_IN_AIR - 100)
+    expect(scene.traffic.landed).toBe(MAX_IN_AIR - 100)
     await scene.traffic.allLanded()
     const opened = scene.opened.length
     await scene.fly(10)
     await scene.traffic.allLanded()
-    expect(scene.traffic.landed).toBe(MOST_IN_AIR - 90)
+    expect(scene.traffic.landed).toBe(MAX_IN_AIR - 90)
     expect(scene.opened.length).toBeGreaterThan(opened)
   }))
 

@@ -1,12 +1,12 @@
 // Creates the airports as actors, lets flights depart in batches, and limits how many are in the air. Invariants:
-// - At most `MOST_IN_AIR` flights were fed and are not known to have left the mailbox of their origin. Each is at most
-//   two messages (itself, and the opening of its route) and two airports to create. A mailbox, and the way to a thread,
-//   hold four times as many, so none overflows.
+// - At most `MAX_IN_AIR` flights were fed and are not known to have left the mailbox of their origin. Each is at most
+//   two messages (itself, and the opening of its route) and two airports to create. A mailbox, and the queue to a
+//   thread, hold four times as many, so none overflows.
 // - `landed` is the sum of what the airports last reported. Their counts only grow, so the sum is a lower bound of the
 //   true number, whatever the order of the answers. When it equals the number of flights fed, all flights have landed,
 //   and figures that are requested after that are final. This depends neither on timing nor on order between senders.
-// - An answer comes after everything that the mailbox held before the question. So when all airports have answered,
-//   all flights fed before the questions have departed.
+// - An answer comes after everything that the mailbox held before the question. So when all airports have answered, all
+//   flights fed before the questions have departed.
 import {
   after,
   type GoContext,
@@ -20,25 +20,26 @@ import {
   settled,
 } from '@troupe/actors'
 import type { LockServer } from '@troupe/lock'
-import { airport, answered, keptAirport, PATIENCE } from './airport.ts'
-import { type Batch, BATCH } from './batch.ts'
-import { type Loss, lost } from './faults/losses.ts'
+import { airport, retryOnThreadLoss, checkpointedAirport, ANSWER_TIMEOUT_MS } from './airport.ts'
+import { type Batch, BATCH_SIZE } from './batch.ts'
+import { type Loss, lossError } from './faults/losses.ts'
 import type { AllFigures } from './reference.ts'
 import { firstPlace, type Placement } from './faults/placement.ts'
 
-/** A quarter of the messages that an actor's mailbox holds. */
-export const MOST_IN_AIR = 16_384
-/** From so many in the air on the airports are asked, so that their answer is there before feeding has to wait. */
-const ASK_FROM = MOST_IN_AIR / 2
+/** The limit on flights in the air: a quarter of the messages that an actor's mailbox holds. */
+export const MAX_IN_AIR = 16_384
+/** With this many flights in mailboxes a count starts, so that its result arrives before feeding has to wait. */
+const COUNT_THRESHOLD = MAX_IN_AIR / 2
 /**
- * Flights that may be in the air if the airports are sharded. Those that wait for a runway are numbers in their origin's
- * state. The more may wait, the more land with one permit. Other airports copy that state in each move or checkpoint.
+ * The limit on flights in the air for sharded airports. Flights that wait for a runway are only numbers in their
+ * origin's state, and the more wait, the more land with one permit. Other airports copy that state in each move or
+ * checkpoint.
  */
-export const MAX_IN_AIR_IF_SHARDED = 16 * MOST_IN_AIR
+export const MAX_IN_AIR_IF_SHARDED = 16 * MAX_IN_AIR
 /** The pause between two counts. Without it, the questions take the processors from the flights. */
 const COUNT_PAUSE_MS = 20
-/** Milliseconds for the reason of a failure, which comes by way of the first thread. */
-const REASON_WITHIN = 1_000
+/** How long to wait after a failure for the loss that caused it, which is reported through the main thread. */
+const LOSS_REPORT_MS = 1_000
 
 export class Traffic {
   readonly #ctx: GoContext
@@ -48,26 +49,26 @@ export class Traffic {
   readonly #behavior: typeof airport
   readonly #sharded: Keyed<typeof airport> | undefined
   readonly #codes: string[] = []
-  /** By number. */
+  /** The airports' refs, by airport number. */
   readonly airports: Ref<typeof airport>[] = []
-  /** By the numbers of origin and destination: whether the origin knows its destination. */
+  /** Whether each route has been opened, by the numbers of origin and destination. */
   readonly #routes: boolean[][] = []
   #fed = 0
   #landed = 0
   /** The flights that were fed before the last count began. They have all departed. */
   #departed = 0
-  /** Of the flights that were fed, those that were lost with a thread. */
+  /** The number of fed flights that were lost with a thread. */
   #lost = 0
   #lastOrigin = 0
-  /** Airports that have answered. */
-  #begun = 0
-  /** The way to the airport from which the last flight of the batch before departed. */
-  #way: Promise<void> | undefined
+  /** The number of airports that have answered at least once. */
+  #started = 0
+  /** Resolves when the origin of the previous batch's last flight has room for more messages. */
+  #backpressure: Promise<void> | undefined
   #counting: Promise<void> | undefined
 
   /**
-   * `kept`: the airports are those that survive the loss of a thread. `sharded`: they are those of these keys, wherever
-   * that is, and not at these places.
+   * If `kept`, the airports have checkpoints, and survive the loss of a thread. If `sharded` is given, the airports are
+   * that group's actors, and `placement` does not apply.
    */
   constructor(
     ctx: GoContext,
@@ -81,7 +82,7 @@ export class Traffic {
     this.#losses = losses
     this.#placement = placement
     this.#locks = locks
-    this.#behavior = kept ? keptAirport : airport
+    this.#behavior = kept ? checkpointedAirport : airport
     this.#sharded = sharded
   }
 
@@ -98,15 +99,12 @@ export class Traffic {
   get #inMailboxes(): number {
     return Math.min(this.#inAir, this.#fed - this.#departed)
   }
-  /** The codes of the airports that began on a thread. */
+  /** Returns the codes of the airports that started on a thread. */
   on(thread: number): string[] {
     return this.#codes.filter((_, number) => this.#firstPlace(number).thread === thread)
   }
 
-  /**
-   * Builds airports, before it returns; they are numbered in this order. Rejects with a refusal when their place is
-   * lost.
-   */
+  /** Creates airports synchronously, numbered in this order. Rejects with a refusal if their thread or node is lost. */
   async build(codes: readonly string[]): Promise<void> {
     const isFirst = this.airports.length === 0
     try {
@@ -114,15 +112,15 @@ export class Traffic {
     } catch (error) {
       await this.#unlessLost(Promise.reject(error))
     }
-    // Until this thread knows the group's shards, and as long as a backlog lasts, messages take a detour by its gateway.
+    // Until this thread knows the group's shards, and while a backlog lasts, messages take a detour through its proxy.
     if (isFirst && this.#sharded !== undefined && codes.length > 0)
       await this.#unlessLost(this.airports[0]!.ask.landed())
   }
   #spawn(codes: readonly string[]): void {
     for (const code of codes) {
       const on = this.#firstPlace(this.airports.length)
-      const made = this.#sharded?.at(code) ?? this.#ctx.spawn(this.#behavior, this.#locks, { on })
-      this.airports.push(made.with({ deadline: PATIENCE }))
+      const ref = this.#sharded?.at(code) ?? this.#ctx.spawn(this.#behavior, this.#locks, { on })
+      this.airports.push(ref.with({ deadline: ANSWER_TIMEOUT_MS }))
       this.#codes.push(code)
       this.#routes.push([])
     }
@@ -132,26 +130,26 @@ export class Traffic {
     return this.#placement.all[firstPlace(number, this.#placement)]!
   }
 
-  /** Resolves when all airports are known to have begun: only what has begun comes back when its thread is lost. */
+  /** Resolves when all airports are known to have started. Only a started actor is revived when its thread is lost. */
   async begun(): Promise<void> {
     const { length } = this.airports
-    const others = this.airports.slice(this.#begun)
-    // that it has begun may be told just behind its first answer, so before the second one
+    const others = this.airports.slice(this.#started)
+    // the notice that an airport has started may follow its first answer, but precedes its second
     const twice = async (each: Ref<typeof airport>): Promise<number> =>
       (await each.ask.landed()) + (await each.ask.landed())
     await this.#unlessLost(Promise.all(others.map(twice)))
-    this.#begun = length
+    this.#started = length
   }
 
   /** Resolves when a batch of flights may depart. Rejects with a refusal when flights are lost. */
   async room(): Promise<void> {
-    // Waits for the way of a batch ago, so that airports have something to do while this one is on its way.
-    if (this.#way !== undefined) await this.#unlessLost(this.#way)
-    this.#way = this.airports[this.#lastOrigin]?.ready()
-    this.#way?.catch(ignored)
-    if (this.#inMailboxes >= ASK_FROM) this.#counting ??= this.#count()
-    while (this.#inMailboxes > MOST_IN_AIR - BATCH) await this.#unlessLost((this.#counting ??= this.#count()))
-    await this.#atMostInAir((this.#sharded === undefined ? MOST_IN_AIR : MAX_IN_AIR_IF_SHARDED) - BATCH)
+    // Waits on the previous batch's backpressure, so that the airports have work while this batch is in transit.
+    if (this.#backpressure !== undefined) await this.#unlessLost(this.#backpressure)
+    this.#backpressure = this.airports[this.#lastOrigin]?.ready()
+    this.#backpressure?.catch(ignored)
+    if (this.#inMailboxes >= COUNT_THRESHOLD) this.#counting ??= this.#count()
+    while (this.#inMailboxes > MAX_IN_AIR - BATCH_SIZE) await this.#unlessLost((this.#counting ??= this.#count()))
+    await this.#atMostInAir((this.#sharded === undefined ? MAX_IN_AIR : MAX_IN_AIR_IF_SHARDED) - BATCH_SIZE)
   }
 
   depart({ origins, destinations, hours, delays }: Batch): void {
@@ -177,23 +175,22 @@ export class Traffic {
   }
 
   /**
-   * A thread is lost, and with it what it had. Resolves when all that can land has landed: what
-   * has not is lost, and not in the air any more.
+   * Recovers from the loss of a thread. Resolves when all surviving flights have landed, and counts the rest as lost.
    */
   async recovered(): Promise<void> {
     await Promise.allSettled([this.#counting])
-    this.#way = this.#counting = undefined
-    for (const routes of this.#routes) routes.length = 0 // to open one may be among what is lost
+    this.#backpressure = this.#counting = undefined
+    for (const routes of this.#routes) routes.length = 0 // the messages that opened routes may be lost too
     await this.#unlessLost(this.#cleared())
     this.#lost = this.#fed - this.#landed
   }
   async #cleared(): Promise<void> {
-    // all that was to depart has departed, and then has landed
+    // waits until every surviving flight has departed and landed
     await this.#ofAll(each => each.ask.cleared())
     await this.#count()
   }
   #ofAll<T>(ask: (each: Ref<typeof airport>) => Promise<T>): Promise<T[]> {
-    return Promise.all(this.airports.map(each => answered(() => ask(each))))
+    return Promise.all(this.airports.map(each => retryOnThreadLoss(() => ask(each))))
   }
 
   async figures(): Promise<AllFigures> {
@@ -203,33 +200,36 @@ export class Traffic {
     )
   }
 
-  /** What is lost is told by its reason, which may come behind what fails because of it. */
+  /**
+   * Awaits `work`, and throws if a loss is reported. If `work` fails, waits briefly for a loss, whose report may arrive
+   * later.
+   */
   async #unlessLost(work: Promise<unknown>): Promise<void> {
     const loss = this.#losses.receiving()
     const outcome = await select({ done: settled(work), loss })
     if (outcome.case === 'loss') throw this.#refusal(outcome)
     if (outcome.status === 'fulfilled') return
-    const reason = await select({ loss, late: after(REASON_WITHIN) })
+    const reason = await select({ loss, late: after(LOSS_REPORT_MS) })
     throw reason.case === 'loss' ? this.#refusal(reason) : outcome.reason
   }
 
   #refusal({ value }: Received<Loss>): Refusal {
-    const { text, actor, cause } = value! // that channel is never closed
+    const { text, actor, cause } = value! // the channel of losses is never closed
     const number = this.airports.findIndex(({ id }) => id === actor)
-    return lost({ text: number < 0 ? text : text.replace(actor!, this.#codes[number]!), cause })
+    return lossError({ text: number < 0 ? text : text.replace(actor!, this.#codes[number]!), cause })
   }
 
-  async #atMostInAir(most: number): Promise<void> {
+  async #atMostInAir(max: number): Promise<void> {
     let landed = this.#landed
     let since = this.#ctx.now()
-    for (let counts = 0; this.#inAir > most; counts++) {
+    for (let counts = 0; this.#inAir > max; counts++) {
       if (counts > 0) await select({ pause: after(COUNT_PAUSE_MS) })
       await this.#unlessLost((this.#counting ??= this.#count()))
       if (this.#landed > landed) {
         landed = this.#landed
         since = this.#ctx.now()
-      } else if (this.#ctx.now() - since > PATIENCE) {
-        throw lost({ text: `${this.#inAir} flights are in the air, and none has landed for ${PATIENCE / 1_000} s` })
+      } else if (this.#ctx.now() - since > ANSWER_TIMEOUT_MS) {
+        throw lossError({ text: `${this.#inAir} flights are in the air, and none has landed for ${ANSWER_TIMEOUT_MS / 1_000} s` })
       }
     }
   }
@@ -239,7 +239,7 @@ export class Traffic {
     const counted = Promise.all(this.airports.map(each => each.ask.landed())).then(all => {
       this.#departed = fed
       this.#landed = all.reduce((sum, landed) => sum + landed, 0)
-      this.#begun = all.length
+      this.#started = all.length
       this.#counting = undefined
     })
     counted.catch(ignored)
@@ -247,5 +247,7 @@ export class Traffic {
   }
 }
 
-/** Promises are kept here before they are waited for; one that fails meanwhile tells whoever does so. */
+/**
+ * Suppresses unhandled rejections of promises that are stored and awaited later. The later await still gets the error.
+ */
 const ignored = (): void => {}

@@ -1,4 +1,5 @@
-// @troupe/ring: consistent hashing by itself, without a system; and behaviors with an actor a key. Public names only.
+// @troupe/ring: consistent hashing, which needs no actor system, and behaviors with one actor per key. Public names
+// only.
 export {
   available,
   type AvailableOptions,
@@ -10,9 +11,9 @@ export {
   stated,
   type Stated,
 } from './available/available.ts'
-export { Behind } from './available/copied-actor.ts'
+export { Behind } from './available/replica-actor.ts'
 export { TooFewCopies } from './available/key-turn.ts'
-export type { Owner } from './available/copy-group.ts'
+export type { Owner } from './available/replica-group.ts'
 export { copies, sharded } from './sharding/sharded.ts'
 export type { ShardOptions } from './sharding/sharded.ts'
 export { shardTable } from './sharding/shard-table.ts'

@@ -6,7 +6,7 @@ import { behavior, createSystem, type Ref, type System } from '@troupe/actors'
 import { available } from '@troupe/ring'
 import { mergeable, register } from '@troupe/ring/mergeable'
 import { afterEach, expect, test } from 'vitest'
-import { CopyStore } from '../src/available/copy-store.ts'
+import { ReplicaStore } from '../src/available/replica-store.ts'
 import type { Entry, Snapshot } from '../src/available/protocol/journal.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'troupe-available-disk-'))
@@ -63,7 +63,7 @@ test('a log is compacted also if no single run writes much', async () => {
   })
   await using system = await start()
   for (let run = 0; run < 20; run++) {
-    const store = await CopyStore.open(system, 'drafts', true, error => expect.unreachable(error.message))
+    const store = await ReplicaStore.open(system, 'drafts', true, error => expect.unreachable(error.message))
     counts.push(store.load(0)?.entries.length ?? 0)
     await new Promise<void>(stored => store.keep(0, [entry], whole, stored))
     await store.close()

@@ -3,11 +3,11 @@ import { serialize } from 'node:v8'
 import { simulateNodes } from '@troupe/actors/testing'
 import { available, sharded } from '@troupe/ring'
 import { expect, test, vi } from 'vitest'
-import { CopyGroup } from '../src/available/copy-group.ts'
+import { ReplicaGroup } from '../src/available/replica-group.ts'
 import { post } from './fixtures/posts.ts'
 
 test('at rest a node says in 100 bytes a second what all its 64 copies have, and then only what is new', async () => {
-  const [hear, hearAll] = [vi.spyOn(CopyGroup.prototype, 'hear'), vi.spyOn(CopyGroup.prototype, 'hearAll')]
+  const [hear, hearAll] = [vi.spyOn(ReplicaGroup.prototype, 'hear'), vi.spyOn(ReplicaGroup.prototype, 'hearAll')]
   const options = { nodes: 3, threads: 1, latency: 4, steps: 2_000_000 }
   await simulateNodes(
     1,

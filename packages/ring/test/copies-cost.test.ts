@@ -2,7 +2,7 @@
 // takes.
 import { serialize } from 'node:v8'
 import { expect, test } from 'vitest'
-import { Copy } from '../src/available/protocol/copy.ts'
+import { Replica } from '../src/available/protocol/replica.ts'
 import type { Message } from '../src/available/protocol/messages.ts'
 import { counter, mergeable } from '../src/mergeable/mergeable.ts'
 
@@ -12,34 +12,34 @@ const [KEYS, NODES] = [10_000, ['a', 'b']]
 
 /** Two copies, and a network that delivers at once, or not at all. */
 class Pair {
-  readonly #copies = new Map<string, Copy<Post>>()
+  readonly #copies = new Map<string, Replica<Post>>()
   #sent: { readonly from: string; readonly to: string; readonly message: Message }[] = []
   #now = 0
   constructor() {
     for (const node of NODES) {
-      const hands = {
+      const effects = {
         send: (to: string, message: Message) => void this.#sent.push({ from: node, to, message }),
-        keep: () => this.at(node).keptAll(),
+        keep: () => this.at(node).onSaved(),
       }
       const [now, time] = [() => this.#now, () => this.#now]
       const reach = { nodes: NODES, owners: 2, isWhole: true }
-      const place = {
+      const deps = {
         make: post,
         node,
         life: `${node}.1`,
         owners: NODES,
         reach,
         write: 1,
-        hands,
+        effects,
         now,
         time,
         chunk: 500,
-        patience: 0,
+        messageDelayMs: 0,
       }
-      this.#copies.set(node, new Copy<Post>(place))
+      this.#copies.set(node, new Replica<Post>(deps))
     }
   }
-  at(node: string): Copy<Post> {
+  at(node: string): Replica<Post> {
     return this.#copies.get(node)!
   }
   like(node: string, key: string): void {

@@ -3,9 +3,9 @@
 // It looks at this: an answered change is there, unless as many disks were lost as had it; all owners show the same; what
 // was deleted stays deleted; sums are exact.
 import { deepStrictEqual } from 'node:assert'
-import type { Copy } from '../src/available/protocol/copy.ts'
+import type { Replica } from '../src/available/protocol/replica.ts'
 import { counter, map, mergeable, plain, register, set } from '../src/mergeable/mergeable.ts'
-import type { Seen } from '../src/mergeable/seen.ts'
+import type { VersionVector } from '../src/mergeable/version-vector.ts'
 
 export const shop = () => mergeable({ log: set<string>(), likes: counter(), cart: map(counter), title: register('') })
 export type Shop = ReturnType<typeof shop>
@@ -13,7 +13,7 @@ export const KEYS = ['ann', 'bob', 'cid', 'dan', 'eve']
 
 /** What a turn has changed, and how many disks had that before its answer. */
 export interface Answered {
-  readonly made: Seen
+  readonly made: VersionVector
   readonly copies: number
 }
 
@@ -25,7 +25,7 @@ export class Told {
   readonly cuts = new Map<string, ReadonlySet<string>>()
 
   /** Throws where the owners' copies break a promise. `mayBeLost`: whether as many disks were lost as had a change. */
-  check(copies: readonly Copy<Shop>[], mayBeLost: (answered: Answered) => boolean): void {
+  check(copies: readonly Replica<Shop>[], mayBeLost: (answered: Answered) => boolean): void {
     for (const key of KEYS) {
       const [first, ...others] = copies.map(copy => plain(copy.state(key)))
       for (const other of others) deepStrictEqual(other, first, `${key}: copies differ`)

@@ -6,14 +6,14 @@
 // find something.
 import { serialize } from 'node:v8'
 import { inSizedParts } from '../src/available/protocol/answer-parts.ts'
-import { Copy } from '../src/available/protocol/copy.ts'
+import { Replica } from '../src/available/protocol/replica.ts'
 import type { Saved } from '../src/available/protocol/journal.ts'
-import { inParts, type Legacy, type Message, noCopy, type Remains } from '../src/available/protocol/messages.ts'
-import { Search } from '../src/available/protocol/search.ts'
-import type { Reach } from '../src/available/protocol/spread.ts'
-import { Heard, Summaries, type Summary } from '../src/available/protocol/summary.ts'
+import { inParts, type HandoffWire, type Message, emptyStatus, type CatchUpAnswerWire } from '../src/available/protocol/messages.ts'
+import { MissingChangeSearch } from '../src/available/protocol/search.ts'
+import type { Reach } from '../src/available/protocol/replicator.ts'
+import { SummaryReceiver, SummarySender, type Summary } from '../src/available/protocol/summary.ts'
 import { clear } from '../src/mergeable/mergeable.ts'
-import { common, copyOf, covers, seeAll, type Seen, without } from '../src/mergeable/seen.ts'
+import { common, copyOf, covers, seeAll, type VersionVector, without } from '../src/mergeable/version-vector.ts'
 import { type Answered, KEYS, type Shop, shop, Told } from './copies-told.ts'
 
 function random(seed: number): () => number {
@@ -34,12 +34,12 @@ interface Node {
   /** When that was. Its clock began then. */
   began: number
   /** What it says in a steady beat, and has heard. One of an earlier release has only messages for one copy. */
-  summaries: Summaries
-  heard: Map<string, Heard>
+  summaries: SummarySender
+  heard: Map<string, SummaryReceiver>
   readonly isEarlier: boolean
   /** Names the present copy. */
   born: string
-  copy: Copy<Shop> | undefined
+  copy: Replica<Shop> | undefined
   disk: Saved | undefined
   /** It takes no more of what it does not own. */
   isFull: boolean
@@ -47,12 +47,12 @@ interface Node {
   backup: Saved | undefined
   owners: readonly string[]
   /** What has been on its disk, and when. */
-  kept: { readonly at: number; readonly seen: Seen }[]
+  kept: { readonly at: number; readonly seen: VersionVector }[]
 }
 interface Client {
   readonly at: string
   isWaiting: boolean
-  readonly seen: Seen
+  readonly seen: VersionVector
   readonly ids: Set<string>
 }
 export type Wrong =
@@ -156,9 +156,9 @@ export class World {
   }
   readonly #told = new Told()
   /** The latest short tokens, each with all that it stands for. */
-  #tokens: { readonly token: Seen; readonly all: Seen }[] = []
+  #tokens: { readonly token: VersionVector; readonly all: VersionVector }[] = []
   /** What was on each disk that was lost, or thrown away. */
-  readonly #gone: Seen[] = []
+  readonly #gone: VersionVector[] = []
 
   constructor(seed: number, options: Options = {}) {
     this.#random = random(seed)
@@ -170,7 +170,7 @@ export class World {
       isUp: true,
       life: 0,
       began: 0,
-      summaries: new Summaries(`${name} 0`),
+      summaries: new SummarySender(`${name} 0`),
       heard: new Map(),
       isEarlier: name === 'b' && seed % 4 === 0,
       born: '',
@@ -235,7 +235,7 @@ export class World {
     const message = this.#spoilt(said)
     this.#carry(from, to, node => this.#receive(node, from, message))
   }
-  #stream(from: Node, to: string, round: string, answer: string, remains: Remains): boolean {
+  #stream(from: Node, to: string, round: string, answer: string, remains: CatchUpAnswerWire): boolean {
     if (!this.#options.slowAnswers) return false
     for (const part of inSizedParts(answer, remains, 3_000, value => serialize(value).length))
       this.#after(SLOW_ANSWER_MS, () => this.#send(from, to, { is: 'news', round, ...part }))
@@ -250,14 +250,14 @@ export class World {
   }
   #receive(node: Node, from: Node, message: Message): void {
     if (node.copy !== undefined || message.is === 'change') this.#copyAt(node).receive(from.name, message)
-    else if (message.is === 'has' && message.asks === true) this.#send(node, from.name, noCopy(message))
+    else if (message.is === 'has' && message.asks === true) this.#send(node, from.name, emptyStatus(message))
   }
   /** As the host of a group does it, which has many copies. */
   #announce(node: Node, to: readonly Node[]): void {
     const { copy, summaries } = node
     const byShard = to.filter(({ isEarlier }) => node.isEarlier || isEarlier).map(({ name }) => name)
     copy?.announce(byShard)
-    summaries.take(new Map(copy && [[0, copy.word]]))
+    summaries.take(new Map(copy && [[0, copy.status]]))
     for (const { name } of to) {
       if (name === node.name || byShard.includes(name)) continue
       this.report.summaries++
@@ -266,7 +266,7 @@ export class World {
     }
   }
   #hearAll(node: Node, from: Node, summary: Summary): void {
-    const heard = node.heard.get(from.name) ?? new Heard()
+    const heard = node.heard.get(from.name) ?? new SummaryReceiver()
     node.heard.set(from.name, heard)
     const isNotMissed = this.#options.wrong === 'nobody misses a summary that was lost'
     const words = heard.take(isNotMissed && summary.after > 1 ? { ...summary, after: 1 } : summary)
@@ -299,14 +299,14 @@ export class World {
 
   // ── nodes ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #copyAt(node: Node): Copy<Shop> {
+  #copyAt(node: Node): Replica<Shop> {
     if (node.copy !== undefined) return node.copy
     const { life } = node
     const { write, wrong } = this.#options
     const isHere = (): boolean => node.isUp && node.life === life && node.copy === copy
     node.born = `${node.name}.${++this.#births}`.padEnd(this.#options.longNames ? 150 : 0, '.')
     const skew = (node.name.charCodeAt(0) - 99) * 400
-    const copy: Copy<Shop> = new Copy<Shop>({
+    const copy: Replica<Shop> = new Replica<Shop>({
       make: shop,
       node: node.name,
       life: wrong === 'names come again' ? node.name : node.born,
@@ -314,8 +314,8 @@ export class World {
       reach: this.#reachOf(node),
       write,
       chunk: 2,
-      patience: 40,
-      hands: {
+      messageDelayMs: 40,
+      effects: {
         send: (to, message) => this.#send(node, to, message),
         stream: (...answer) => this.#stream(node, ...answer),
         keep: (entries, whole) => {
@@ -333,7 +333,7 @@ export class World {
           if (isEarly) this.#after(60, write)
           this.#after(1 + this.#below(6), () => {
             if (!isEarly) write()
-            if (isHere()) copy.keptAll()
+            if (isHere()) copy.onSaved()
           })
         },
       },
@@ -376,7 +376,7 @@ export class World {
     node.isUp = true
     node.life++
     node.began = this.#now
-    node.summaries = new Summaries(`${node.name} ${node.life}`)
+    node.summaries = new SummarySender(`${node.name} ${node.life}`)
     node.heard = new Map()
     node.copy = undefined
     if (node.disk !== undefined) this.#copyAt(node)
@@ -425,11 +425,11 @@ export class World {
     this.#after(70 + this.#below(300), () => node.isUp || this.#start(node))
   }
   /** It takes no turn any more, and is given up with its disk once all other owners have what it has. */
-  #leave(node: Node, copy: Copy<Shop>): void {
+  #leave(node: Node, copy: Replica<Shop>): void {
     this.#leaving.add(node)
     const others = this.#owners.filter(owner => owner !== node.name)
-    const heard = others.map(owner => copy.heardOf(owner)?.seen ?? new Map())
-    const left = this.#options.wrong === 'who leaves gives nothing' ? undefined : copy.legacy(common(heard))
+    const heard = others.map(owner => copy.peerStatus(owner)?.seen ?? new Map())
+    const left = this.#options.wrong === 'who leaves gives nothing' ? undefined : copy.handoffFor(common(heard))
     const lacking = new Map(others.map(owner => [owner, left]))
     const give = (): void => {
       for (const [owner, left] of lacking) if (left !== undefined) this.#give(node.name, copy, owner, left, lacking)
@@ -443,13 +443,13 @@ export class World {
     }
     give()
   }
-  #give(from: string, copy: Copy<Shop>, to: string, left: Legacy, lacking: Map<string, Legacy | undefined>): void {
+  #give(from: string, copy: Replica<Shop>, to: string, left: HandoffWire, lacking: Map<string, HandoffWire | undefined>): void {
     const answer = `${from} ${++this.#order}`
     for (const part of inParts(answer, left, 2))
       this.#after(1 + this.#below(8), () => {
         if (!this.#reaches(from, to)) return
         this.#copyAt(this.#node(to)).inherit(from, { ...part, since: left.since }, seen => {
-          this.#after(1 + this.#below(8), () => lacking.set(to, copy.legacy(seen)))
+          this.#after(1 + this.#below(8), () => lacking.set(to, copy.handoffFor(seen)))
         })
       })
   }
@@ -536,7 +536,7 @@ export class World {
     // some turns wait for something, and change more afterwards
     if (this.#random() < 0.8) copy.ended(key, undefined, answer)
     else {
-      const waited = copy.waits(key)
+      const waited = copy.suspendTurn(key)
       const { life } = node
       this.#after(this.#below(30), () => {
         if (node.life !== life || !node.isUp || node.copy !== copy) return
@@ -547,7 +547,7 @@ export class World {
     this.#after(400, () => isAnswered || this.report.unknown++)
   }
   /** A copy that has what a token names has all that the token stands for. */
-  #checkTokens(key: string, node: Node, copy: Copy<Shop>): void {
+  #checkTokens(key: string, node: Node, copy: Replica<Shop>): void {
     for (const { token, all } of this.#tokens)
       if (copy.has(token) && !copy.has(all)) throw new Error(`${node.name} has a milestone, and lacks what came before`)
     copy.shortenTokens(key)
@@ -557,12 +557,12 @@ export class World {
     this.#tokens = [...this.#tokens.slice(-20), { token, all: copy.kept }]
   }
   /** What a client has seen is not here: it may come. */
-  #await(client: Client, node: Node, copy: Copy<Shop>): void {
-    const search = new Search(copy, copyOf(client.seen))
+  #await(client: Client, node: Node, copy: Replica<Shop>): void {
+    const search = new MissingChangeSearch(copy, copyOf(client.seen))
     const look = (until: number): void => {
       client.isWaiting = false
       if (this.#isOver || !node.isUp || node.copy !== copy) return
-      const found = search.look()
+      const found = search.poll()
       if (found === 'here') return this.#ask(client, node)
       if (found === 'lost') return this.#begin(client, node)
       if (this.#now >= until) return void this.report.behind++
@@ -573,7 +573,7 @@ export class World {
   }
   /** It was told that what it has seen is lost. */
   #begin(client: Client, { name }: Node): void {
-    const there: Seen = new Map()
+    const there: VersionVector = new Map()
     for (const { kept } of this.#nodes) seeAll(there, kept.at(-1)?.seen ?? new Map())
     if (covers(there, client.seen)) throw new Error(`${name} says that something is lost which is on a disk`)
     this.report.gone++
@@ -584,13 +584,13 @@ export class World {
    * Asks a second owner as well: of three, one of them has whatever two had when its caller was answered. That is so
    * while nobody stands in for an owner.
    */
-  #readStrongly(key: string, node: Node, copy: Copy<Shop>): void {
+  #readStrongly(key: string, node: Node, copy: Replica<Shop>): void {
     const troubles = this.#troubles
     // where others may stand in, two may have it on the other side
     const least = this.#nodes.length === 3 ? 2 : 3
     if (!this.#isCalm || this.#reachOf(node).owners < least || !node.owners.includes(node.name)) return
     const before = this.#told.kept.filter(kept => kept.key === key && kept.copies > 1 && kept.troubles === troubles)
-    const asked = copy.inquire()
+    const asked = copy.requestStatuses()
     const look = (): void => {
       if (this.#troubles !== troubles || node.copy !== copy || !node.isUp) return
       if (!copy.isUpTo(asked, 2)) return this.#after(5, look)
@@ -602,7 +602,7 @@ export class World {
     look()
   }
   /** Whether an answer is as new as it would say. */
-  #isNoOlder(node: Node, copy: Copy<Shop>): void {
+  #isNoOlder(node: Node, copy: Replica<Shop>): void {
     const { age } = copy
     if (age === Infinity) return
     this.report.dated++

@@ -1,6 +1,6 @@
 // What copies of a shard say to each other when some of it is lost, one step at a time.
 import { expect, test } from 'vitest'
-import { Copy } from '../src/available/protocol/copy.ts'
+import { Replica } from '../src/available/protocol/replica.ts'
 import type { Entry } from '../src/available/protocol/journal.ts'
 import { inParts, type Message } from '../src/available/protocol/messages.ts'
 import { clear, counter, mergeable, plain, register, set } from '../src/mergeable/mergeable.ts'
@@ -11,7 +11,7 @@ type Post = ReturnType<typeof post>
 /** Copies that own a shard, with disks that write at once. Messages arrive when the test says so. */
 class Owners {
   readonly #names: readonly string[]
-  readonly #copies = new Map<string, Copy<Post>>()
+  readonly #copies = new Map<string, Replica<Post>>()
   #sent: { readonly from: string; readonly to: string; readonly message: Message }[] = []
   readonly #write: number
   readonly #full: string | undefined
@@ -30,24 +30,24 @@ class Owners {
   start(node: string, entries: readonly Entry[]): void {
     const disk = [...entries]
     this.#disks.set(node, disk)
-    const copy: Copy<Post> = new Copy<Post>({
+    const copy: Replica<Post> = new Replica<Post>({
       make: post,
       node,
       life: `${node}.${++this.#lives}`,
       owners: this.#owners,
       reach: { nodes: this.#names, owners: this.#owners.length, isWhole: true },
       write: this.#write,
-      hands: {
+      effects: {
         send: (to, message) => void this.#sent.push({ from: node, to, message: structuredClone(message) }),
         keep: entries => {
           disk.push(...structuredClone(entries))
-          copy.keptAll()
+          copy.onSaved()
         },
       },
       now: () => this.#now,
       time: () => this.#now,
       chunk: 10,
-      patience: 10,
+      messageDelayMs: 10,
       saved: { snapshot: undefined, entries },
       isFull: () => node === this.#full,
     })
@@ -60,7 +60,7 @@ class Owners {
   own(...owners: string[]): void {
     this.#owners = owners
   }
-  at(node: string): Copy<Post> {
+  at(node: string): Replica<Post> {
     return this.#copies.get(node)!
   }
   shown(node: string): unknown {
@@ -145,7 +145,7 @@ test('an answer counts the disks that have all of its turn', () => {
   owners.reach('a')
   const copies: number[] = []
   like('ann')(owners.at('a').state('p'))
-  const waited = owners.at('a').waits('p')
+  const waited = owners.at('a').suspendTurn('p')
   owners.beats(1, ['a'])
   owners.reach('a', 'b')
   owners.at('a').state('p').title.value = 'liked'
@@ -187,7 +187,7 @@ test('what somebody has left in part, who has ended meanwhile, is not kept for e
     owners.turn('a', like('ann'))
     owners.at('a').state('q').likes.add(1)
     owners.at('a').ended('q', undefined, () => {})
-    const left = owners.at('a').legacy(new Map())!
+    const left = owners.at('a').handoffFor(new Map())!
     for (const part of inParts('a.1 0', left, 1)) {
       if (isLate && part.at > 0) owners.beats(601, ['b'])
       owners.at('b').tidy()

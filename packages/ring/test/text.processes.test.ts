@@ -8,20 +8,20 @@ import { counter, mergeable, plain, text } from '@troupe/ring/mergeable'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { applyUpdate, Doc, encodeStateAsUpdate, encodeStateVector } from 'yjs'
-import { allOf, changesOf, fill, packed, type Part, take, unpacked, writtenBy } from '../src/mergeable/mergeable.ts'
+import { fullStateOf, changesOf, fill, packState, type DeltaWire, mergeInto, unpackState, attachWriter } from '../src/mergeable/mergeable.ts'
 
 const make = () => mergeable({ body: text() })
 type State = ReturnType<typeof make>
 function written<S extends object>(state: S, id: string): S {
   let last = 0
-  writtenBy(state, { id, next: () => ++last, now: () => 0, seen: new Map(), over: new Map() })
+  attachWriter(state, { id, next: () => ++last, now: () => 0, seen: new Map(), over: new Map() })
   return state
 }
 const N = 3
 /** Each insertion is a letter that comes once. */
 class World {
   readonly states = Array.from({ length: N }, (_, n) => written(make(), `w${n}`))
-  readonly parts: Part[] = []
+  readonly parts: DeltaWire[] = []
   readonly gone = new Set<string>()
   letters = 0
   change(n: number, at: number, isNew: boolean): void {
@@ -35,8 +35,8 @@ class World {
     const part = changesOf(this.states[n]!)
     if (part !== undefined) this.parts.push(structuredClone(part))
   }
-  tell(n: number, part: Part): void {
-    take(this.states[n]!, structuredClone(part))
+  tell(n: number, part: DeltaWire): void {
+    mergeInto(this.states[n]!, structuredClone(part))
   }
 }
 const command = fc.record({
@@ -50,12 +50,12 @@ test('whatever comes late, twice or not at all: in the end all show the same, an
   const runs = fc.property(fc.array(command, { minLength: 5, maxLength: 40 }), commands => {
     const world = new World()
     for (const { n, does, at } of commands) {
-      if (does === 'ask') world.tell(n, allOf(world.states[at % N]!))
+      if (does === 'ask') world.tell(n, fullStateOf(world.states[at % N]!))
       else if (does !== 'hear') world.change(n, at, does === 'insert')
       else if (world.parts.length > 0) world.tell(n, world.parts[at % world.parts.length]!)
     }
     for (const _round of [1, 2])
-      for (let n = 0; n < N; n++) for (const state of world.states) world.tell(n, allOf(state))
+      for (let n = 0; n < N; n++) for (const state of world.states) world.tell(n, fullStateOf(state))
     const shown = world.states.map(({ body }) => body.value)
     expect(new Set(shown).size).toBe(1)
     const left = Array.from({ length: world.letters }, (_, n) => String.fromCharCode(0x4e00 + n))
@@ -76,10 +76,10 @@ test('a new text changes only what is different, and cuts no letter in half', ()
 
   const [a, b] = [written(make(), 'a'), written(make(), 'b')]
   a.body.value = 'the cat sat on the mat'
-  take(b, structuredClone(allOf(a)))
+  mergeInto(b, structuredClone(fullStateOf(a)))
   a.body.value = 'the black cat sat on the mat'
   fill(b, { body: 'the cat sat on the rug' })
-  take(a, structuredClone(changesOf(b)!))
+  mergeInto(a, structuredClone(changesOf(b)!))
   expect(plain(a)).toEqual({ body: 'the black cat sat on the rug' })
   expect(() => a.body.insert(99, 'x')).toThrow('there is no place 99 in a text of 28 characters')
   expect(() => a.body.delete(0, 99)).toThrow(RangeError)
@@ -107,9 +107,9 @@ test('what an editor has sent reaches all copies, also if an earlier part of it 
   editor.on('update', (update: Uint8Array) => updates.push(update))
   for (const words of ['one', 'two ']) editor.getText().insert(0, words)
   a.body.apply(updates[1]!)
-  take(b, structuredClone(changesOf(a)!))
+  mergeInto(b, structuredClone(changesOf(a)!))
   b.body.apply(updates[0]!)
-  take(a, structuredClone(changesOf(b)!))
+  mergeInto(a, structuredClone(changesOf(b)!))
   expect([plain(a), plain(b)]).toEqual([{ body: 'two one' }, { body: 'two one' }])
 })
 
@@ -144,7 +144,7 @@ test('half of a surrogate pair is the same on all copies, and what is no string 
   a.body.value = 'tea🍵'.slice(0, 4)
   a.body.insert(0, '\udf75🍵🍵')
   a.body.delete(2, 2)
-  take(b, structuredClone(changesOf(a)!))
+  mergeInto(b, structuredClone(changesOf(a)!))
   expect([a.body.value, b.body.value]).toEqual(['���tea�', '���tea�'])
   expect(() => a.body.insert(0, { image: 'x' } as never)).toThrow('a text takes a string, not object')
 })
@@ -167,8 +167,8 @@ test('an update that is cut off changes nothing, and no damaged one keeps the te
       } catch {
         // refused
       }
-    take(b, structuredClone(changesOf(a)!))
-    take(b, structuredClone(allOf(a)))
+    mergeInto(b, structuredClone(changesOf(a)!))
+    mergeInto(b, structuredClone(fullStateOf(a)))
     expect(b.body.value).toContain('Dear all')
   }
 })
@@ -176,12 +176,12 @@ test('an update that is cut off changes nothing, and no damaged one keeps the te
 test('it moves with its state, and goes through a copy of an older version that does not know it', () => {
   const [a, older, b] = [written(make(), 'a'), written(mergeable({ likes: counter() }), 'o'), written(make(), 'b')]
   a.body.insert(0, 'hello')
-  take(older, structuredClone(changesOf(a)!))
+  mergeInto(older, structuredClone(changesOf(a)!))
   a.body.insert(5, ' you')
-  take(older, structuredClone(changesOf(a)!))
-  take(b, structuredClone(allOf(older)))
+  mergeInto(older, structuredClone(changesOf(a)!))
+  mergeInto(b, structuredClone(fullStateOf(older)))
   expect(plain(b)).toEqual({ body: 'hello you' })
-  const moved = unpacked(structuredClone(packed(a))) as unknown as State
+  const moved = unpackState(structuredClone(packState(a))) as unknown as State
   moved.body.insert(0, 'oh, ')
   expect(plain(moved)).toEqual({ body: 'oh, hello you' })
 })

@@ -1,4 +1,4 @@
-// What `pnpm demo cap` asks on both sides of a split network: one behavior, hosted in two ways.
+// The behavior that `pnpm demo cap` calls on both sides of a network partition, once replicated and once available.
 import { behavior } from '@troupe/actors'
 import { mergeable, set } from '@troupe/ring/mergeable'
 

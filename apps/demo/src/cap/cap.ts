@@ -1,9 +1,10 @@
-// `pnpm demo cap [--svg FILE]`: three processes, of which one is cut off from the others for a while. On all of them
-// one behavior is asked under two hostings: one that stays consistent, and one that stays available. Then it is checked
-// that each has kept its promise.
+// `pnpm demo cap [--svg FILE]`: runs three processes, and cuts one off from the others for a while. Each calls one
+// behavior under two hostings, one consistent and one available. At the end, the guarantees of both are checked.
 //
-// Invariants: the sockets are real; the switch in their way is that of `pnpm chaos`. A process that the others have
-// declared down is started again, with its data. None outlives this one.
+// Invariants:
+// - The sockets are real. cut-links.ts holds back their traffic during the partition.
+// - A process that the others have declared down is restarted with its data.
+// - No child outlives this process.
 import { type ChildProcess, fork } from 'node:child_process'
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,34 +12,38 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { CapTask, FromCapNode } from './cap-node.ts'
 import { UsageError } from '../command-line.ts'
-import { type Called, HOSTINGS, inLines, picture, type Seen, wrongIn } from './time-line.ts'
+import { type RecordedCall, HOSTINGS, renderText, renderSvg, type Recording, findViolations } from './time-line.ts'
 
 const NODES = ['a', 'b', 'c']
-const AWAY = 'c'
-/** ms before the cut, during it at least, and after it. */
-const [BEFORE, DURING, AFTER] = [3_000, 8_000, 4_000]
-/** Calls that the smaller side has answered by itself before it is let in again. */
-const ALONE = 10
-/** Calls that each node has had answered, one after the other, before time begins. */
-const STEADY = 10
-/** ms within which a process is there. */
-const WITHIN = 120_000
-const SWITCH = new URL('../../../../test/chaos/injected.ts', import.meta.url)
+const ISOLATED_NODE = 'c'
+/** How long the nodes run before the partition. */
+const BEFORE_CUT_MS = 3_000
+/** The minimum duration of the partition. */
+const MIN_CUT_MS = 8_000
+/** How long the nodes run after the partition has healed. */
+const AFTER_CUT_MS = 4_000
+/** The isolated node must complete more calls than this before the partition heals. */
+const MIN_ISOLATED_CALLS = 10
+/** Each node must have this many consecutive calls answered before the measurement starts. */
+const WARM_UP_CALLS = 10
+/** How long to wait for the processes to be ready. */
+const READY_TIMEOUT_MS = 120_000
+const CUT_LINKS_MODULE = new URL('./cut-links.ts', import.meta.url)
 
-/** Gives the exit code. */
+/** Runs the command, and returns its exit code. */
 export async function cap(args: readonly string[]): Promise<number> {
   const file = args[0] === '--svg' ? args[1] : undefined
   if (args.length !== (file === undefined ? 0 : 2)) throw new UsageError('usage: pnpm demo cap [--svg FILE]')
   const cluster = new Cluster()
   try {
     process.stdout.write('Three processes begin …\n')
-    const seen = await cluster.run()
-    if (file !== undefined) writeFileSync(file, picture(seen))
-    const wrong = wrongIn(seen)
+    const recording = await cluster.run()
+    if (file !== undefined) writeFileSync(file, renderSvg(recording))
+    const violations = findViolations(recording)
     const verdict =
-      wrong.length === 0 ? 'Each hosting has kept its promise: nothing that was answered is lost.' : wrong.join('\n')
-    process.stdout.write(`${inLines(seen)}${verdict}\n`)
-    return wrong.length === 0 ? 0 : 1
+      violations.length === 0 ? 'Each hosting has kept its promise: nothing that was answered is lost.' : violations.join('\n')
+    process.stdout.write(`${renderText(recording)}${verdict}\n`)
+    return violations.length === 0 ? 0 : 1
   } finally {
     cluster.end()
   }
@@ -47,33 +52,33 @@ export async function cap(args: readonly string[]): Promise<number> {
 class Cluster {
   readonly #folder = mkdtempSync(join(tmpdir(), 'troupe-cap-'))
   readonly #processes = new Map<string, ChildProcess>()
-  readonly #calls: Called[] = []
+  readonly #calls: RecordedCall[] = []
   readonly #open = new Set<string>()
   readonly #shown = new Map<string, Extract<FromCapNode, { kind: 'shows' }>['shown']>()
-  #began = 0
+  #startedAt = 0
   #isOver = false
 
-  async run(): Promise<Seen> {
+  async run(): Promise<Recording> {
     for (const name of NODES) {
       this.#cut(name, [])
       this.#start(name)
     }
     await this.#until(() => this.#open.size === NODES.length && this.#isSteady)
-    this.#began = Date.now()
+    this.#startedAt = Date.now()
     this.#calls.length = 0
-    await sleep(BEFORE)
+    await sleep(BEFORE_CUT_MS)
     const from = this.#now
     this.#split(true)
-    await sleep(DURING)
-    // on a busy machine it takes a while to find out that nobody else can be heard
-    const isAlone = ({ node, hosting, at }: Called): boolean => node === AWAY && hosting === 'available' && at > from
-    await this.#until(() => this.#calls.filter(isAlone).length > ALONE)
+    await sleep(MIN_CUT_MS)
+    // on a busy machine, the isolated node takes a while to detect the partition
+    const isAlone = ({ node, hosting, at }: RecordedCall): boolean => node === ISOLATED_NODE && hosting === 'available' && at > from
+    await this.#until(() => this.#calls.filter(isAlone).length > MIN_ISOLATED_CALLS)
     const to = this.#now
     this.#split(false)
-    await sleep(AFTER)
+    await sleep(AFTER_CUT_MS)
     await this.#until(() => this.#open.size === NODES.length)
-    await sleep(AFTER / 2)
-    for (const one of this.#processes.values()) one.send('show')
+    await sleep(AFTER_CUT_MS / 2)
+    for (const child of this.#processes.values()) child.send('show')
     await this.#until(() => this.#shown.size === NODES.length)
     const shown = HOSTINGS.map(hosting => [
       hosting,
@@ -82,61 +87,61 @@ class Cluster {
     return {
       nodes: NODES,
       calls: this.#calls,
-      cut: { node: AWAY, from, to },
-      shown: Object.fromEntries(shown) as Seen['shown'],
+      cut: { node: ISOLATED_NODE, from, to },
+      shown: Object.fromEntries(shown) as Recording['shown'],
     }
   }
-  /** All have answered for a while: what is refused while they start says nothing about a cut. */
+  /** True once all nodes have answered for a while. Calls refused during startup are unrelated to the partition. */
   get #isSteady(): boolean {
     return NODES.every(node =>
       HOSTINGS.every(hosting => {
-        const last = this.#calls.filter(call => call.node === node && call.hosting === hosting).slice(-STEADY)
-        return last.length === STEADY && last.every(({ refused }) => refused === undefined)
+        const last = this.#calls.filter(call => call.node === node && call.hosting === hosting).slice(-WARM_UP_CALLS)
+        return last.length === WARM_UP_CALLS && last.every(({ refused }) => refused === undefined)
       }),
     )
   }
   get #now(): number {
-    return Date.now() - this.#began
+    return Date.now() - this.#startedAt
   }
-  async #until(isSo: () => boolean): Promise<void> {
-    for (const until = Date.now() + WITHIN; !isSo(); await sleep(50))
-      if (Date.now() > until) throw new Error(`the nodes were not ready within ${WITHIN / 1_000} s`)
+  async #until(condition: () => boolean): Promise<void> {
+    for (const until = Date.now() + READY_TIMEOUT_MS; !condition(); await sleep(50))
+      if (Date.now() > until) throw new Error(`the nodes were not ready within ${READY_TIMEOUT_MS / 1_000} s`)
   }
   #split(isCut: boolean): void {
-    const others = NODES.filter(name => name !== AWAY)
-    this.#cut(AWAY, isCut ? others : [])
-    for (const name of others) this.#cut(name, isCut ? [AWAY] : [])
+    const others = NODES.filter(name => name !== ISOLATED_NODE)
+    this.#cut(ISOLATED_NODE, isCut ? others : [])
+    for (const name of others) this.#cut(name, isCut ? [ISOLATED_NODE] : [])
   }
-  /** It cannot talk with these from now on. */
+  /** Cuts the links from the node `name` to the nodes in `cut`, and restores its other links. */
   #cut(name: string, cut: readonly string[]): void {
-    const file = join(this.#folder, `${name}.orders`)
-    writeFileSync(`${file}.new`, JSON.stringify({ cut, disk: 'well', clock: 0 }))
-    renameSync(`${file}.new`, file) // it is read at any time
+    const file = join(this.#folder, `${name}.cuts`)
+    writeFileSync(`${file}.new`, JSON.stringify(cut))
+    renameSync(`${file}.new`, file) // atomic, because the child may read the file at any time
   }
   #start(name: string): void {
     const address = (of: string): string => `unix:${join(this.#folder, `${of}.sock`)}`
-    const node = { name, cluster: 'cap', listen: address(name), join: NODES.map(address), within: WITHIN }
+    const node = { name, cluster: 'cap', listen: address(name), join: NODES.map(address), within: READY_TIMEOUT_MS }
     const task: CapTask = { node, dataDir: join(this.#folder, name) }
-    const preload = new URL(SWITCH)
-    preload.searchParams.set('orders', join(this.#folder, `${name}.orders`))
+    const preload = new URL(CUT_LINKS_MODULE)
+    preload.searchParams.set('cuts', join(this.#folder, `${name}.cuts`))
     const child = fork(join(import.meta.dirname, 'cap-node.ts'), [JSON.stringify(task)], {
       execArgv: ['--import', preload.href],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, NODE_COMPILE_CACHE: join(tmpdir(), 'troupe-compiled') },
     })
     this.#processes.set(name, child)
-    child.on('message', news => this.#hear(name, news as FromCapNode))
+    child.on('message', message => this.#onMessage(name, message as FromCapNode))
     child.once('exit', () => {
       this.#open.delete(name)
       if (!this.#isOver) this.#start(name)
     })
   }
-  #hear(node: string, news: FromCapNode): void {
-    if (news.kind === 'open') this.#open.add(node)
-    else if (news.kind === 'shows') this.#shown.set(node, news.shown)
-    else if (news.at >= this.#began) {
-      const { hosting, at, until, id, refused } = news
-      this.#calls.push({ node, hosting, at: at - this.#began, until: until - this.#began, id, refused })
+  #onMessage(node: string, message: FromCapNode): void {
+    if (message.kind === 'open') this.#open.add(node)
+    else if (message.kind === 'shows') this.#shown.set(node, message.shown)
+    else if (message.at >= this.#startedAt) {
+      const { hosting, at, until, id, refused } = message
+      this.#calls.push({ node, hosting, at: at - this.#startedAt, until: until - this.#startedAt, id, refused })
     }
   }
   end(): void {

@@ -1,8 +1,8 @@
 // The verdict of `pnpm demo cap`: each promise that is broken is found.
 import { expect, test } from 'vitest'
-import { type Called, inLines, picture, type Seen, wrongIn } from './time-line.ts'
+import { type RecordedCall, renderText, renderSvg, type Recording, findViolations } from './time-line.ts'
 
-const call = (node: string, hosting: Called['hosting'], at: number, refused?: string): Called => ({
+const call = (node: string, hosting: RecordedCall['hosting'], at: number, refused?: string): RecordedCall => ({
   node,
   hosting,
   at,
@@ -17,7 +17,7 @@ const calls = [
   call('c', 'available', 3_000),
 ]
 const ids = { consistent: ['a 100'], available: ['a 100', 'c 3000'] }
-const seen: Seen = {
+const seen: Recording = {
   nodes: ['a', 'c'],
   calls,
   cut: { node: 'c', from: 1_000, to: 4_000 },
@@ -28,15 +28,15 @@ const seen: Seen = {
 }
 
 test('what was promised is seen, and each broken promise found', () => {
-  expect(wrongIn(seen)).toEqual([])
-  expect(wrongIn({ ...seen, shown: { ...seen.shown, available: { a: ['a 100'], c: ids.available } } })).toEqual([
+  expect(findViolations(seen)).toEqual([])
+  expect(findViolations({ ...seen, shown: { ...seen.shown, available: { a: ['a 100'], c: ids.available } } })).toEqual([
     'available: 1 calls were answered, and are lost',
     'available: nodes show different things',
   ])
-  expect(wrongIn({ ...seen, calls: [...calls, call('a', 'available', 2_000, 'expired')] })).toEqual([
+  expect(findViolations({ ...seen, calls: [...calls, call('a', 'available', 2_000, 'expired')] })).toEqual([
     'available: some calls were refused',
   ])
-  expect(wrongIn({ ...seen, calls: calls.filter(({ refused }) => refused === undefined) })).toEqual([
+  expect(findViolations({ ...seen, calls: calls.filter(({ refused }) => refused === undefined) })).toEqual([
     'consistent: the smaller side did not refuse by name',
   ])
 })
@@ -44,13 +44,13 @@ test('what was promised is seen, and each broken promise found', () => {
 test('calls that fail one after the other are one stretch, until somebody answers', () => {
   const failed = [3_000, 4_100, 5_200].map(at => ({ ...call('c', 'consistent', at, 'no-quorum'), until: at + 1_000 }))
   const all = [call('c', 'consistent', 2_900), ...failed, call('c', 'consistent', 6_300)]
-  const line = inLines({ ...seen, calls: all }).split('\n')[3]!
+  const line = renderText({ ...seen, calls: all }).split('\n')[3]!
   expect(line).toMatch(/^ {12}c +·?x{32,34}·$/)
 })
 
 test('it is shown in lines, and as a picture', () => {
-  expect(inLines(seen)).toMatch(/^consistent {2}a +···$/m)
-  expect(inLines(seen)).toContain('1 answered, 1 refused (no-quorum)')
+  expect(renderText(seen)).toMatch(/^consistent {2}a +···$/m)
+  expect(renderText(seen)).toContain('1 answered, 1 refused (no-quorum)')
   // and one for what the colours mean
-  expect(picture(seen).match(/<rect class="refused"/g)).toHaveLength(2)
+  expect(renderSvg(seen).match(/<rect class="refused"/g)).toHaveLength(2)
 })

@@ -1,47 +1,48 @@
-// What `pnpm demo cap` has seen: each call with its answer, as lines to read and as a picture; and whether what each
-// hosting promises was so.
+// Renders the calls that `pnpm demo cap` recorded, as text and as SVG, and checks the guarantees of both hostings.
 //
-// Invariants: a call takes its place from when it was asked until it was answered, or refused; so a node whose calls
-// all wait and fail is refused all that time. What was answered must be there in the end.
+// Invariants:
+// - A call spans the time from its start to its answer or refusal. So a node whose calls all wait and then fail is
+//   shown as refusing for that whole time.
+// - Every answered call must be in the final state.
 
 export type Hosting = 'consistent' | 'available'
 export const HOSTINGS: readonly Hosting[] = ['consistent', 'available']
-export interface Called {
+export interface RecordedCall {
   readonly node: string
   readonly hosting: Hosting
-  /** When it was asked, and answered or refused, in ms since the beginning. */
+  /** When the call started, in ms since the start of the run. `until` is when it was answered or refused. */
   readonly at: number
   readonly until: number
   readonly id: string
-  /** Undefined: it was answered; else the code of the error. */
+  /** The error code if the call was refused; undefined if it was answered. */
   readonly refused: string | undefined
 }
-export interface Seen {
+export interface Recording {
   readonly nodes: readonly string[]
-  readonly calls: readonly Called[]
-  /** Who was cut off, and when, in ms. */
+  readonly calls: readonly RecordedCall[]
+  /** The isolated node, and the start and end of the partition in ms. */
   readonly cut: { readonly node: string; readonly from: number; readonly to: number }
-  /** By hosting and node: what it shows in the end. */
+  /** The ids in the final state, by hosting and node. */
   readonly shown: Readonly<Record<Hosting, Readonly<Record<string, readonly string[]>>>>
 }
 
-type Outcome = 'answered' | 'refused'
-/** A stretch of time in which all calls of a node came to the same. */
+type CallOutcome = 'answered' | 'refused'
+/** A period in which all calls of a node had the same outcome. */
 interface Stretch {
-  readonly outcome: Outcome
+  readonly outcome: CallOutcome
   readonly from: number
   until: number
 }
-/** ms between two calls that belong together: where there is more, nobody has called. */
-const PAUSE = 1_000
+/** A longer gap between two calls is shown as a period without calls. */
+const MAX_GAP_MS = 1_000
 
-function stretches({ calls }: Seen, hosting: Hosting, node: string): Stretch[] {
+function stretches({ calls }: Recording, hosting: Hosting, node: string): Stretch[] {
   const all: Stretch[] = []
-  const own = calls.filter(call => call.hosting === hosting && call.node === node).toSorted((a, b) => a.at - b.at)
-  for (const { at, until, refused } of own) {
+  const nodeCalls = calls.filter(call => call.hosting === hosting && call.node === node).toSorted((a, b) => a.at - b.at)
+  for (const { at, until, refused } of nodeCalls) {
     const outcome = refused === undefined ? 'answered' : 'refused'
     const last = all.at(-1)
-    if (last !== undefined && at - last.until < PAUSE) {
+    if (last !== undefined && at - last.until < MAX_GAP_MS) {
       last.until = last.outcome === outcome ? Math.max(last.until, until) : at
       if (last.outcome === outcome) continue
     }
@@ -49,18 +50,18 @@ function stretches({ calls }: Seen, hosting: Hosting, node: string): Stretch[] {
   }
   return all
 }
-const endOf = ({ calls }: Seen): number => Math.max(1, ...calls.map(({ until }) => until))
+const endOf = ({ calls }: Recording): number => Math.max(1, ...calls.map(({ until }) => until))
 
-/** Signs in a line. */
+/** The number of characters in a text time line. */
 const COLUMNS = 64
 const signs = { answered: '·', refused: 'x' } as const
 
-export function inLines(seen: Seen): string {
-  const { cut, nodes, calls } = seen
+export function renderText(recording: Recording): string {
+  const { cut, nodes, calls } = recording
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1)
-  const column = endOf(seen) / COLUMNS
+  const column = endOf(recording) / COLUMNS
   const line = (hosting: Hosting, node: string): string => {
-    const all = stretches(seen, hosting, node)
+    const all = stretches(recording, hosting, node)
     const signAt = (at: number): string => {
       const there = all.filter(({ from, until }) => from < at + column && until > at)
       return there.length === 0 ? ' ' : signs[there.find(({ outcome }) => outcome === 'refused')?.outcome ?? 'answered']
@@ -75,42 +76,53 @@ export function inLines(seen: Seen): string {
   const head = `Node ${cut.node} is cut off from ${seconds(cut.from)} s to ${seconds(cut.to)} s. · answered, x refused, ${seconds(column)} s each`
   return [head, '', ...rows].join('\n')
 }
-function summary(calls: readonly Called[]): string {
+function summary(calls: readonly RecordedCall[]): string {
   const codes = new Map<string, number>()
   for (const { refused } of calls) if (refused !== undefined) codes.set(refused, (codes.get(refused) ?? 0) + 1)
   const refused = [...codes].map(([code, count]) => `${count} refused (${code})`)
   return [`${calls.filter(call => call.refused === undefined).length} answered`, ...refused].join(', ')
 }
 
-/** What is not as it was promised. */
-export function wrongIn({ calls, shown, cut }: Seen): string[] {
-  const wrong: string[] = []
+/** Returns a description of each violated guarantee. */
+export function findViolations({ calls, shown, cut }: Recording): string[] {
+  const violations: string[] = []
   for (const hosting of HOSTINGS) {
     const all = Object.values(shown[hosting]).map(ids => new Set(ids))
     const answered = calls.filter(call => call.hosting === hosting && call.refused === undefined)
     const lost = answered.filter(({ id }) => all.some(ids => !ids.has(id)))
-    if (lost.length > 0) wrong.push(`${hosting}: ${lost.length} calls were answered, and are lost`)
-    if (new Set(all.map(ids => ids.size)).size > 1) wrong.push(`${hosting}: nodes show different things`)
+    if (lost.length > 0) violations.push(`${hosting}: ${lost.length} calls were answered, and are lost`)
+    if (new Set(all.map(ids => ids.size)).size > 1) violations.push(`${hosting}: nodes show different things`)
   }
   const during = calls.filter(({ node, until }) => node === cut.node && until > cut.from && until < cut.to)
   if (calls.some(({ hosting, refused }) => hosting === 'available' && refused !== undefined))
-    wrong.push('available: some calls were refused')
+    violations.push('available: some calls were refused')
   if (!during.some(({ hosting }) => hosting === 'available'))
-    wrong.push('available: nothing was answered on the smaller side')
+    violations.push('available: nothing was answered on the smaller side')
   const consistent = during.filter(({ hosting }) => hosting === 'consistent')
   if (!consistent.some(({ refused }) => refused === 'no-quorum'))
-    wrong.push('consistent: the smaller side did not refuse by name')
-  return wrong
+    violations.push('consistent: the smaller side did not refuse by name')
+  return violations
 }
 
 // ── the picture ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Few units, so that the text is still large on a phone; and px on a wide page. */
-const [WIDTH, SHOWN] = [460, 560]
-const [LEFT, RIGHT] = [26, 8]
-/** Heights, from one top to the next. */
-const [HEAD, TITLE, ROW, GROUP] = [30, 26, 22, 20]
-const BAR = 16
+/** The width of the picture in SVG units. It is small, so that the text stays legible on a phone. */
+const WIDTH = 460
+/** The width at which a wide page displays the picture. */
+const DISPLAY_WIDTH_PX = 560
+/** The space left of the bars, for the node names. */
+const LEFT_MARGIN = 26
+/** The space right of the bars. */
+const RIGHT_MARGIN = 8
+/** The height of the picture's heading, in SVG units. */
+const HEADING_HEIGHT = 30
+/** The height of a hosting's title. */
+const TITLE_HEIGHT = 26
+/** The height of one node's row. */
+const ROW_HEIGHT = 22
+/** The space below a hosting's rows. */
+const GROUP_GAP = 20
+const BAR_HEIGHT = 16
 const TITLES: Readonly<Record<Hosting, string>> = {
   consistent: 'replicated(…): consistent',
   available: 'available(…): available',
@@ -127,19 +139,19 @@ const STYLE = `
     .answered { fill: #2ea043 } .refused { fill: #f85149 }
   }`
 
-export function picture(seen: Seen): string {
-  const { nodes, cut } = seen
-  const end = endOf(seen)
-  const x = (ms: number): number => Math.round(LEFT + (ms / end) * (WIDTH - LEFT - RIGHT))
-  const group = TITLE + nodes.length * ROW + GROUP
-  const bottom = HEAD + HOSTINGS.length * group
+export function renderSvg(recording: Recording): string {
+  const { nodes, cut } = recording
+  const end = endOf(recording)
+  const x = (ms: number): number => Math.round(LEFT_MARGIN + (ms / end) * (WIDTH - LEFT_MARGIN - RIGHT_MARGIN))
+  const group = TITLE_HEIGHT + nodes.length * ROW_HEIGHT + GROUP_GAP
+  const bottom = HEADING_HEIGHT + HOSTINGS.length * group
   const rows = HOSTINGS.flatMap((hosting, at) => {
-    const top = HEAD + at * group
+    const top = HEADING_HEIGHT + at * group
     return [
       `<text class="title" x="4" y="${top + 15}">${TITLES[hosting]}</text>`,
       ...nodes.flatMap((node, row) => {
-        const y = top + TITLE + row * ROW
-        const all = stretches(seen, hosting, node)
+        const y = top + TITLE_HEIGHT + row * ROW_HEIGHT
+        const all = stretches(recording, hosting, node)
         return [
           `<text x="4" y="${y + 13}">${node}</text>`,
           ...bars(all, x, y),
@@ -149,29 +161,29 @@ export function picture(seen: Seen): string {
     ]
   })
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 44}" width="${SHOWN}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${bottom + 44}" width="${DISPLAY_WIDTH_PX}" role="img">`,
     `<title>Calls to a consistent and an available actor while node ${cut.node} is cut off</title>`,
     `<style>${STYLE}</style>`,
     `<rect class="page" width="100%" height="100%"/>`,
-    `<rect class="cut" x="${x(cut.from)}" y="4" width="${x(cut.to) - x(cut.from)}" height="${bottom - GROUP}"/>`,
+    `<rect class="cut" x="${x(cut.from)}" y="4" width="${x(cut.to) - x(cut.from)}" height="${bottom - GROUP_GAP}"/>`,
     `<text x="${(x(cut.from) + x(cut.to)) / 2}" y="20" text-anchor="middle">${cut.node} is cut off</text>`,
     ...rows,
-    ...ticks(end, x, bottom - GROUP + 18),
+    ...ticks(end, x, bottom - GROUP_GAP + 18),
     ...legend(bottom + 30),
     '</svg>',
     '',
   ].join('\n')
 }
-/** What is refused is thinner, too, for those who do not see the colours. */
+/** Draws the bars of one node. Refused periods are also thinner, for readers who cannot distinguish the colours. */
 function bars(all: readonly Stretch[], x: (ms: number) => number, y: number): string[] {
   return all.map(({ outcome, from, until }) => {
     const thin = outcome === 'refused' ? 4 : 0
     const width = Math.max(1, x(until) - x(from))
-    return `<rect class="${outcome}" x="${x(from)}" y="${y + thin}" width="${width}" height="${BAR - 2 * thin}"/>`
+    return `<rect class="${outcome}" x="${x(from)}" y="${y + thin}" width="${width}" height="${BAR_HEIGHT - 2 * thin}"/>`
   })
 }
-/** Says why nobody calls on a node that the others had declared down. */
-function pause(all: readonly Stretch[], { to }: Seen['cut'], x: (ms: number) => number, y: number): string[] {
+/** Labels the gap in which a node that was declared down restarts, and so makes no calls. */
+function pause(all: readonly Stretch[], { to }: Recording['cut'], x: (ms: number) => number, y: number): string[] {
   const before = all.findLast(({ from }) => from < to)
   const next = all.find(({ from }) => from > to)
   if (before === undefined || next === undefined || x(next.from) - x(before.until) < 90) return []
@@ -187,9 +199,9 @@ function ticks(end: number, x: (ms: number) => number, y: number): string[] {
 }
 function legend(y: number): string[] {
   return [
-    `<rect class="answered" x="${LEFT}" y="${y - 12}" width="20" height="${BAR}"/>`,
-    `<text x="${LEFT + 28}" y="${y}">answered</text>`,
-    `<rect class="refused" x="${LEFT + 116}" y="${y - 8}" width="20" height="${BAR - 8}"/>`,
-    `<text x="${LEFT + 144}" y="${y}">refused</text>`,
+    `<rect class="answered" x="${LEFT_MARGIN}" y="${y - 12}" width="20" height="${BAR_HEIGHT}"/>`,
+    `<text x="${LEFT_MARGIN + 28}" y="${y}">answered</text>`,
+    `<rect class="refused" x="${LEFT_MARGIN + 116}" y="${y - 8}" width="20" height="${BAR_HEIGHT - 8}"/>`,
+    `<text x="${LEFT_MARGIN + 144}" y="${y}">refused</text>`,
   ]
 }

@@ -1,6 +1,6 @@
-// What ends a thread half-way through a replay, where that is wanted: all at once, as a crash would.
+// Crashes a thread half-way through a replay, for `--kill-thread`.
 //
-// Invariant: nothing is finished or put in order before it; whoever asks for it hears that the thread is lost.
+// Invariant: the thread exits abruptly, without finishing or cleaning up anything.
 import { behavior, type System, thread, ThreadLost } from '@troupe/actors'
 
 const crasher = behavior(import.meta, {
@@ -14,8 +14,8 @@ const crasher = behavior(import.meta, {
 })
 
 /**
- * Ends a thread; resolves when it is lost. The actor's own start is awaited first, so what the thread had said before
- * of others that have started there has come.
+ * Crashes a thread, and resolves when it is lost. The spawn is awaited first, so the thread's earlier notices of actors
+ * that started there have arrived.
  */
 export async function crashThread(system: System, at: number): Promise<void> {
   const actor = await system.spawn(crasher, undefined, { on: thread(at) })

@@ -1,7 +1,7 @@
 import { NodeLost, type System } from '@troupe/actors'
 import { simulate, type Simulation } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
-import { firstLossOf, type Loss, lost, replacedThread } from './losses.ts'
+import { firstLossOf, type Loss, lossError, replacedThread } from './losses.ts'
 
 type Listener = (event: object) => void
 
@@ -94,5 +94,5 @@ test('what takes the place of a lost thread, and when', () => {
 })
 
 test('is told by its text and its cause', () => {
-  expect(lost({ text: 'gone', cause: error })).toMatchObject({ code: 'flights-lost', message: 'gone', cause: error })
+  expect(lossError({ text: 'gone', cause: error })).toMatchObject({ code: 'flights-lost', message: 'gone', cause: error })
 })

@@ -1,21 +1,21 @@
-// What makes it impossible that all flights land: a message lost, an airport that failed, a thread that has ended, or a
-// node. The system tells of it on the thread that made it; who waits for the flights hears of it over a channel,
-// wherever that is.
+// Detects losses that keep flights from landing: a lost message, a failed airport, a lost thread or node. The system
+// emits these events on its main thread, and a channel carries them to the feeder on any thread.
 //
-// Invariants: only the first loss counts. It is the reason; others, and whatever else fails, may follow from it. A
-// thread that is lost on purpose is none, nor is what it takes along; but that nobody takes its place would be.
+// Invariants:
+// - Only the first loss is reported. It is the cause, and later failures may follow from it.
+// - A deliberately crashed thread is not a loss, nor are its messages. A failure to replace that thread is one.
 import { type ActorId, ActorFault, NodeLost, type Receiver, Refusal, type System } from '@troupe/actors'
 
 export interface Loss {
   readonly text: string
-  /** Whose id stands in the text, for whoever knows a better name. */
+  /** The actor whose id appears in `text`, so that the receiver can substitute a better name. */
   readonly actor?: ActorId
   readonly cause?: unknown
 }
 
 /**
- * The channel on which the first loss comes; but for that of one thread, where it is `expected`. `others` is given what
- * is to hear of losses of which this system does not tell.
+ * Returns a channel that receives the first loss. If `expected`, the loss of one thread is ignored. `others` is called
+ * with a function for reporting losses that this system does not emit.
  */
 export function firstLossOf(
   system: System,
@@ -30,13 +30,14 @@ export function firstLossOf(
     losses.trySend(loss)
   }
   system.on('deadLetter', ({ to, method, reason }) => {
-    // its thread or node is lost, or whoever asked waits no more: there is word of that too
+    // a lost thread or node, or an expired ask, is reported separately
     if (reason === 'lost' || reason === 'expired') return
     lose({ actor: to, text: `a flight is lost: ${to} got no ${method} (${reason})` })
   })
   system.on('fault', ({ actor, key, method, error }) => {
-    if (error instanceof NodeLost) return // there is word of its node too
-    if (error instanceof ActorFault && error.actor !== actor) return // it asked another, of whose fault there is word too
+    if (error instanceof NodeLost) return // the lost node is reported separately
+    // the fault of the actor that it asked is reported separately
+    if (error instanceof ActorFault && error.actor !== actor) return
     lose({ actor, text: `${key ?? actor} failed at ${method}`, cause: error })
   })
   let lostThreads = 0
@@ -51,14 +52,14 @@ export function firstLossOf(
 
 export interface Replaced {
   readonly thread: number
-  /** The thread that has taken its place, and how many milliseconds later. */
+  /** The replacement thread. `ms` is how long after the loss it took over. */
   readonly by: number
   readonly ms: number
 }
 
 /**
- * Listens for the loss of a thread, and for what takes its place; gives what has been heard of it. `now` counts
- * milliseconds.
+ * Listens for the loss and replacement of a thread. Returns a function that gives the first replacement so far. `now`
+ * is a clock in ms.
  */
 export function replacedThread(system: System, now: () => number): () => Replaced | undefined {
   let lostAt = 0
@@ -68,7 +69,7 @@ export function replacedThread(system: System, now: () => number): () => Replace
   return () => replaced
 }
 
-/** The refusal that tells of a loss. Nothing is wrong with the file then. */
-export function lost({ text, cause }: Loss): Refusal {
+/** Returns the refusal that reports a loss, as opposed to an error in the input file. */
+export function lossError({ text, cause }: Loss): Refusal {
   return new Refusal('flights-lost', undefined, { message: text, cause })
 }

@@ -1,44 +1,44 @@
-// Airports that move to other threads and nodes while flights pour in: which, when and where to, and what came of it.
+// Moves random airports to other threads and nodes during the replay, and counts the results.
 //
 // Invariants:
-// - Moves are spread evenly over the replay: of those that are wanted, as large a part is due as of the flights has
-//   been read. Where that part is unknown, a few are due with each batch.
-// - Only so many are under way at once, so that none waits for its turn until its deadline, and one of each airport.
-//   Which one moves and where to is up to chance, but never to where it is.
-// - A move that fails harms nobody: its airport goes on where it was. It is counted, with the reason.
+// - Moves are spread evenly: the fraction of moves due equals the fraction of flights read. If that is unknown, a few
+//   moves are due with each batch.
+// - Concurrent moves are limited, so none waits until its deadline, and each airport has at most one.
+// - The airport and its target are random, but the target is never its current location.
+// - After a failed move, the airport continues where it was. The failure is counted by reason.
 import { MoveFailed, type Ref, TroupeError } from '@troupe/actors'
 import type { airport } from '../airport.ts'
 import { firstPlace, type Placement } from './placement.ts'
 
-/** What came of the moves. */
-export interface Moved {
+/** How many moves were requested, succeeded and failed. */
+export interface MoveCounts {
   readonly wanted: number
   readonly done: number
-  /** By reason. */
+  /** The number of failed moves, by reason. */
   readonly failed: Readonly<Record<string, number>>
 }
 
-const AT_ONCE = 32
-/** Due with each batch where nobody knows how many batches there will be. */
-const WITH_EACH = 16
+const MAX_CONCURRENT_MOVES = 32
+/** How many moves are due with each batch if the number of batches is unknown. */
+const MOVES_PER_BATCH = 16
 
 export class Moves {
   readonly #airports: readonly Ref<typeof airport>[]
   readonly #placement: Placement
   readonly #wanted: number
   readonly #random: () => number
-  /** By airport: the place where it is, while it rests. */
+  /** The location of each airport that is not moving, as an index into the placement. */
   readonly #at: number[] = []
-  /** Those that are not on their way. */
-  readonly #resting: number[] = []
+  /** The airports that are not moving. */
+  readonly #stationary: number[] = []
   readonly #failed: Record<string, number> = {}
   #due = 0
-  #begun = 0
-  #over = 0
+  #started = 0
+  #finished = 0
   #done = 0
   #whenOver: (() => void) | undefined
 
-  /** Of these airports, to which more may be added; among these places. */
+  /** Makes `wanted` moves among the locations of `placement`. The caller may append to `airports` later. */
   constructor(airports: readonly Ref<typeof airport>[], placement: Placement, wanted: number, random: () => number) {
     this.#airports = airports
     this.#placement = placement
@@ -46,32 +46,32 @@ export class Moves {
     this.#random = random
   }
 
-  /** Begins those that are due when this part of the flights has been read. */
+  /** Starts the moves that are due once the fraction `read` of the flights has been read. */
   begin(read: number | undefined): void {
     for (let number = this.#at.length; number < this.#airports.length; number++) {
       this.#at.push(firstPlace(number, this.#placement))
-      this.#resting.push(number)
+      this.#stationary.push(number)
     }
     if (this.#airports.length === 0) return
-    this.#due = read === undefined ? Math.min(this.#wanted, this.#due + WITH_EACH) : Math.floor(this.#wanted * read)
+    this.#due = read === undefined ? Math.min(this.#wanted, this.#due + MOVES_PER_BATCH) : Math.floor(this.#wanted * read)
     this.#beginMore()
   }
 
-  /** Resolves when those that were due are over. */
-  async over(): Promise<Moved> {
-    if (this.#over < this.#due) await new Promise<void>(resolve => (this.#whenOver = resolve))
+  /** Resolves when all due moves have finished. */
+  async over(): Promise<MoveCounts> {
+    if (this.#finished < this.#due) await new Promise<void>(resolve => (this.#whenOver = resolve))
     return { wanted: this.#wanted, done: this.#done, failed: this.#failed }
   }
 
-  /** No more begin, as whoever has wanted them has failed. */
+  /** Starts no more moves. Called when the feeder ends, also after a failure. */
   end(): void {
-    this.#due = this.#begun
+    this.#due = this.#started
   }
 
   #beginMore(): void {
-    while (this.#begun < this.#due && this.#begun - this.#over < AT_ONCE && this.#resting.length > 0) {
-      this.#begun++
-      const [number] = this.#resting.splice(this.#below(this.#resting.length), 1) as [number]
+    while (this.#started < this.#due && this.#started - this.#finished < MAX_CONCURRENT_MOVES && this.#stationary.length > 0) {
+      this.#started++
+      const [number] = this.#stationary.splice(this.#below(this.#stationary.length), 1) as [number]
       const from = this.#at[number]!
       const to = this.#elsewhere(from)
       this.#airports[number]!.move(this.#placement.all[to]!).then(
@@ -83,12 +83,12 @@ export class Moves {
 
   #ended(number: number, at: number, failure: string | undefined): void {
     this.#at[number] = at
-    this.#resting.push(number)
-    this.#over++
+    this.#stationary.push(number)
+    this.#finished++
     if (failure === undefined) this.#done++
     else this.#failed[failure] = (this.#failed[failure] ?? 0) + 1
     this.#beginMore()
-    if (this.#over === this.#due) this.#whenOver?.()
+    if (this.#finished === this.#due) this.#whenOver?.()
   }
 
   #elsewhere(than: number): number {

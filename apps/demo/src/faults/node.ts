@@ -1,9 +1,8 @@
-// One of the other processes of `--nodes`: a member of the cluster, which has imported what can be spawned here. It
-// tells the first one of moves, and of what makes it impossible that all flights land, as only that process prints
-// anything.
+// A child process of `--nodes`: a cluster member that imports the behaviors to be spawned on it. It reports moves and
+// losses to its parent, since only the parent prints.
 //
-// Invariant: it ends with the first process, however that ends: the channel between the two closes then. Ctrl-C, of
-// which the terminal tells all processes, is for the first one alone.
+// Invariant: the child exits when its parent does, for any reason, because their IPC channel closes. It ignores Ctrl-C,
+// which the terminal sends to all processes.
 import { rmSync } from 'node:fs'
 import { enableCompileCache } from 'node:module'
 import { createSystem, type NodeOptions } from '@troupe/actors'
@@ -12,14 +11,14 @@ import '@troupe/ring'
 import '../airport.ts'
 import { firstLossOf, type Loss } from './losses.ts'
 
-/** What is told to it, as JSON on its command line. */
+/** The settings of a child process, passed as JSON on its command line. */
 export interface NodeTask {
   readonly threads: number
   readonly node: NodeOptions
-  /** Of all sockets. */
+  /** The folder that holds the sockets of all nodes. */
   readonly folder: string
 }
-/** What it tells. `ms`: for how long an airport that has moved here took no message. */
+/** A child's message to its parent. `ms` is how long an airport that moved to the child handled no messages. */
 export type FromNode =
   | { readonly kind: 'moved'; readonly ms: number }
   | { readonly kind: 'lost'; readonly loss: Loss }
@@ -29,11 +28,11 @@ const { threads, node, folder } = JSON.parse(process.argv[2]!) as NodeTask
 process.on('SIGINT', () => {})
 process.once('disconnect', end)
 process.once('message', () => void leave())
-if (!process.connected) end() // while this program was loaded
+if (!process.connected) end() // the parent exited while this module was loading
 
 enableCompileCache()
 const system = await createSystem({ threads, node })
-// the first process sees for itself who is there, and says so
+// the parent observes and reports membership changes itself
 for (const event of ['nodeChanged', 'minority', 'expelled'] as const) system.on(event, () => {})
 system.on('moved', ({ ms }) => tell({ kind: 'moved', ms }))
 firstLossOf(system)
@@ -41,9 +40,9 @@ firstLossOf(system)
   .then(({ value: loss }) => {
     if (loss !== undefined) tell({ kind: 'lost', loss: { ...loss, text: `${node.name}: ${loss.text}` } })
   })
-  .catch(() => {}) // nothing was lost, and it has left
+  .catch(() => {}) // the node left without any loss
 
-/** Half-way, where that is wanted: its airports go to the others. */
+/** Leaves the cluster, for `--leave`. This node's airports move to the other nodes. */
 async function leave(): Promise<void> {
   const { moved, left } = await system.leave()
   process.off('disconnect', end).once('disconnect', () => process.exit()) // the others still need the folder
@@ -51,7 +50,7 @@ async function leave(): Promise<void> {
 }
 
 function tell(what: FromNode): void {
-  // nobody listens any more if the first process has ended: then this one is about to
+  // ignores errors: if the parent has exited, this process is about to exit too
   process.send!(what, undefined, undefined, () => {})
 }
 

@@ -1,9 +1,9 @@
-// The processes that the airports are spread over where `--nodes` asks for several: this one, and children of it,
-// joined by Unix sockets, or over NATS.
+// Starts and stops the processes of `--nodes`: this one and its children, connected by Unix sockets or NATS.
 //
-// Invariants: this process is the first node, founds the cluster, and alone prints. None of the others outlives it,
-// even if it is killed: each ends when the channel to its parent closes (`node.ts`). The sockets are in a folder of
-// their own, which goes as well.
+// Invariants:
+// - This process is the first node. It founds the cluster, and is the only one that prints.
+// - No child outlives it, even if it is killed: each exits when the channel to its parent closes (`node.ts`).
+// - The sockets are in a temporary folder, which is removed at the end.
 import { type ChildProcess, fork } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { getCompileCacheDir } from 'node:module'
@@ -12,19 +12,19 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeOptions, System } from '@troupe/actors'
 import { nats } from '@troupe/actors/nats'
-import { lost } from './losses.ts'
+import { lossError } from './losses.ts'
 import type { FromNode, NodeTask } from './node.ts'
 
-/** Milliseconds that a node may take to join: many start at once, on few cores. */
-const WITHIN = 30_000
-/** Milliseconds after which one is killed that has not ended by itself. */
-const END_WITHIN = 2_000
-/** Milliseconds after which it is known that a node has ended. */
-const KNOWN_WITHIN = 1_000
+/** How long a node may take to join. Many may start at once, on few cores. */
+const JOIN_TIMEOUT_MS = 30_000
+/** A child that has not exited after this time is killed. */
+const EXIT_TIMEOUT_MS = 2_000
+/** How long it may take until the loss of a node is reported. */
+const LOSS_REPORT_MS = 1_000
 const { NATS_URL = 'nats://127.0.0.1:4222' } = process.env
 
 export class Nodes implements AsyncDisposable {
-  /** Of those there are from the start, this process first; none where it is the only one, which is no cluster. */
+  /** The names of the initial nodes, this process first. Empty if this process runs alone, without a cluster. */
   readonly names: readonly string[]
   readonly #folder: string | undefined
   readonly #children = new Map<string, ChildProcess>()
@@ -34,8 +34,8 @@ export class Nodes implements AsyncDisposable {
   #loss: FromNode | undefined = undefined
 
   /**
-   * Starts the others, each with so many threads. `open`: there may be more later, also where there are none yet.
-   * `over`: as `--over` has it.
+   * Starts `count` - 1 children with `threads` threads each. With `open`, even a single node forms a cluster, so that
+   * others can join later. `over` is the value of `--over`.
    */
   constructor(count: number, threads: number, open = false, over?: string) {
     this.#over = over === 'nats' ? NATS_URL : over
@@ -49,17 +49,17 @@ export class Nodes implements AsyncDisposable {
     const task: NodeTask = { threads: this.#threads, node: this.#options(name), folder: this.#folder! }
     const child = fork(join(import.meta.dirname, 'node.ts'), [JSON.stringify(task)], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      env: { ...process.env, NODE_COMPILE_CACHE: compiled() },
+      env: { ...process.env, NODE_COMPILE_CACHE: compileCacheDir() },
       serialization: 'advanced',
     })
-    child.on('message', message => this.#tell(message as FromNode))
+    child.on('message', message => this.#notify(message as FromNode))
     this.#children.set(name, child)
     return child
   }
 
   /**
-   * One more joins, and is up when this resolves; gives its name. Undefined: Ctrl-C has ended its process, which cannot
-   * ignore that before it is loaded. Any other end is a loss.
+   * Starts one more node, and resolves with its name once it is up. Resolves with undefined if Ctrl-C killed the
+   * process before it could ignore the signal. Any other exit is a loss.
    */
   join(system: System, name = `node-${this.names.length + 1}`): Promise<string | undefined> {
     const child = this.#start(name)
@@ -67,8 +67,8 @@ export class Nodes implements AsyncDisposable {
       const onExit = (): void => {
         if (child.signalCode === 'SIGINT') return done(undefined)
         const loss = { text: `${name} has ended instead of joining: ${howEnded(child)}` }
-        this.#tell({ kind: 'lost', loss })
-        fail(lost(loss))
+        this.#notify({ kind: 'lost', loss })
+        fail(lossError(loss))
       }
       child.once('exit', onExit)
       system.on('nodeChanged', ({ node, to }) => {
@@ -78,12 +78,12 @@ export class Nodes implements AsyncDisposable {
       })
     })
   }
-  /** One leaves, by default the last of those that were there from the start; resolves when it has. */
+  /** Makes a node leave, by default the last of the initial nodes. Resolves with its name once it has left. */
   async leave(name = this.names.at(-1)!): Promise<string> {
     const child = this.#children.get(name)!
     const left = new Promise<void>((done, fail) => {
       this.listen(({ kind }) => kind === 'left' && done())
-      child.once('exit', () => fail(lost({ text: `${name} has ended instead of leaving: ${howEnded(child)}` })))
+      child.once('exit', () => fail(lossError({ text: `${name} has ended instead of leaving: ${howEnded(child)}` })))
     })
     child.send('leave')
     await left
@@ -92,67 +92,66 @@ export class Nodes implements AsyncDisposable {
     return name
   }
 
-  /** What makes this process the first node. */
+  /** The options for `createSystem` that make this process the first node. */
   get self(): { node?: NodeOptions } {
     return this.names.length === 0 ? {} : { node: this.#options(this.names[0]!) }
   }
   #options(name: string): NodeOptions {
-    // others may use that server, too
+    // a unique cluster name, since other programs may use the same NATS server
     if (this.#over !== undefined)
-      return { name, cluster: basename(this.#folder!), over: nats({ servers: this.#over }), within: WITHIN }
+      return { name, cluster: basename(this.#folder!), over: nats({ servers: this.#over }), within: JOIN_TIMEOUT_MS }
     const address = (of: string): string => `unix:${join(this.#folder!, of)}`
     const first = this.names[0]!
     const others = name === first ? [] : [address(first)]
-    return { name, cluster: 'demo', listen: address(name), join: others, within: WITHIN }
+    return { name, cluster: 'demo', listen: address(name), join: others, within: JOIN_TIMEOUT_MS }
   }
 
-  /** The listener hears what the others tell from now on, and that one of them is down, or was before. */
+  /** Subscribes to the children's messages and to losses of nodes. An earlier loss is delivered at once. */
   listen(listener: (what: FromNode) => void): void {
     this.#listeners.push(listener)
     if (this.#loss !== undefined) listener(this.#loss)
   }
   /**
-   * What the work gives; but once a node is lost, it rejects with the refusal that tells of that, as all else follows
-   * from it.
+   * Returns the result of `work`. If a node is lost, rejects with that loss instead, since it causes any other failure.
    */
   async unlessLost<T>(work: Promise<T>): Promise<T> {
     const loss = new Promise<never>((_, fail) => {
-      this.listen(what => what.kind === 'lost' && fail(lost(what.loss)))
+      this.listen(what => what.kind === 'lost' && fail(lossError(what.loss)))
     })
     try {
       return await Promise.race([work, loss])
     } catch (error) {
-      await Promise.race([loss, sleep(KNOWN_WITHIN)]) // others may notice sooner that a node has gone
+      await Promise.race([loss, sleep(LOSS_REPORT_MS)]) // the work may fail before the loss of the node is reported
       throw error
     }
   }
-  #tell(what: FromNode): void {
+  #notify(what: FromNode): void {
     if (what.kind === 'lost') this.#loss ??= what
     for (const listener of this.#listeners) listener(what)
   }
 
-  /** Resolves when all are there; rejects with a refusal when one of them has ended. */
+  /** Resolves when all nodes are up. Rejects with a refusal if a child exits first. */
   together(system: System): Promise<void> {
     return new Promise((done, fail) => {
       for (const [name, child] of this.#children) {
-        const ended = (): void => fail(lost({ text: `${name} has ended: ${howEnded(child)}` }))
+        const ended = (): void => fail(lossError({ text: `${name} has ended: ${howEnded(child)}` }))
         if (hasEnded(child)) ended()
         else child.once('exit', ended)
       }
-      const look = (): void => {
+      const checkAllUp = (): void => {
         const up = system.nodes().filter(({ state }) => state === 'up')
         if (up.length >= this.names.length) done()
       }
       system.on('nodeChanged', ({ node, to, why }) => {
-        look()
+        checkAllUp()
         const text = `${node} is down (${why}); its airports are lost, so start again`
-        if (to === 'down') this.#tell({ kind: 'lost', loss: { text } })
+        if (to === 'down') this.#notify({ kind: 'lost', loss: { text } })
       })
-      system.on('minority', () => {}) // its nodes are back, or will be down
+      system.on('minority', () => {}) // the missing nodes will return, or be reported as down
       system.on('expelled', ({ why }) => {
-        this.#tell({ kind: 'lost', loss: { text: `the other nodes go on without this process: ${why}` } })
+        this.#notify({ kind: 'lost', loss: { text: `the other nodes go on without this process: ${why}` } })
       })
-      look()
+      checkAllUp()
     })
   }
 
@@ -166,12 +165,12 @@ async function ended(child: ChildProcess): Promise<void> {
   if (hasEnded(child)) return
   const gone = new Promise(done => child.once('exit', done))
   if (child.connected) child.disconnect()
-  const late = setTimeout(() => child.kill('SIGKILL'), END_WITHIN)
+  const late = setTimeout(() => child.kill('SIGKILL'), EXIT_TIMEOUT_MS)
   await gone
   clearTimeout(late)
 }
-/** What this process has compiled, they need not compile again: it is most of their start. */
-function compiled(): string | undefined {
+/** Returns this process's compile cache, for the children to share. Compiling is most of their startup time. */
+function compileCacheDir(): string | undefined {
   const directory = getCompileCacheDir()
   return directory && dirname(directory)
 }

@@ -1,20 +1,21 @@
-// Where airports can be: on the threads of this process, or on those of several nodes.
+// The locations at which airports can run: the threads of this process, or those of several nodes.
 //
-// Invariants: a place is known by its number. Airports begin on the first `begin` of them in turn, so that neighbours
-// among them are on different nodes; where that is a single thread, moves have the first thread of the process beside
-// it.
+// Invariants:
+// - A location is identified by its index.
+// - Airports start round-robin on the first `begin` locations, and neighbouring locations are on different nodes.
+// - If that is a single worker thread, the main thread is added as a target for moves.
 import { node, type Place, thread } from '@troupe/actors'
 
-/** Plain data: whoever feeds the airports may be anywhere. */
+/** The locations for airports. Plain data, since the feeder may run on any thread. */
 export interface Placement {
   readonly all: readonly Place[]
-  /** How many of them airports begin on. */
+  /** Airports start on this many of the first locations. */
   readonly begin: number
 }
 
 /**
- * So many threads beside the first, 0 stands for the first alone, of each of the nodes; without any nodes, of this
- * process.
+ * Returns the placement over `threads` worker threads of each node, or of this process if `nodes` is empty. With 0
+ * threads it uses the main threads.
  */
 export function placementOf(threads: number, nodes: readonly string[] = []): Placement {
   const numbers = threads === 0 ? [0] : Array.from({ length: threads }, (_, n) => n + 1)
@@ -23,7 +24,7 @@ export function placementOf(threads: number, nodes: readonly string[] = []): Pla
   return { all: threads === 1 && all.length === 1 ? [...all, thread(0)] : all, begin: all.length }
 }
 
-/** The place where the n-th airport begins. */
+/** Returns the index of the location where the n-th airport starts. */
 export function firstPlace(n: number, { begin }: Placement): number {
   return n % begin
 }

@@ -1,24 +1,25 @@
-// What a lost thread has cost, told from the figures: which flights are missing, and whether the loss explains it all.
+// Works out from the figures which flights a lost thread has cost, and whether that loss explains every difference.
 //
-// A message is lost only where that thread had it: in the mailbox of an airport there, or sent by one and still on the
-// thread. So a flight may be missing because its origin stood there and had not let it depart, or had just done so, or
-// because its destination did and had not let it land: nothing else.
-// Invariants: whatever else is missing is unexplained, and so is all that there is too much of; a figure for which no
-// flight is missing must be that of the plain reduce.
+// A message is lost only if it was on that thread: in an airport's mailbox, or sent and not yet passed on. So a flight
+// may be missing only if its origin or its destination ran on that thread.
+//
+// Invariants:
+// - Any other missing flight, and any surplus, is unexplained.
+// - A figure for which no flight is missing must equal that of the plain reduce.
 import type { Figures } from '../airport.ts'
 import type { AllFigures } from '../reference.ts'
 
 export interface Reconciliation {
-  /** Flights that have never departed, and those that have and did not land. */
+  /** The number of flights that never departed. `notLanded` counts those that departed but did not land. */
   readonly notDeparted: number
   readonly notLanded: number
-  /** Airports for which no flight is missing. */
+  /** The number of airports for which no flight is missing. */
   readonly complete: number
-  /** What the loss does not explain, a line each. */
+  /** The differences that the loss does not explain, one line each. */
   readonly unexplained: readonly string[]
 }
 
-/** `crashed`: the codes of the airports that were on the lost thread. */
+/** Compares the actors' figures with the reference. `crashed` has the codes of the airports on the lost thread. */
 export function reconcile(actors: AllFigures, reference: AllFigures, crashed: ReadonlySet<string>): Reconciliation {
   const unexplained: string[] = []
   let [departed, landed, landedElsewhere, fromThere, complete] = [0, 0, 0, 0, 0]

@@ -1,6 +1,6 @@
 // Names and cities of airports, and the flights that come with the demo: both from the vega-datasets package.
 //
-// Invariant: an airport that nobody knows is no fault. It has no name, and is shown by its code alone.
+// Invariant: an unknown airport is not an error. It has no name, and is shown by its code alone.
 import { createReadStream } from 'node:fs'
 import { findPackageJSON } from 'node:module'
 import { dirname, join } from 'node:path'
@@ -8,7 +8,7 @@ import { compose } from 'node:stream'
 import { parse } from 'csv-parse'
 
 export interface AirportName {
-  /** `Chicago O'Hare`: without the International that most of them have. */
+  /** The airport's name without the word "International", such as `Chicago O'Hare`. */
   name: string
   city: string
 }
@@ -20,7 +20,7 @@ export function dataFile(name: string): string {
   return join(dirname(found), 'data', name)
 }
 
-/** Those of the codes that are known. */
+/** Returns the names and cities for these airport codes, omitting unknown codes. */
 export async function namesOf(codes: Iterable<string>): Promise<Map<string, AirportName>> {
   const wanted = new Set(codes)
   const names = new Map<string, AirportName>()

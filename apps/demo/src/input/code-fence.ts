@@ -1,11 +1,11 @@
-// Text without what is merely around it: blank space above, and the ``` lines of a block from a chat or a README.
+// Strips leading blank space from a text stream, and the ``` lines around a block copied from a chat or a README.
 //
 // Invariants:
-// - The first piece, if there is one, begins with a character that means something.
-// - No more is held than the opening fence, and as many characters as the closing one has.
+// - The first piece, if there is one, starts with a significant character.
+// - At most the opening fence, or as many characters as the closing fence has, are buffered.
 
 const FENCE = '```'
-/** A language may stand beside it. */
+/** Matches the opening fence, with an optional language name. */
 const OPENING = /^```[^\r\n]{0,40}(?=[\r\n])/
 const LONGEST_OPENING = 50
 const CLOSING = /[\r\n]```/

@@ -1,28 +1,28 @@
-// Flights from the text of a CSV file with a header, one at a time. Quoted fields, any line end, columns in any order.
+// Streams flights from a CSV file with a header. It accepts quoted fields, any line ending and columns in any order.
 //
 // Invariants:
-// - Rows are checked inside the parser, as they complete: faults come in the file's order, and a good row before a
-//   fault is never mistaken for the faulty one, however far the parser reads ahead.
-// - What is kept between two rows is bounded: a row has a longest length, and so has what may stand above the header.
+// - Rows are validated inside the parser as they complete. So errors come in file order and name the right row, however
+//   far the parser reads ahead.
+// - Buffering is bounded: a row has a maximum length, and so has the text above the header.
 import { CsvError, type CsvErrorCode, parse, type Parser } from 'csv-parse'
-import { joined } from './file-text.ts'
-import { type Flight, FlightRows, type Spelling } from './flights.ts'
+import { prepend } from './file-text.ts'
+import { type Flight, FlightRows, type FormatHints } from './flights.ts'
 import { nameIn, type Positions, positionsIn, type Separator, separatorOf } from './layout.ts'
 import { RowError } from './row-error.ts'
 
-/** Characters; a real row has about fifty. */
-const LONGEST_ROW = 128_000
-/** Characters in which the header has to come. */
-const OPENING = 64_000
+/** The maximum length of a row. A real row has about fifty characters. */
+const MAX_ROW_CHARS = 128_000
+/** The header must appear within this many characters. */
+const HEADER_SEARCH_CHARS = 64_000
 
-/** The flights that each piece of the text completes. */
+/** Yields the flights that each piece of the text completes. */
 export async function* csvFlights(
   text: AsyncIterable<string>,
-  spelling: Spelling = {},
+  spelling: FormatHints = {},
 ): AsyncGenerator<readonly Flight[], void, undefined> {
-  const { opening, all } = await opened(text)
+  const { opening, all } = await peekOpening(text)
   const separator = separatorOf(opening)
-  // what separates columns by commas writes fractions with a point
+  // a file that separates columns by commas uses a decimal point
   const decimal = spelling.decimal ?? (separator === ',' ? 'point' : undefined)
   const table = new Table(new FlightRows({ ...spelling, decimal }))
   const parser = parserInto(table, separator)
@@ -35,7 +35,7 @@ export async function* csvFlights(
       parser.end((error?: Error | null) => (error ? reject(error) : resolve())),
     )
   } catch (error) {
-    yield table.taken() // those above the fault
+    yield table.taken() // the flights before the error
     throw error instanceof CsvError
       ? new RowError(table.row + 1, undefined, faults[error.code] ?? `not CSV: ${error.code}`)
       : error
@@ -49,24 +49,24 @@ function parserInto(table: Table, delimiter: Separator): Parser {
     on_record: (fields: unknown) => table.take(fields as string[]),
     delimiter,
     record_delimiter: ['\r\n', '\n', '\r'],
-    relax_column_count: true, // counted here, where it can be said what is missing
+    relax_column_count: true, // the count is checked in `Table`, which can name the missing column
     relax_quotes: true, // as in a note of 5" of snow
-    max_record_size: LONGEST_ROW,
+    max_record_size: MAX_ROW_CHARS,
     skip_empty_lines: true,
     skip_records_with_empty_values: true,
     trim: true,
   })
-  parser.on('error', () => {}) // whoever writes to it is told
+  parser.on('error', () => {}) // the callbacks of `write` and `end` receive the error
   return parser.resume()
 }
 
 const faults: { readonly [code in CsvErrorCode]?: string } = {
   CSV_QUOTE_NOT_CLOSED: 'the file ends inside a quoted field',
   CSV_NON_TRIMABLE_CHAR_AFTER_CLOSING_QUOTE: 'text behind the closing quote of a field',
-  CSV_MAX_RECORD_SIZE: `longer than ${LONGEST_ROW} characters, or a quote that is not closed`,
+  CSV_MAX_RECORD_SIZE: `longer than ${MAX_ROW_CHARS} characters, or a quote that is not closed`,
 }
 
-/** The records of the parser: titles, the header, and below that the rows. */
+/** Turns the parser's records into flights: skips titles, reads the header, and then the rows. */
 class Table {
   readonly #rows: FlightRows
   #flights: Flight[] = []
@@ -79,14 +79,14 @@ class Table {
     this.#rows = rows
   }
 
-  /** Always null: the parser keeps nothing. */
+  /** Handles one record. Always returns null, so that the parser keeps nothing. */
   take(fields: string[]): null {
     if (this.#positions === undefined) {
       this.#positions = positionsIn(fields)
       this.#width = fields.length
       return null
     }
-    if (this.#isHeaderAgain(fields)) return null // as where files have been put one behind the other
+    if (this.#isHeaderAgain(fields)) return null // concatenated files repeat the header
     this.row++
     if (fields.length > this.#width && fields.slice(this.#width).some(field => field !== '')) {
       throw new RowError(this.row, undefined, `has ${fields.length} fields, where the header has ${this.#width}`)
@@ -109,27 +109,27 @@ class Table {
     return date?.length === 'date'.length && nameIn(date) === 'date' && positionsIn(fields) !== undefined
   }
 
-  /** The flights since the last time. */
+  /** Returns the flights parsed since the last call. */
   taken(): readonly Flight[] {
     const flights = this.#flights
     this.#flights = []
     return flights
   }
 
-  /** To be called behind the last row. */
+  /** Runs the checks that need the whole file. Call it after the last row. */
   end(): void {
     this.#rows.end()
   }
 }
 
-/** The text, and what it begins with: enough to have the header. */
-async function opened(text: AsyncIterable<string>): Promise<{ opening: string; all: AsyncIterable<string> }> {
+/** Reads enough of the text to contain the header. Returns that opening, and a stream of the whole text. */
+async function peekOpening(text: AsyncIterable<string>): Promise<{ opening: string; all: AsyncIterable<string> }> {
   const pieces = text[Symbol.asyncIterator]()
   let opening = ''
-  while (opening.length < OPENING) {
+  while (opening.length < HEADER_SEARCH_CHARS) {
     const piece = await pieces.next()
     if (piece.done) break
     opening += piece.value
   }
-  return { opening, all: joined(opening, { [Symbol.asyncIterator]: () => pieces }) }
+  return { opening, all: prepend(opening, { [Symbol.asyncIterator]: () => pieces }) }
 }

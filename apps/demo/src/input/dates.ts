@@ -1,21 +1,22 @@
-// The hours that a file's dates give, row by row, and what only several rows together can tell of them.
+// Extracts the hour from each row's date, and resolves ambiguities that only several rows together can settle.
 //
 // Invariants:
-// - Day and month have one order in the whole file. The user says it, or a date with a day beyond 12 shows it.
-// - Days as numbers of a spreadsheet have their time as a fraction; a whole one is midnight if others have a fraction.
-// - An hour is the same whatever the rows settle, so no row waits for another. A file that never settles it is refused:
-//   by its first open date, at its end or after `MOST_OPEN` rows.
+// - Day and month have one order in the whole file. The user sets it, or a date with a day above 12 reveals it.
+// - A spreadsheet's serial date has the time as its fraction. An integer means midnight if other rows have a fraction.
+// - The hour does not depend on how an ambiguity is settled, so no row waits for another.
+// - A file that stays ambiguous is refused at its end, or after MAX_AMBIGUOUS_ROWS rows, naming its first ambiguous
+//   date.
 import { type DateOrder, momentIn, serialHourIn } from './cells.ts'
-import { RowError, shown, wrong } from './row-error.ts'
+import { RowError, formatValue, invalidCell } from './row-error.ts'
 
-/** Rows that may follow an open date: a second or two of reading. */
-const MOST_OPEN = 1_000_000
+/** How many rows may follow an ambiguous date before the file is refused: a second or two of reading. */
+const MAX_AMBIGUOUS_ROWS = 1_000_000
 
 export class Dates {
   #order: DateOrder | undefined
-  /** The first date that may begin with the day or the month. */
-  #open: { readonly row: number; readonly date: string } | undefined
-  /** The first serial number without a time, as long as none has one. */
+  /** The first date that could start with either the day or the month, while the order is unknown. */
+  #ambiguous: { readonly row: number; readonly date: string } | undefined
+  /** The first serial date without a time, as long as no serial date has had one. */
   #timeless: { readonly row: number; readonly date: string | number } | undefined
   #timed = false
 
@@ -23,35 +24,35 @@ export class Dates {
     this.#order = order
   }
 
-  /** The hour of departure, 0 to 23, that the next row gives. */
+  /** Returns the hour of departure, 0 to 23, from the next row's date. */
   hour(date: unknown, row: number): number {
     if (typeof date === 'string') {
       const moment = momentIn(date)
-      if (moment?.order === 'either') this.#ask(date, row)
+      if (moment?.order === 'either') this.#noteAmbiguous(date, row)
       else if (moment?.order !== undefined) this.#settle(moment.order, date, row)
       if (moment !== undefined) return moment.hour
     }
     return this.#serialHour(date, row)
   }
 
-  /** To be called behind the last row: throws what no row has settled. */
+  /** Throws if an ambiguity is still unsettled. Call it after the last row. */
   end(): void {
-    if (this.#open !== undefined) throw unclear(this.#open)
+    if (this.#ambiguous !== undefined) throw unclear(this.#ambiguous)
     if (this.#timeless !== undefined) throw timeless(this.#timeless)
   }
 
-  #ask(date: string, row: number): void {
+  #noteAmbiguous(date: string, row: number): void {
     if (this.#order !== undefined) return
-    this.#open ??= { row, date }
-    if (row - this.#open.row >= MOST_OPEN) throw unclear(this.#open)
+    this.#ambiguous ??= { row, date }
+    if (row - this.#ambiguous.row >= MAX_AMBIGUOUS_ROWS) throw unclear(this.#ambiguous)
   }
 
   #settle(order: DateOrder, date: string, row: number): void {
     this.#order ??= order
-    this.#open = undefined
+    this.#ambiguous = undefined
     if (order === this.#order) return
     const [other, first] = order === 'day-first' ? ['month', 'day'] : ['day', 'month']
-    throw new RowError(row, 'date', `${shown(date)} begins with the ${first}, and other dates with the ${other}`)
+    throw new RowError(row, 'date', `${formatValue(date)} begins with the ${first}, and other dates with the ${other}`)
   }
 
   #serialHour(date: unknown, row: number): number {
@@ -66,20 +67,20 @@ export class Dates {
 
 const ZONE = /(\d) ?(?:Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)$/
 
-/** Says what is missing or too much, if it is but that. */
+/** Returns the error for an invalid date. It names a missing time or a time zone if that is the only problem. */
 function noMoment(date: unknown, row: number): RowError {
   if (typeof date === 'string' && momentIn(`${date} 0:00`) !== undefined) return timeless({ row, date })
   if (typeof date === 'string' && momentIn(date.replace(ZONE, '$1')) !== undefined) {
-    return new RowError(row, 'date', `${shown(date)} has a time zone; write the local time, without one`)
+    return new RowError(row, 'date', `${formatValue(date)} has a time zone; write the local time, without one`)
   }
-  return wrong(row, 'date', date, 'a date and time such as 2001/01/31 17:05')
+  return invalidCell(row, 'date', date, 'a date and time such as 2001/01/31 17:05')
 }
 
 function timeless({ row, date }: { readonly row: number; readonly date: string | number }): RowError {
-  return new RowError(row, 'date', `${shown(date)} is a day without its time, such as 2001/01/31 17:05`)
+  return new RowError(row, 'date', `${formatValue(date)} is a day without its time, such as 2001/01/31 17:05`)
 }
 
 function unclear({ row, date }: { readonly row: number; readonly date: string }): RowError {
   const fix = 'may begin with the day or the month; say --dates day-first or --dates month-first'
-  return new RowError(row, 'date', `${shown(date)} ${fix}`)
+  return new RowError(row, 'date', `${formatValue(date)} ${fix}`)
 }

@@ -1,15 +1,14 @@
-// The text of a file, from its bytes: UTF-8, UTF-16 or Windows-1252, whatever they turn out to be.
+// Decodes a file's bytes to text, detecting UTF-8, UTF-16 or Windows-1252.
 //
 // Invariants:
-// - Nothing is held but a few bytes at the beginning, and a character that is cut in two.
-// - Bytes that are no UTF-8 are Windows-1252 if only ASCII came before. Any other code page of one byte a character
-//   will do as well, for what a flight consists of is ASCII. Behind other UTF-8 the file is damaged, and decoding
-//   throws.
-// - Workbooks and archives are told by their first bytes, and refused as what they are.
+// - Only the first few bytes, and a character split between two chunks, are buffered.
+// - Invalid UTF-8 is read as Windows-1252 if only ASCII came before. That also works for other single-byte code pages,
+//   because flight data is ASCII. After non-ASCII UTF-8, it means that the file is damaged, and decoding throws.
+// - Workbooks and archives are recognized by their first bytes, and refused by name.
 
 const NOTHING: Buffer = Buffer.alloc(0)
 
-/** The file is not text, but what the message says. */
+/** Thrown for a file that is not text. The message names the kind of file. */
 export class NotText extends Error {}
 
 export async function* textOf(bytes: AsyncIterable<Buffer>): AsyncGenerator<string, void, undefined> {
@@ -17,7 +16,7 @@ export async function* textOf(bytes: AsyncIterable<Buffer>): AsyncGenerator<stri
   let held = NOTHING
   for await (const piece of bytes) {
     held = held.length === 0 ? piece : Buffer.concat([held, piece])
-    if (decoder === undefined && held.length < SIGNATURE) continue
+    if (decoder === undefined && held.length < SIGNATURE_BYTES) continue
     decoder ??= decoderFor(held)
     yield decoder.take(held)
     held = NOTHING
@@ -32,8 +31,8 @@ interface Decoder {
   end(): string
 }
 
-/** Bytes by which a kind of file is told. */
-const SIGNATURE = 4
+/** The number of leading bytes that identify a kind of file. */
+const SIGNATURE_BYTES = 4
 
 const signatures: readonly (readonly [bytes: Buffer, what: string])[] = [
   [Buffer.from('PK\x03\x04'), 'is a workbook or another ZIP archive, not text; save its sheet as CSV'],
@@ -45,14 +44,14 @@ function decoderFor(opening: Buffer): Decoder {
   const found = signatures.find(([bytes]) => opening.subarray(0, bytes.length).equals(bytes))
   if (found !== undefined) throw new NotText(found[1])
   const [first, second] = opening
-  if (first === undefined || second === undefined) return new Bytewise()
-  // by a byte order mark, or a first character from ASCII, which has a zero byte
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return new Pairwise('utf-16le')
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return new Pairwise('utf-16be')
-  return new Bytewise()
+  if (first === undefined || second === undefined) return new Utf8OrWindowsDecoder()
+  // UTF-16 shows by a byte order mark, or by the zero byte of a first character from ASCII
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return new Utf16Decoder('utf-16le')
+  if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return new Utf16Decoder('utf-16be')
+  return new Utf8OrWindowsDecoder()
 }
 
-class Pairwise implements Decoder {
+class Utf16Decoder implements Decoder {
   readonly #decoder: TextDecoder
   constructor(encoding: 'utf-16le' | 'utf-16be') {
     this.#decoder = new TextDecoder(encoding, { fatal: true })
@@ -65,12 +64,12 @@ class Pairwise implements Decoder {
   }
 }
 
-/** UTF-8, until it is known to be Windows-1252. */
-class Bytewise implements Decoder {
+/** Decodes UTF-8, and switches to Windows-1252 if the bytes turn out not to be UTF-8. */
+class Utf8OrWindowsDecoder implements Decoder {
   readonly #utf8 = new TextDecoder('utf-8', { fatal: true })
   #windows: TextDecoder | undefined
   #ascii = true
-  /** What is there of the last character. */
+  /** The bytes of an incomplete character at the end of the last chunk. */
   #cut: Buffer = NOTHING
 
   take(bytes: Buffer): string {
@@ -92,13 +91,13 @@ class Bytewise implements Decoder {
     } catch (error) {
       if (!this.#ascii) throw error
       this.#windows = new TextDecoder('windows-1252')
-      this.#cut = NOTHING // it is among them all
+      this.#cut = NOTHING // `all` includes these bytes
       return this.#windows.decode(all)
     }
   }
 }
 
-/** How many bytes at the end are the beginning of a character of UTF-8. */
+/** Returns how many bytes at the end are an incomplete UTF-8 character. */
 function cutBytes(bytes: Buffer): number {
   for (let back = 1; back <= Math.min(3, bytes.length); back++) {
     const byte = bytes[bytes.length - back]!
@@ -109,8 +108,8 @@ function cutBytes(bytes: Buffer): number {
   return 0
 }
 
-/** The text again, of which the first piece has been read. */
-export async function* joined(first: string, rest: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+/** Prepends a piece that was already read to the rest of a text stream. */
+export async function* prepend(first: string, rest: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
   yield first
   yield* rest
 }

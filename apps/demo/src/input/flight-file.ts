@@ -1,40 +1,40 @@
-// The file of flights: opened, told apart as JSON or CSV by its first character, and read as a stream.
+// Opens a file of flights, detects JSON or CSV by its first character, and reads it as a stream.
 //
 // Invariants:
-// - Never the whole file in memory, whatever it holds. A pipe is as good as a file, once.
-// - Whatever is wrong with the file becomes a refusal with the code BAD_FILE, so that it keeps its meaning on the way
-//   to another thread. Its message is one line, and names the file, and the row and the column where there are such.
-//   Anything else thrown is the caller's own abort, or a bug.
+// - The whole file is never in memory. A pipe works too, for a single pass.
+// - Any problem with the file becomes a refusal with the code BAD_FILE, which keeps its meaning on another thread. Its
+//   one-line message names the file, and the row and column if known.
+// - Any other error is the caller's own abort, or a bug.
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { Refusal } from '@troupe/actors'
 import { csvFlights } from './csv-flights.ts'
-import { joined, NotText, textOf } from './file-text.ts'
-import type { Flight, Spelling } from './flights.ts'
+import { prepend, NotText, textOf } from './file-text.ts'
+import type { Flight, FormatHints } from './flights.ts'
 import { jsonFlights } from './json-flights.ts'
 import { RowError } from './row-error.ts'
 import { withoutFence } from './code-fence.ts'
 
-/** The code of the refusal that tells what is wrong with the user's file: missing, unreadable or malformed. */
+/** The refusal code for a missing, unreadable or malformed input file. */
 export const BAD_FILE = 'bad-file'
 
 export class FlightFile {
   readonly path: string
-  readonly #spelling: Spelling
+  readonly #spelling: FormatHints
   #size = 0
   #read = 0
 
-  constructor(path: string, spelling: Spelling = {}) {
+  constructor(path: string, spelling: FormatHints = {}) {
     this.path = path
     this.#spelling = spelling
   }
 
-  /** How much of the file has been read, 0 to 1; undefined where there is no telling, as with a pipe. */
+  /** The fraction of the file that has been read, 0 to 1; undefined if its size is unknown, as for a pipe. */
   get fraction(): number | undefined {
     return this.#size > 0 ? Math.min(1, this.#read / this.#size) : undefined
   }
 
-  /** Every flight of the file, once through. Ends with the signal's reason when that is aborted. */
+  /** Yields every flight of the file once. Throws the signal's reason if the signal is aborted. */
   async *flights(signal?: AbortSignal): AsyncGenerator<Flight, void, undefined> {
     let row = 0
     try {
@@ -42,7 +42,7 @@ export class FlightFile {
       const opening = await text.next()
       if (opening.done) throw this.#error('is empty')
       const parse = /^[[{/]/.test(opening.value) ? jsonFlights : csvFlights // a JSON file may begin with a comment
-      for await (const flights of parse(joined(opening.value, text), this.#spelling)) {
+      for await (const flights of parse(prepend(opening.value, text), this.#spelling)) {
         for (const flight of flights) {
           row++
           yield flight
@@ -78,7 +78,7 @@ export class FlightFile {
     }
     const fault = faults[code]
     if (fault !== undefined) return this.#error(fault)
-    // Any other of the operating system's errors: EIO: i/o error, read
+    // Other system errors keep their message, such as "EIO: i/o error, read".
     return code !== '' && error instanceof Error && 'syscall' in error ? this.#error(error.message) : error
   }
 

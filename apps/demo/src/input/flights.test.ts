@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Column, columns, type Flight, FlightRows, type Spelling } from './flights.ts'
+import { type Column, columns, type Flight, FlightRows, type FormatHints } from './flights.ts'
 import { RowError } from './row-error.ts'
 
 const good = { date: '2001/01/31 17:05', delay: -12, distance: 407, origin: 'LAS', destination: 'OAK' }
 
 type Row = Partial<Record<Column, unknown>>
-const flightOf = (row: Row, spelling?: Spelling): Flight | undefined => new FlightRows(spelling).flight(row, 7)
+const flightOf = (row: Row, spelling?: FormatHints): Flight | undefined => new FlightRows(spelling).flight(row, 7)
 
 /** What is wrong with the good row once this has been changed in it. */
 function fault(change: Partial<Record<Column, unknown>>): RowError | undefined {
@@ -124,7 +124,7 @@ describe('rows without a flight', () => {
 })
 
 describe('numbers that may be two', () => {
-  const read = (column: 'delay' | 'distance', text: string, spelling?: Spelling) =>
+  const read = (column: 'delay' | 'distance', text: string, spelling?: FormatHints) =>
     flightOf({ ...good, [column]: text }, spelling)?.[column]
 
   test('are told with the option that settles it', () => {
@@ -146,7 +146,7 @@ describe('numbers that may be two', () => {
 
 describe('the order of day and month', () => {
   /** The hours of these dates, each a row, or what is thrown. */
-  function hours(dates: readonly (string | number)[], spelling?: Spelling): (number | undefined)[] {
+  function hours(dates: readonly (string | number)[], spelling?: FormatHints): (number | undefined)[] {
     const rows = new FlightRows(spelling)
     const found = dates.map((date, at) => rows.flight({ ...good, date }, at + 1)?.hour)
     rows.end()

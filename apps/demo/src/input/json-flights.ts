@@ -1,26 +1,26 @@
-// Flights from the text of a JSON array of objects, one at a time.
+// Streams flights from a JSON array of objects.
 //
 // Invariants:
-// - The text is handed to the parser in pieces that end at a closing brace, so that a piece completes at most one
-//   object: the parser forgets the good rows of a piece that turns bad further on, and with them which row is at fault.
-// - What is kept between two rows is bounded: a row (or whatever stands where one should) has a longest length.
+// - The parser gets pieces that end at a closing brace, so a piece completes at most one object. On an error the parser
+//   discards the good rows of a piece, and the number of the bad row would be lost with them.
+// - Buffering is bounded: a row, or any text in its place, has a maximum length.
 import { jsoncParser } from 'stream-json/jsonc/parser.js'
 import type { Token } from 'stream-json/parser.js'
 import { streamArray } from 'stream-json/streamers/stream-array.js'
-import { type Cells, columns, type Flight, FlightRows, type Spelling } from './flights.ts'
+import { type Cells, columns, type Flight, FlightRows, type FormatHints } from './flights.ts'
 import { nameIn } from './layout.ts'
-import { RowError, shown } from './row-error.ts'
+import { RowError, formatValue } from './row-error.ts'
 
-/** Characters; a real row has about a hundred. */
-const LONGEST_ROW = 128_000
+/** The maximum length of a row. A real row has about a hundred characters. */
+const MAX_ROW_CHARS = 128_000
 
-/** What the parser takes for the end of its input: a registered symbol, so that nothing need be imported for it. */
+/** The parser's end-of-input marker. It is a registered symbol, so it needs no import. */
 const END = Symbol.for('object-stream.none') as unknown as string
 
-/** The flights that each piece of the text completes. */
+/** Yields the flights that each piece of the text completes. */
 export async function* jsonFlights(
   text: AsyncIterable<string>,
-  spelling: Spelling = {},
+  spelling: FormatHints = {},
 ): AsyncGenerator<readonly Flight[], void, undefined> {
   const objects = new Objects(spelling)
   for await (const piece of text) {
@@ -28,7 +28,7 @@ export async function* jsonFlights(
     try {
       objects.take(piece, flights)
     } catch (error) {
-      yield flights // those above the fault
+      yield flights // the flights before the error
       throw error
     }
     yield flights
@@ -36,16 +36,16 @@ export async function* jsonFlights(
   objects.end()
 }
 
-/** The rows of the array, each an object. */
+/** Converts the objects of the array to flights. */
 class Objects {
   readonly #elements = new Elements()
   readonly #rows: FlightRows
   #row = 0
-  /** Characters since the last row. */
+  /** The number of characters read since the last complete row. */
   #since = 0
 
-  constructor(spelling: Spelling) {
-    this.#rows = new FlightRows({ ...spelling, decimal: spelling.decimal ?? 'point' }) // as JSON's own numbers have it
+  constructor(spelling: FormatHints) {
+    this.#rows = new FlightRows({ ...spelling, decimal: spelling.decimal ?? 'point' }) // JSON's own numbers use a point
   }
 
   take(text: string, flights: Flight[]): void {
@@ -57,8 +57,8 @@ class Objects {
         const flight = this.#rows.flight(cellsOf(value, ++this.#row), this.#row)
         if (flight !== undefined) flights.push(flight)
       }
-      if (this.#since > LONGEST_ROW)
-        throw new RowError(this.#row + 1, undefined, `longer than ${LONGEST_ROW} characters`)
+      if (this.#since > MAX_ROW_CHARS)
+        throw new RowError(this.#row + 1, undefined, `longer than ${MAX_ROW_CHARS} characters`)
       from = to
     }
   }
@@ -69,9 +69,9 @@ class Objects {
   }
 }
 
-/** The elements of the array, from its text piece by piece. */
+/** Parses the elements of a JSON array from its text, piece by piece. */
 class Elements {
-  // comments and commas behind the last element are let pass, as what people edit by hand has them
+  // accepts comments and trailing commas, which hand-edited files often have
   readonly #tokens = jsoncParser({
     packValues: true,
     streamValues: false,
@@ -83,7 +83,7 @@ class Elements {
   /** Whether the last piece ended with the closing brace of an element. */
   #isBehindElement = false
 
-  /** Those that the piece completes. `row` is how many there were before it. */
+  /** Returns the elements that the piece completes. `row` is the number of elements before it. */
   take(piece: string, row: number): unknown[] {
     // The tokenizer need not see a comma and a whole element: it would be in the same state afterwards.
     const plain = this.#isBehindElement ? plainElement(piece) : undefined
@@ -97,9 +97,9 @@ class Elements {
     const completed: unknown[] = []
     try {
       const tokens = this.#tokens(piece)
-      if (typeof tokens === 'symbol') return completed // none yet
+      if (typeof tokens === 'symbol') return completed // no token is complete yet
       for (const token of tokens.values) {
-        const element = this.#element(token as Token) // without comments there are no others
+        const element = this.#element(token as Token) // with comments turned off, all tokens are plain JSON tokens
         if (typeof element === 'object' && 'value' in element) completed.push(element.value)
       }
     } catch (error) {
@@ -125,19 +125,21 @@ function plainElement(piece: string): unknown {
   try {
     return JSON.parse(piece.slice(piece.indexOf('{')))
   } catch {
-    return undefined // the tokenizer accepts comments, and says where an error is
+    return undefined // the tokenizer takes over: it accepts comments, and locates errors
   }
 }
 
 function cellsOf(value: unknown, row: number): Cells {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new RowError(row, undefined, `${shown(value)} is not an object with ${columns.join(', ')}`)
+    throw new RowError(row, undefined, `${formatValue(value)} is not an object with ${columns.join(', ')}`)
   }
   if (columns.every(column => Object.hasOwn(value, column))) return value
   return Object.fromEntries(Object.entries(value).map(([key, cell]) => [nameIn(key), cell as unknown]))
 }
 
-/** The parser says `Parser cannot parse input: expected ','`, and of an object alone `Top-level object should be …`. */
+/**
+ * Shortens the parser's messages, such as `Parser cannot parse input: expected ','` or `Top-level object should be …`.
+ */
 function reason(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   return message.startsWith('Top-level')

@@ -1,36 +1,38 @@
-// Where the table is in a file: what separates its columns, which row is its header, and where each column stands.
+// Detects the layout of a CSV file: its separator, its header row, and the position of each column.
 //
 // Invariants:
-// - Pure: the names of the columns decide, and nothing else. A line that names them all is the header, by whatever
-//   separator it does; what stands above it is a title.
-// - Names count in any letter case. A column that is named twice is refused, as either could be meant.
-import { plain } from './cells.ts'
+// - Only the column names decide. The header is the first line that names all columns with any separator, and lines
+//   above it are titles.
+// - Names are case-insensitive. A column that is named twice is refused, as either could be meant.
+import { normalizeText } from './cells.ts'
 import { type Column, columns } from './flights.ts'
 import { RowError } from './row-error.ts'
 
 const separators = [',', ';', '\t', '|'] as const
 export type Separator = (typeof separators)[number]
 
-/** The separator by which a line of this text names all columns. Throws the first one missing where no line does. */
+/**
+ * Returns the separator with which some line names all columns. If no line does, throws for the first missing column.
+ */
 export function separatorOf(text: string): Separator {
-  let most: readonly Column[] = []
+  let bestMatch: readonly Column[] = []
   for (const line of text.split(/[\r\n]+/)) {
     for (const separator of separators) {
       const named = namedIn(line.replaceAll('"', '').split(separator))
       if (named.length === columns.length) return separator
-      if (named.length > most.length) most = named
+      if (named.length > bestMatch.length) bestMatch = named
     }
   }
   throw new RowError(
     'header',
-    columns.find(column => !most.includes(column)),
+    columns.find(column => !bestMatch.includes(column)),
     'missing',
   )
 }
 
 export type Positions = { readonly [column in Column]: number }
 
-/** Where each column stands below this row; undefined if it does not name them all. */
+/** Returns the index of each column if this row is a header that names them all, and otherwise undefined. */
 export function positionsIn(row: readonly string[]): Positions | undefined {
   const names = row.map(nameIn)
   if (namedIn(row).length < columns.length) return undefined
@@ -40,11 +42,11 @@ export function positionsIn(row: readonly string[]): Positions | undefined {
 }
 
 /**
- * The name in a cell of a header, or in a key of JSON. Its own units may stand behind it, and no others: km are not
- * miles.
+ * Normalizes a column name from a header cell or a JSON key. Only the column's expected unit may follow the name: km
+ * are not miles.
  */
 export const nameIn = (cell: string): string =>
-  plain(cell)
+  normalizeText(cell)
     .toLowerCase()
     .replace(/^(?:(delay) ?[([]min(?:utes)?|(distance) ?[([]mi(?:les)?)[)\]]$/, '$1$2')
 

@@ -1,8 +1,8 @@
-// What is wrong with a row of a flight file, in one line.
+// The error for an invalid row of a flight file.
 //
 // Invariants:
-// - A message is printable and short, whatever the file holds.
-// - Rows count from 1 below the header. The file is named by whoever has opened it.
+// - A message is one short printable line, whatever the file holds.
+// - Rows count from 1 below the header. The code that opened the file adds the file's name.
 import { inspect } from 'node:util'
 
 export class RowError extends Error {
@@ -15,14 +15,14 @@ export class RowError extends Error {
   }
 }
 
-/** A value that is not what its column holds. */
-export function wrong(row: number, column: string, value: unknown, expected: string): RowError {
+/** Returns the error for a value that is missing or invalid in its column. */
+export function invalidCell(row: number, column: string, value: unknown, expected: string): RowError {
   if (value === undefined) return new RowError(row, column, 'missing')
-  return new RowError(row, column, `${shown(value)} is not ${expected}`)
+  return new RowError(row, column, `${formatValue(value)} is not ${expected}`)
 }
 
-/** A value from the file as a short printable piece of one line. */
-export function shown(value: unknown): string {
+/** Formats a value from the file as a short printable string on one line. */
+export function formatValue(value: unknown): string {
   const text = inspect(value, {
     breakLength: Infinity,
     compact: true,

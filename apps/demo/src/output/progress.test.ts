@@ -1,7 +1,7 @@
 import { stripVTControlCharacters, styleText } from 'node:util'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { headed, progressOn } from './progress.ts'
+import { withHeading, progressOn } from './progress.ts'
 import type { Screen } from './screen.ts'
 
 function recorded(live: boolean, columns = 80): { screen: Screen; written: string[] } {
@@ -85,7 +85,7 @@ test('a bar never reaches the last column, however narrow the screen', () => {
 test('a heading stands above the first of it, once; without any, there is none', () => {
   const { screen, written } = recorded(false)
   let time = 0
-  const progress = headed(
+  const progress = withHeading(
     progressOn(screen, () => time),
     screen,
     'Replaying\n',

@@ -1,39 +1,41 @@
-// Tells how the replay is getting on: a bar that redraws itself on a terminal, now and then a plain line elsewhere.
+// Shows the replay's progress: a bar that redraws itself on a terminal, and occasional plain lines elsewhere.
 //
 // Invariants:
-// - The bar never hides the cursor, never takes the terminal out of its mode and never wraps, so that the process may
-//   end at any moment and leaves, at worst, one half-drawn line.
-// - `update` is cheap while it is not yet time to draw; it may be called as often as one likes.
+// - The bar never hides the cursor, changes the terminal's mode or wraps. So the process may exit at any moment, and
+//   leaves at worst one half-drawn line.
+// - `update` is cheap between two drawings, and may be called at any rate.
 import { grouped, type Screen } from './screen.ts'
 
-/** How far a replay is: flights landed, and the part of all work that is done, where that is known. */
-export interface Standing {
+/** The progress of a replay: the flights landed, and the fraction of all work that is done, if known. */
+export interface ProgressReport {
   landed: number
   fraction: number | undefined
 }
 
 export interface Progress {
-  update(standing: Standing): void
-  /** Takes away what only made sense while the replay ran. */
+  update(standing: ProgressReport): void
+  /** Erases the progress display. */
   end(): void
 }
 
-/** For output that a program reads. */
+/** Shows no progress, for output that a program reads. */
 export const silent: Progress = { update() {}, end() {} }
 
-/** Milliseconds. */
-const BAR_EVERY = 80
-const LINE_EVERY = 500
-const WIDEST_BAR = 28 // leaves room on 80 columns for any figures, so that it does not jump about as they grow
+/** The interval between two drawings of the bar. */
+const BAR_INTERVAL_MS = 80
+const LINE_INTERVAL_MS = 500
+const WIDEST_BAR = 28 // leaves room for any figures in 80 columns, so the bar keeps its width as they grow
 const NARROWEST_BAR = 8
 
-/** `now` counts milliseconds; the first moment is that of this call. */
+/** Returns the progress display that suits the screen. `now` is a clock in ms, and the rate counts from this call. */
 export function progressOn(screen: Screen, now: () => number): Progress {
   return screen.live ? new Bar(screen, now) : new Lines(screen, now)
 }
 
-/** The same, under a heading that is written with the first of it: what fails before has not begun. */
-export function headed(progress: Progress, screen: Screen, heading: string): Progress {
+/**
+ * Wraps a progress display so that a heading precedes its first update. A replay that fails earlier prints no heading.
+ */
+export function withHeading(progress: Progress, screen: Screen, heading: string): Progress {
   let begun = false
   return {
     update(standing) {
@@ -47,15 +49,15 @@ export function headed(progress: Progress, screen: Screen, heading: string): Pro
 
 class Bar implements Progress {
   readonly #screen: Screen
-  readonly #pace: Pace
+  readonly #pace: DrawTimer
   #drawn = false
 
   constructor(screen: Screen, now: () => number) {
     this.#screen = screen
-    this.#pace = new Pace(now, BAR_EVERY)
+    this.#pace = new DrawTimer(now, BAR_INTERVAL_MS)
   }
 
-  update(standing: Standing): void {
+  update(standing: ProgressReport): void {
     if (!this.#pace.due(standing)) return
     this.#drawn = true
     this.#screen.write(`\r${this.#picture(standing)}\x1b[K`)
@@ -66,10 +68,8 @@ class Bar implements Progress {
     this.#drawn = false
   }
 
-  /**
-   * One line, a column short of the screen's width: the last column would wrap. The bar gives way before figures do.
-   */
-  #picture(standing: Standing): string {
+  /** Renders one line, a column narrower than the screen to avoid wrapping. The bar shrinks before the figures do. */
+  #picture(standing: ProgressReport): string {
     const width = this.#screen.columns - 1
     const figures = figuresOf(standing, this.#pace.rate(standing.landed))
     const room = Math.min(width - figures.length - 2, WIDEST_BAR)
@@ -82,15 +82,15 @@ class Bar implements Progress {
 
 class Lines implements Progress {
   readonly #screen: Screen
-  readonly #pace: Pace
+  readonly #pace: DrawTimer
   #last = ''
 
   constructor(screen: Screen, now: () => number) {
     this.#screen = screen
-    this.#pace = new Pace(now, LINE_EVERY)
+    this.#pace = new DrawTimer(now, LINE_INTERVAL_MS)
   }
 
-  update(standing: Standing): void {
+  update(standing: ProgressReport): void {
     if (!this.#pace.due(standing)) return
     const figures = figuresOf(standing, this.#pace.rate(standing.landed))
     if (figures !== this.#last) this.#screen.write(`${figures}\n`)
@@ -100,8 +100,8 @@ class Lines implements Progress {
   end(): void {}
 }
 
-/** Says when a drawing is due, and the mean rate since the beginning: steady, and what the summary will say. */
-class Pace {
+/** Throttles drawings, and computes the mean rate since the start, which is steady and matches the final summary. */
+class DrawTimer {
   readonly #now: () => number
   readonly #every: number
   readonly #start: number
@@ -113,8 +113,8 @@ class Pace {
     this.#start = this.#last = now()
   }
 
-  /** Never before the first landing, until when there is nothing to tell. */
-  due({ landed }: Standing): boolean {
+  /** True if it is time to draw again. Always false before the first landing, as there is nothing to show. */
+  due({ landed }: ProgressReport): boolean {
     if (landed === 0) return false
     const now = this.#now()
     if (now - this.#last < this.#every) return false
@@ -127,7 +127,7 @@ class Pace {
   }
 }
 
-function figuresOf({ fraction, landed }: Standing, rate: number): string {
+function figuresOf({ fraction, landed }: ProgressReport, rate: number): string {
   const percent = fraction === undefined ? '' : `${String(Math.floor(fraction * 100)).padStart(3)}%  `
   return `${percent}${grouped(landed)} flights landed  ${grouped(rate)}/s`
 }

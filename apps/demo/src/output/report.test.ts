@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Difference } from '../reference.ts'
-import { jsonReport, listed, type Outcome, report, right, type ThreadLoss, verified } from './report.ts'
+import { jsonReport, listDifferences, type ReplayOutcome, report, isCorrect, type ThreadLoss, verified } from './report.ts'
 import type { Screen } from './screen.ts'
 
 const screen: Screen = { live: false, columns: 80, write() {}, paint: (_, text) => text }
 const figures = { departed: 3, landed: 2, delayTotal: -5, longestDelay: -1, busiestHour: 7 }
-const fine: Outcome = {
+const fine: ReplayOutcome = {
   flights: 2_000_000,
   seconds: 1.25,
   airports: new Map([['ORD', figures]]),
@@ -14,7 +14,7 @@ const fine: Outcome = {
   loss: undefined,
 }
 const off: Difference = { airport: 'ORD', figure: 'landed', actors: 2, reference: 1_003 }
-const last = (outcome: Outcome): string => report(outcome, new Map(), screen).trimEnd().split('\n\n').at(-1)!
+const last = (outcome: ReplayOutcome): string => report(outcome, new Map(), screen).trimEnd().split('\n\n').at(-1)!
 
 test('as JSON: one object, one line', () => {
   expect(jsonReport(fine)).toBe(
@@ -40,13 +40,13 @@ test('verified only when everything was compared and nothing differs', () => {
 
 test('lists what differs, and only so much of it', () => {
   const gone: Difference = { airport: 'ZZZ', figure: 'busiestHour', actors: undefined, reference: null }
-  expect(listed([off, gone])).toBe(
+  expect(listDifferences([off, gone])).toBe(
     '2 figures differ from the plain reduce:\n' +
       '  ORD landed: 2 by the actors, 1,003 by the reduce\n' +
       '  ZZZ busiestHour: no such airport by the actors, none by the reduce',
   )
-  expect(listed(new Array(1_200).fill(off)).split('\n')).toHaveLength(22)
-  expect(listed(new Array(1_200).fill(off))).toMatch(/\n {2}and 1,180 more$/)
+  expect(listDifferences(new Array(1_200).fill(off)).split('\n')).toHaveLength(22)
+  expect(listDifferences(new Array(1_200).fill(off))).toMatch(/\n {2}and 1,180 more$/)
 })
 
 test('nothing landed in no time is no rate', () => {
@@ -57,7 +57,7 @@ test('nothing landed in no time is no rate', () => {
 
 describe('moves', () => {
   const pauses = Array.from({ length: 1_200 }, (_, n) => (1_200 - n) / 100) // 0.01 to 12
-  const moved: Outcome = { ...fine, moves: { wanted: 1_200, done: 1_200, failed: {}, nodes: 1, pauses } }
+  const moved: ReplayOutcome = { ...fine, moves: { wanted: 1_200, done: 1_200, failed: {}, nodes: 1, pauses } }
 
   test('are told between the flights and the verdict', () => {
     expect(last(moved).split('\n')).toEqual([
@@ -96,7 +96,7 @@ describe('moves', () => {
 describe('a lost thread', () => {
   const reconciled = { notDeparted: 1_200, notLanded: 34, complete: 0, unexplained: [] }
   const loss: ThreadLoss = { thread: 2, by: 3, ms: 80.4, revived: 110, reconciled }
-  const crashed: Outcome = { ...fine, differences: [off], loss }
+  const crashed: ReplayOutcome = { ...fine, differences: [off], loss }
   const told = [
     'Thread 2 was lost half-way; thread 3 took its place after 80 ms,',
     'and 110 airports came back as they were.',
@@ -109,7 +109,7 @@ describe('a lost thread', () => {
       'Accounted for: nothing else is missing, and nothing is there twice.',
       '0 of 1 airport have all their flights, and the figures of a plain reduce.',
     ])
-    expect([right(crashed), verified(crashed)]).toEqual([true, false])
+    expect([isCorrect(crashed), verified(crashed)]).toEqual([true, false])
   })
   test('explains not everything', () => {
     const unexplained = new Array<string>(30).fill('ORD landed: 3, and not 2')
@@ -120,7 +120,7 @@ describe('a lost thread', () => {
       '  ORD landed: 3, and not 2',
     ])
     expect(lines.at(-1)).toBe('  and 10 more')
-    expect(right(wrong)).toBe(false)
+    expect(isCorrect(wrong)).toBe(false)
   })
   test('may cost nothing', () => {
     const nothing = { ...loss, reconciled: { ...reconciled, notDeparted: 0, notLanded: 0, complete: 1 } }

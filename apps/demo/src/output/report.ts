@@ -1,52 +1,53 @@
-// What the demo says at its end: for people a table and a verdict, for programs one JSON object.
+// The demo's final report: a table and a verdict for people, or one JSON object for programs.
 //
-// Invariant: nothing is called verified but figures that were compared with the plain reduce, all of them; and nothing
-// accounted for that a lost thread does not explain.
+// Invariants:
+// - A result is called verified only if all its figures were compared with the plain reduce.
+// - A result is called accounted for only if the lost thread explains every difference.
 import type { Reconciliation } from '../faults/reconciliation.ts'
-import type { Moved } from '../faults/moves.ts'
+import type { MoveCounts } from '../faults/moves.ts'
 import type { AirportName } from '../input/airport-names.ts'
 import { type AllFigures, type Difference, figuresEach } from '../reference.ts'
 import { grouped, type Screen } from './screen.ts'
 import { busiest, table } from './table.ts'
 
-export interface Outcome {
-  /** Flights that have landed. */
+export interface ReplayOutcome {
+  /** The number of flights that have landed. */
   flights: number
   seconds: number
   airports: AllFigures
-  /** What the comparison with the plain reduce found; undefined when the replay did not get to its end. */
+  /** The figures that differ from the plain reduce; undefined if the replay did not finish. */
   differences: readonly Difference[] | undefined
-  /** Undefined where none were wanted. */
+  /** The results of `--moves`; undefined if no moves were requested. */
   moves: MovesMade | undefined
-  /** Undefined where no thread was to be lost, or none was. */
+  /** The result of `--kill-thread`; undefined if no thread was lost. */
   loss: ThreadLoss | undefined
-  /** Undefined where the cluster was to stay as it is. */
+  /** The result of `--join` and `--leave`; undefined without these options. */
   changes?: ClusterChanges | undefined
 }
 
-/** Which node has joined half-way, and which has left, and how many airports and shards have moved. */
+/** The nodes that joined and left half-way, and how many airports and shards moved. Part of the JSON output. */
 export interface ClusterChanges {
   readonly joined: string | undefined
   readonly left: string | undefined
   readonly moved: number
 }
 
-/** A thread that was lost half-way, and what that has cost. */
+/** A thread that was lost half-way, and the consequences. */
 export interface ThreadLoss {
   readonly thread: number
-  /** The thread that has taken its place, and how many milliseconds later. */
+  /** The replacement thread. `ms` is how long after the loss it took over. */
   readonly by: number
   readonly ms: number
-  /** Airports that were on it, and have come back. */
+  /** The number of airports that were revived from the lost thread. */
   readonly revived: number
-  /** Undefined when the replay did not get to its end. */
+  /** The account of the lost flights; undefined if the replay did not finish. */
   readonly reconciled: Reconciliation | undefined
 }
 
-export interface MovesMade extends Moved {
-  /** Of each move: the milliseconds for which its airport took no message. */
+export interface MovesMade extends MoveCounts {
+  /** For each move: how long its airport handled no messages, in ms. */
   readonly pauses: readonly number[]
-  /** Processes that they went between, or within. */
+  /** The number of processes in the replay. */
   readonly nodes: number
 }
 
@@ -54,31 +55,31 @@ const SHOWN_AIRPORTS = 12
 const SHOWN_DIFFERENCES = 20
 const WIDEST = 100
 
-export function verified({ differences }: Outcome): boolean {
+export function verified({ differences }: ReplayOutcome): boolean {
   return differences?.length === 0
 }
 
-/** Whether all is as it should be: every figure right, or what a lost thread has cost told to the last flight. */
-export function right(outcome: Outcome): boolean {
+/** True if every figure is verified, or if a lost thread explains every missing flight. */
+export function isCorrect(outcome: ReplayOutcome): boolean {
   const { reconciled } = outcome.loss ?? {}
   return verified(outcome) || (reconciled !== undefined && reconciled.unexplained.length === 0)
 }
 
-export function jsonReport(outcome: Outcome): string {
+export function jsonReport(outcome: ReplayOutcome): string {
   const { flights, seconds, airports, moves, loss, changes } = outcome
-  const said = {
+  const json = {
     flights,
     seconds,
     verified: verified(outcome),
     airports: Object.fromEntries(airports),
     moves: moves && plain(moves),
-    loss: loss && plainLoss(loss), // what is undefined is left out
+    loss: loss && plainLoss(loss), // JSON omits undefined properties
     changes,
   }
-  return `${JSON.stringify(said)}\n`
+  return `${JSON.stringify(json)}\n`
 }
 
-export function report(outcome: Outcome, names: ReadonlyMap<string, AirportName>, screen: Screen): string {
+export function report(outcome: ReplayOutcome, names: ReadonlyMap<string, AirportName>, screen: Screen): string {
   const { flights, seconds, airports } = outcome
   const rows = busiest(airports, SHOWN_AIRPORTS).map(([code, figures]) => ({
     code,
@@ -92,9 +93,9 @@ export function report(outcome: Outcome, names: ReadonlyMap<string, AirportName>
     screen.paint('dim', 'Delays in minutes, the mean and the longest; peak: the hour of most departures.'),
     '',
     `${counted(flights, 'flight')} landed at ${counted(airports.size, 'airport')} in ${seconds.toFixed(2)} s${rate}.`,
-    ...(outcome.moves === undefined ? [] : movesTold(outcome.moves)),
-    ...(outcome.loss === undefined ? [] : lossTold(outcome.loss)),
-    ...(outcome.changes === undefined ? [] : changesTold(outcome.changes)),
+    ...(outcome.moves === undefined ? [] : describeMoves(outcome.moves)),
+    ...(outcome.loss === undefined ? [] : describeLoss(outcome.loss)),
+    ...(outcome.changes === undefined ? [] : describeChanges(outcome.changes)),
     verdict(outcome, screen),
     '',
   ].join('\n')
@@ -110,7 +111,7 @@ function plainLoss({ thread, by, ms, revived, reconciled }: ThreadLoss): object 
   return { thread, by, ms: Math.round(ms), revived, ...counts, accountedFor: unexplained.length === 0 }
 }
 
-function movesTold({ wanted, done, failed, pauses, nodes }: MovesMade): string[] {
+function describeMoves({ wanted, done, failed, pauses, nodes }: MovesMade): string[] {
   const reasons = Object.entries(failed)
   const failures = reasons.reduce((sum, [, count]) => sum + count, 0)
   const of = done + failures < wanted ? ` of ${grouped(wanted)}` : ''
@@ -123,19 +124,19 @@ function movesTold({ wanted, done, failed, pauses, nodes }: MovesMade): string[]
   return [...lines, `${counted(failures, 'move')} did not take place: ${why}.`]
 }
 
-function changesTold({ joined, left, moved }: ClusterChanges): string[] {
+function describeChanges({ joined, left, moved }: ClusterChanges): string[] {
   const both = [joined && `${joined} joined`, left && `${left} left`].filter(Boolean).join(', and ')
-  // it may have been interrupted before
+  // the replay may have been interrupted before half-way
   return both === '' ? [] : [`Half-way ${both}: ${counted(moved, 'actor')} moved to another node, live.`]
 }
 
-/** To a hundredth; null where there is none. */
+/** Returns a quantile of the sample, rounded to two decimals; null for an empty sample. */
 function quantile(sample: readonly number[], part: number): number | null {
   const at = sample.toSorted((a, b) => a - b)[Math.ceil(sample.length * part) - 1]
   return at === undefined ? null : Math.round(at * 100) / 100
 }
 
-function lossTold({ thread, by, ms, revived, reconciled }: ThreadLoss): string[] {
+function describeLoss({ thread, by, ms, revived, reconciled }: ThreadLoss): string[] {
   const lines = [
     `Thread ${thread} was lost half-way; thread ${by} took its place after ${Math.round(ms)} ms,`,
     `and ${counted(revived, 'airport')} came back as they were.`,
@@ -147,7 +148,7 @@ function lossTold({ thread, by, ms, revived, reconciled }: ThreadLoss): string[]
 }
 
 function accounted({ unexplained, complete }: Reconciliation, airports: number, screen: Screen): string {
-  if (unexplained.length > 0) return screen.paint('red', `NOT accounted for. ${unexplainedListed(unexplained)}`)
+  if (unexplained.length > 0) return screen.paint('red', `NOT accounted for. ${listUnexplained(unexplained)}`)
   const of = `${grouped(complete)} of ${counted(airports, 'airport')}`
   return screen.paint(
     'green',
@@ -155,37 +156,37 @@ function accounted({ unexplained, complete }: Reconciliation, airports: number, 
   )
 }
 
-/** What a lost thread does not explain, a line each. */
-export function unexplainedListed(unexplained: readonly string[]): string {
+/** Lists the differences that a lost thread does not explain, one line each. */
+export function listUnexplained(unexplained: readonly string[]): string {
   const lines = unexplained.slice(0, SHOWN_DIFFERENCES).map(line => `  ${line}`)
   if (unexplained.length > lines.length) lines.push(`  and ${grouped(unexplained.length - lines.length)} more`)
   return ['The lost thread does not explain:', ...lines].join('\n')
 }
 
-function verdict({ differences, airports, loss }: Outcome, screen: Screen): string {
+function verdict({ differences, airports, loss }: ReplayOutcome, screen: Screen): string {
   const all = grouped(airports.size * figuresEach)
   if (loss?.reconciled !== undefined && differences?.length !== 0)
     return accounted(loss.reconciled, airports.size, screen)
   if (differences === undefined)
     return screen.paint('yellow', 'Interrupted: these figures are partial, and not verified.')
-  if (differences.length > 0) return screen.paint('red', `NOT verified. ${listed(differences)}`)
+  if (differences.length > 0) return screen.paint('red', `NOT verified. ${listDifferences(differences)}`)
   return screen.paint('green', `Verified: all ${all} figures equal a plain single-threaded reduce of the file.`)
 }
 
-/** The figures that differ, a line each. */
-export function listed(differences: readonly Difference[]): string {
+/** Lists the figures that differ, one line each. */
+export function listDifferences(differences: readonly Difference[]): string {
   const lines = differences
     .slice(0, SHOWN_DIFFERENCES)
     .map(
       ({ airport, figure, actors, reference }) =>
-        `  ${airport} ${figure}: ${said(actors)} by the actors, ${said(reference)} by the reduce`,
+        `  ${airport} ${figure}: ${formatFigure(actors)} by the actors, ${formatFigure(reference)} by the reduce`,
     )
   if (differences.length > lines.length) lines.push(`  and ${grouped(differences.length - lines.length)} more`)
   const differ = differences.length === 1 ? 'differs' : 'differ'
   return [`${counted(differences.length, 'figure')} ${differ} from the plain reduce:`, ...lines].join('\n')
 }
 
-function said(figure: number | null | undefined): string {
+function formatFigure(figure: number | null | undefined): string {
   return figure === undefined ? 'no such airport' : figure === null ? 'none' : grouped(figure)
 }
 

@@ -1,17 +1,16 @@
-// What the demo prints on, and how figures look on it.
+// The demo's output device, and the formatting of numbers and text for it.
 //
 // Invariants:
-// - Everything that is coloured is painted through the screen, which paints nothing where colours are not wanted
-//   (no terminal, NO_COLOR), so text never needs colour to be understood.
-// - Figures look the same everywhere, whatever language the machine speaks.
+// - All colour goes through `paint`, which adds none without a terminal or with NO_COLOR. Text never depends on colour.
+// - Numbers are formatted the same in every locale.
 import { styleText } from 'node:util'
 
 export type Paint = 'bold' | 'cyan' | 'dim' | 'green' | 'red' | 'yellow'
 
 export interface Screen {
-  /** Whether what has been written can be drawn over: a terminal. */
+  /** True for a terminal, on which output can be redrawn. */
   readonly live: boolean
-  /** Its width, which changes as a window does. */
+  /** The current width of the screen, which changes with the window. */
   readonly columns: number
   write(text: string): void
   paint(how: Paint, text: string): string
@@ -21,19 +20,19 @@ export function screenOn(stream: NodeJS.WriteStream): Screen {
   return {
     live: stream.isTTY === true && process.env['TERM'] !== 'dumb',
     get columns() {
-      return stream.columns > 0 ? stream.columns : 80 // 0 where the terminal does not know
+      return stream.columns > 0 ? stream.columns : 80 // 0 if the terminal does not report its width
     },
     write: text => void stream.write(text),
     paint: (how, text) => styleText(how, text, { stream }),
   }
 }
 
-/** 1234567 as 1,234,567. */
+/** Formats a number with thousands separators: 1234567 as 1,234,567. */
 export function grouped(n: number): string {
   return n.toLocaleString('en-US')
 }
 
-/** The text within so many columns, an ellipsis where it had to be cut. */
+/** Truncates text to `columns` characters, with an ellipsis if it was cut. */
 export function clipped(text: string, columns: number): string {
   return text.length <= columns ? text : columns < 1 ? '' : `${text.slice(0, columns - 1).trimEnd()}…`
 }

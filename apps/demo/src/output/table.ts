@@ -1,8 +1,8 @@
-// The busiest airports as a table.
+// Formats the busiest airports as a table.
 //
 // Invariants:
-// - It fits the width it is given (from 60 columns on): names and cities give way, figures never do.
-// - Columns line up with colour and without, since padding is done before painting.
+// - The table fits any width from 60 columns on. Names and cities are truncated, figures never.
+// - Columns line up with and without colour, since padding is done before painting.
 import type { Figures } from '../airport.ts'
 import type { AirportName } from '../input/airport-names.ts'
 import { clipped, grouped, type Screen } from './screen.ts'
@@ -12,7 +12,7 @@ export interface Row extends Figures {
   airport: AirportName | undefined
 }
 
-/** Busiest first: by departures and landings together, then by code. */
+/** Returns the busiest airports, sorted by departures plus landings, then by code. */
 export function busiest(airports: ReadonlyMap<string, Figures>, howMany: number): [code: string, Figures][] {
   const traffic = ({ departed, landed }: Figures): number => departed + landed
   return [...airports]
@@ -20,7 +20,7 @@ export function busiest(airports: ReadonlyMap<string, Figures>, howMany: number)
     .slice(0, howMany)
 }
 
-/** The columns of figures, each as wide as what stands in it. */
+/** The columns of figures. Each is as wide as its widest cell. */
 const figureColumns: readonly { head: string; cell: (row: Row) => string }[] = [
   { head: 'departed', cell: row => grouped(row.departed) },
   { head: 'landed', cell: row => grouped(row.landed) },
@@ -57,7 +57,7 @@ export function table(rows: readonly Row[], screen: Pick<Screen, 'paint'>, width
   return [screen.paint('dim', heading.join(GAP)), ...lines, ''].join('\n')
 }
 
-/** To a tenth; never -0.0. */
+/** Formats a mean with one decimal, and never as -0.0. */
 function mean(total: number, count: number): string {
   return (Math.round((total / count) * 10) / 10 + 0).toFixed(1)
 }
@@ -66,7 +66,10 @@ function widest(part: keyof AirportName, rows: readonly Row[]): number {
   return Math.max(7, ...rows.map(({ airport }) => airport?.[part].length ?? 0))
 }
 
-/** The room for two columns that would like to be so wide. A narrow one gives the other what it does not need. */
+/**
+ * Divides the available width between the name and city columns, given their preferred widths. A narrow column leaves
+ * its spare width to the other.
+ */
 function shared(room: number, name: number, city: number): [name: number, city: number] {
   const cityWide = Math.min(city, Math.max(7, Math.floor(room * 0.42), room - name))
   return [Math.max(7, Math.min(name, room - cityWide)), cityWide]

@@ -1,23 +1,24 @@
-// Lets so many flights a second depart, where somebody watches: batches from the reader go on in parts, each as soon as
-// it is due.
+// Throttles flights to a fixed rate for a viewer, by forwarding the reader's batches in parts.
 //
-// Invariant: what is late is made up for, so the rate holds over time; but no more than a second of it, so that a
-// machine which has slept does not send all at once. It ends with either channel.
+// Invariants:
+// - A backlog is made up for, so the rate holds over time, but only one second of it, so a machine that slept sends no
+//   burst.
+// - The throttle ends when either channel does.
 import type { Receiver, Sender } from '@troupe/actors'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Batch } from '../batch.ts'
 
-/** ms between two parts. */
-const EVERY = 50
+/** The interval between two parts of a batch. */
+const PART_INTERVAL_MS = 50
 
-/** How flights are replayed that somebody watches. */
+/** The settings of a throttled replay. */
 export interface Pace {
   readonly perSecond: number
-  /** Hears of airports before their first flight. */
+  /** Called with the codes of new airports before their first flight. */
   readonly meet: (codes: readonly string[]) => Promise<void>
 }
 
-/** `now` counts ms. */
+/** Forwards `batches` to `parts` at the given rate. `now` is a clock in ms. */
 export async function paced(
   batches: Receiver<Batch>,
   parts: Sender<Batch>,
@@ -29,7 +30,7 @@ export async function paced(
   for await (const batch of batches) {
     if (batch.newcomers.length > 0) await meet(batch.newcomers)
     for (let at = 0; at < batch.origins.length;) {
-      await sleep(EVERY)
+      await sleep(PART_INTERVAL_MS)
       const time = now()
       owed = Math.min(owed + ((time - last) * perSecond) / 1_000, perSecond)
       last = time
@@ -43,7 +44,7 @@ export async function paced(
   parts.close()
 }
 
-/** So many of its flights, from there on. The first part mentions all airports of the batch. */
+/** Returns `count` flights of a batch, starting at `at`. The first part lists all new airports of the batch. */
 function partOf(batch: Batch, at: number, count: number): Batch {
   const cut = <T extends Uint32Array | Uint8Array | Int32Array>(column: T): T => column.slice(at, at + count) as T
   return {

@@ -1,8 +1,8 @@
-// `--serve`: flights without end, at a pace that one can watch, and a server that shows the airports: to programs by
-// their doors, and to people by a page.
+// `--serve`: an endless throttled replay, and a server that shows the airports through an HTTP API and a page.
 //
-// Invariants: the page is plain files. Its script is TypeScript, whose types are taken away when it is served, as
-// Node.js does with this file. It ends with Ctrl-C; nodes that the page has started end with it.
+// Invariants:
+// - The page consists of plain files. Its script is TypeScript, whose types are stripped when it is served.
+// - Ctrl-C ends the server, and the nodes that the page has started.
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
@@ -19,12 +19,12 @@ import { replay } from '../replay.ts'
 import { openRunways } from '../runways.ts'
 import { type Order, tower } from './tower.ts'
 
-/** Flights a second: a pass over those that come with the demo takes a minute. */
-const PACE = 333
+/** At this rate, one pass over the flights that come with the demo takes a minute. */
+const FLIGHTS_PER_SECOND = 333
 const ENDLESS = 1_000_000
 
-/** Resolves when it was interrupted; rejects when flights are lost. `say` is told where the page is. */
-export async function serving(options: Options & { path: string }, say: (url: string) => void): Promise<void> {
+/** Serves until Ctrl-C, and rejects if flights are lost. `onListening` is called with the page's URL. */
+export async function serving(options: Options & { path: string }, onListening: (url: string) => void): Promise<void> {
   const interrupted = once(process, 'SIGINT')
   await using nodes = new Nodes(options.nodes, options.threads, true, options.over)
   await using system = await createSystem({ threads: options.threads, ...nodes.self })
@@ -33,18 +33,18 @@ export async function serving(options: Options & { path: string }, say: (url: st
   const group = await system.spawn(sharded(airport, { init: locks }))
   const orders = system.channel<Order>({ capacity: 1 })
   const init = { group, orders: orders.sender, nodes: [...nodes.names] }
-  const sight = await system.spawn(tower, init, { on: thread(0) })
-  const api = open(system, group, sight)
+  const towerRef = await system.spawn(tower, init, { on: thread(0) })
+  const api = open(system, group, towerRef)
   const server = await listening({ gateway: api, fetch: pageOf }, options)
   const meet = async (codes: readonly string[]): Promise<void> => {
     const places = await namesOf(codes)
-    sight.tell.meet(codes.map(code => [code, places.get(code)?.city ?? '']))
+    towerRef.tell.meet(codes.map(code => [code, places.get(code)?.city ?? '']))
   }
-  const pace = { perSecond: PACE, meet }
+  const pace = { perSecond: FLIGHTS_PER_SECOND, meet }
   const plan = { ...options, spelling: options, repeat: ENDLESS, nodes, locks, airports: group, pace }
-  const failed = Promise.all([replay(system, plan).done, carriedOut(system, nodes, orders.receiver, sight)])
-  failed.catch(() => {}) // when the system closes, so do these
-  say(server.url)
+  const failed = Promise.all([replay(system, plan).done, resizeCluster(system, nodes, orders.receiver, towerRef)])
+  failed.catch(() => {}) // both reject when the system closes
+  onListening(server.url)
   try {
     await Promise.race([interrupted, failed])
   } finally {
@@ -52,22 +52,22 @@ export async function serving(options: Options & { path: string }, say: (url: st
   }
 }
 
-/** Nodes come and go as the page wants. The first one is this process, and stays. */
-async function carriedOut(
+/** Adds and removes nodes as the page requests. The first node is this process, and always stays. */
+async function resizeCluster(
   system: System,
   nodes: Nodes,
   orders: Receiver<Order>,
-  sight: Ref<typeof tower>,
+  towerRef: Ref<typeof tower>,
 ): Promise<void> {
   const names = [...nodes.names]
   let last = names.length
   for await (const order of orders) {
     if (order === 'grow') {
       const joined = await nodes.join(system, `node-${++last}`)
-      if (joined === undefined) return // all of it is about to end
+      if (joined === undefined) return // Ctrl-C: the whole demo is about to end
       names.push(joined)
     } else await nodes.leave(names.pop())
-    sight.tell.changed([...names])
+    towerRef.tell.changed([...names])
   }
 }
 

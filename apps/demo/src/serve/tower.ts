@@ -1,43 +1,48 @@
-// The tower sees all airports: where each one runs, and its figures. So a page asks one actor, and not hundreds.
+// The tower polls all airports for their location and figures, so that a page asks one actor instead of hundreds.
 //
 // Invariants:
-// - An airport that does not answer in time, as it moves or its node has left, is shown as it was last seen.
-// - Nodes come and go one at a time. The program starts and ends them, as an actor has no processes: it hears of it
-//   over a channel.
+// - An airport that does not answer in time, because it is moving or its node has left, keeps its last known status.
+// - Nodes join and leave one at a time. The tower sends these requests over a channel to the main program, which
+//   manages the processes.
 import { behavior, event, type Keyed, refusal, type Sender } from '@troupe/actors'
-import type { airport, Sight } from '../airport.ts'
+import type { airport, AirportStatus } from '../airport.ts'
 
-/** An airport, as it was last seen. */
-export interface Seen extends Sight {
+/** The last known status of an airport, as the HTTP API returns it. */
+export interface ObservedAirport extends AirportStatus {
   readonly code: string
   readonly city: string
 }
-/** The nodes, by name, how many there may be, and whether one of them is just coming or going. */
+/**
+ * The cluster as the HTTP API returns it: the node names, the maximum number of nodes, and whether a node is joining or
+ * leaving.
+ */
 export interface Cluster {
   readonly nodes: readonly string[]
   readonly most: number
   readonly changing: boolean
 }
-/** What a page may want. */
+/** A page's request to add or remove a node. */
 export type Order = 'grow' | 'shrink'
 
-/** An airport runs elsewhere than before: on another node, or another thread. */
+/** Emitted when an airport is found on another node or thread than before. */
 export const moved = event<{ code: string; from: string; to: string }>('moved')
 
-/** A node cannot come or go now; the data say why. */
+/** Refuses to add or remove a node now. The refusal's data is the reason. */
 export const NotNow = refusal<string>('not-now', why => why)
 
-/** Each is a process. */
-const MOST_NODES = 4
-/** ms between two looks, and for an airport to answer. */
-const [EVERY, WITHIN] = [1_000, 2_000]
+/** The limit on nodes, each of which is a process. */
+const MAX_NODES = 4
+/** The pause between two polls of all airports. */
+const POLL_INTERVAL_MS = 1_000
+/** How long an airport may take to answer a poll. */
+const POLL_TIMEOUT_MS = 2_000
 
 interface Tower {
   readonly group: Keyed<typeof airport>
   readonly orders: Sender<Order>
-  /** By code. */
+  /** The city of each airport, by code. */
   readonly cities: Map<string, string>
-  airports: Seen[]
+  airports: ObservedAirport[]
   cluster: Cluster
 }
 
@@ -48,54 +53,54 @@ export const tower = behavior(import.meta, {
     orders,
     cities: new Map(),
     airports: [],
-    cluster: { nodes, most: MOST_NODES, changing: false },
+    cluster: { nodes, most: MAX_NODES, changing: false },
   }),
   started(ctx) {
-    ctx.after(EVERY, 'look')
+    ctx.after(POLL_INTERVAL_MS, 'look')
   },
   handlers: {
-    /** There are more airports: their codes and cities. */
+    /** Registers new airports by their codes and cities. */
     meet(ctx, airports: readonly (readonly [code: string, city: string])[]) {
       for (const [code, city] of airports) ctx.state.cities.set(code, city)
     },
     look(ctx) {
       const { group, cities } = ctx.state
       const codes = [...cities.keys()].toSorted()
-      const look = (code: string): Promise<Sight | undefined> =>
+      const look = (code: string): Promise<AirportStatus | undefined> =>
         group
           .at(code)
-          .with({ deadline: WITHIN })
+          .with({ deadline: POLL_TIMEOUT_MS })
           .ask.seen()
           .catch(() => undefined)
       ctx.pipe(Promise.all(codes.map(look)), 'saw', codes)
     },
-    saw(ctx, codes: readonly string[], sights: readonly (Sight | undefined)[]) {
+    saw(ctx, codes: readonly string[], statuses: readonly (AirportStatus | undefined)[]) {
       const { airports, cities } = ctx.state
       const before = new Map(airports.map(seen => [seen.code, seen]))
       ctx.state.airports = codes.flatMap((code, at) => {
-        const [sight, last] = [sights[at], before.get(code)]
-        if (sight === undefined) return last ?? []
-        if (last !== undefined && placeOf(last) !== placeOf(sight))
-          moved.emit(ctx, { code, from: placeOf(last), to: placeOf(sight) })
-        return { code, city: cities.get(code)!, ...sight }
+        const [status, last] = [statuses[at], before.get(code)]
+        if (status === undefined) return last ?? []
+        if (last !== undefined && placeOf(last) !== placeOf(status))
+          moved.emit(ctx, { code, from: placeOf(last), to: placeOf(status) })
+        return { code, city: cities.get(code)!, ...status }
       })
-      ctx.after(EVERY, 'look')
+      ctx.after(POLL_INTERVAL_MS, 'look')
     },
     airports: ctx => ctx.state.airports,
     cluster: ctx => ctx.state.cluster,
-    /** Nodes have come or gone. */
+    /** Records the new list of nodes after one has joined or left. */
     changed(ctx, nodes: readonly string[]) {
-      ctx.state.cluster = { nodes, most: MOST_NODES, changing: false }
+      ctx.state.cluster = { nodes, most: MAX_NODES, changing: false }
     },
-    /** One more node joins. */
+    /** Adds one node. */
     grow: ctx => order(ctx.state, 'grow'),
-    /** The last one leaves, and its airports move to the others. */
+    /** Removes the last node. Its airports move to the other nodes. */
     shrink: ctx => order(ctx.state, 'shrink'),
   },
   options: { airports: { readonly: true }, cluster: { readonly: true } },
 })
 
-const placeOf = ({ node, thread }: Sight): string => `${node}, thread ${thread}`
+const placeOf = ({ node, thread }: AirportStatus): string => `${node}, thread ${thread}`
 
 function order(state: Tower, what: Order): void {
   const { nodes, most, changing } = state.cluster

@@ -1,56 +1,57 @@
-// Sends one node the answers with which it catches up, as fast as the link takes them.
+// Streams catch-up answers to one node, with flow control.
 //
-//   answers, one for each shard ─▶ parts of a limited size ─▶ a window of parts that the other host has not confirmed
+//   answers, one for each shard ─▶ parts of a limited size ─▶ a window of unacknowledged parts
 //
-// Invariants: a link refuses messages when too many wait, and changes wait behind all that is on it. So no more than the
-// window is ever on its way. A shard has one answer in the queue: its question may be repeated while it waits.
+// Invariants:
+// - At most one window is in flight, because a full link refuses messages and changes queue behind the parts.
+// - A shard has at most one answer in the queue, although its request may be repeated while the answer waits.
 import { after, MailboxFull, select } from '@troupe/actors'
 import { inSizedParts, type SizeOf } from './protocol/answer-parts.ts'
-import type { AnswerPart, Message, Remains } from './protocol/messages.ts'
+import type { AnswerPart, Message, CatchUpAnswerWire } from './protocol/messages.ts'
 
-/** The way to the other host. */
+/** The connection to the replica host on the other node. */
 export interface AnswerLink {
   /** Resolves when the other host has handled the message. */
   send(shard: number, message: Message): Promise<unknown>
   readonly sizeOf: SizeOf
-  /** An answer was given up. The other node asks again, if it still runs. */
+  /** Called when an answer is abandoned. The other node requests it again, if it still runs. */
   failed(shard: number, error: unknown): void
 }
-interface Answer {
+interface QueuedAnswer {
   readonly shard: number
   readonly round: string
   readonly parts: Iterator<AnswerPart, void>
   hasStarted: boolean
-  /** Parts that are not confirmed. */
+  /** The number of parts that are sent and not yet acknowledged. */
   inFlight: number
 }
 
 const PART_BYTES = 128 * 1024
 const WINDOW_BYTES = 1024 * 1024
-/** An answer with so few keys goes first: a session or a `read` may wait for it. */
+/** An answer with at most this many keys jumps the queue, since a session or a `read` may be waiting for it. */
 const SHORT_ANSWER_KEYS = 2
 const RETRY_DELAY_MS = 100
 
 export class AnswerStream {
   readonly #link: AnswerLink
-  /** By shard, until their last part is confirmed. */
-  readonly #answers = new Map<number, Answer>()
-  /** Those that have parts left to send. */
-  #queue: Answer[] = []
+  /** The current answer of each shard, until its last part is acknowledged. */
+  readonly #answers = new Map<number, QueuedAnswer>()
+  /** The answers that have parts left to send. */
+  #queue: QueuedAnswer[] = []
   #bytesInFlight = 0
   #isClosed = false
 
   constructor(link: AnswerLink) {
     this.#link = link
   }
-  add(shard: number, round: string, id: string, remains: Remains): void {
+  add(shard: number, round: string, id: string, content: CatchUpAnswerWire): void {
     const known = this.#answers.get(shard)
     if (known?.hasStarted === true) return
-    const parts = inSizedParts(id, remains, PART_BYTES, this.#link.sizeOf)
-    const answer: Answer = { shard, round, parts, hasStarted: false, inFlight: 0 }
+    const parts = inSizedParts(id, content, PART_BYTES, this.#link.sizeOf)
+    const answer: QueuedAnswer = { shard, round, parts, hasStarted: false, inFlight: 0 }
     this.#answers.set(shard, answer)
     if (known !== undefined) this.#queue[this.#queue.indexOf(known)] = answer
-    else if (remains.news.length <= SHORT_ANSWER_KEYS) this.#queue.unshift(answer)
+    else if (content.news.length <= SHORT_ANSWER_KEYS) this.#queue.unshift(answer)
     else this.#queue.push(answer)
     this.#pump()
   }
@@ -73,7 +74,7 @@ export class AnswerStream {
       }
     }
   }
-  async #send(answer: Answer, message: Message, bytes: number): Promise<void> {
+  async #send(answer: QueuedAnswer, message: Message, bytes: number): Promise<void> {
     this.#bytesInFlight += bytes
     answer.inFlight++
     try {
@@ -85,7 +86,7 @@ export class AnswerStream {
     if (--answer.inFlight === 0 && !this.#queue.includes(answer)) this.#remove(answer)
     this.#pump()
   }
-  /** Other traffic may have filled the link. */
+  /** Sends one part, and retries while other traffic keeps the link full. */
   async #deliver(shard: number, message: Message): Promise<void> {
     while (!this.#isClosed) {
       try {
@@ -96,11 +97,11 @@ export class AnswerStream {
       }
     }
   }
-  #giveUp(answer: Answer, error: unknown): void {
+  #giveUp(answer: QueuedAnswer, error: unknown): void {
     this.#queue = this.#queue.filter(other => other !== answer)
     if (this.#remove(answer)) this.#link.failed(answer.shard, error)
   }
-  #remove(answer: Answer): boolean {
+  #remove(answer: QueuedAnswer): boolean {
     return this.#answers.get(answer.shard) === answer && this.#answers.delete(answer.shard)
   }
 }

@@ -1,13 +1,15 @@
-// Each thread's way to a group of copies: finds the host of its own node, or of another one where this node has none,
-// and is passed by from then on.
+// Each thread's proxy for an available group. It finds the replica host on this node, or on another node if this one
+// has none. From then on senders bypass the proxy.
 //
-// Invariant: it forwards in the order in which messages have come. Where nobody knows of the group for GIVEN_UP ms, it
-// says so to all that waits. In a system that closes it does not wait so long, and that is no fault.
+// Invariants:
+// - The proxy forwards messages in arrival order.
+// - If no host is found for LOOKUP_TIMEOUT_MS, the waiting messages fail. In a closing system the proxy gives up
+//   earlier, which is not a fault.
 import { after, behavior, type Context, InvalidCall, type Ref, select } from '@troupe/actors'
 import { closing, direct, isGone, keepsSessions, type Router, sites } from '@troupe/actors/hosting'
-import { closed } from '../sharding/closed.ts'
+import { closingError } from '../sharding/closed.ts'
 import { SESSION } from './envelope.ts'
-import { HOST, hostOn } from './settings.ts'
+import { HOST, hostName } from './settings.ts'
 
 interface State {
   readonly group: string
@@ -15,47 +17,49 @@ interface State {
 }
 type Ctx = Context<State>
 
-/** ms: longer than it takes to start a host again whose thread is lost; and between two looks. */
-const [GIVEN_UP, AGAIN] = [10_000, 20]
+/** How long to look for a replica host. Longer than it takes to restart a host whose thread was lost. */
+const LOOKUP_TIMEOUT_MS = 10_000
+/** The delay between two lookups of a replica host. */
+const RETRY_DELAY_MS = 20
 
 const NAME = 'way to copies'
-export const copyWay = behavior(import.meta, {
+export const availableProxy = behavior(import.meta, {
   name: NAME,
   state: (group: string): State => ({ group, host: undefined }),
   handlers: {
     route: (ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> =>
-      pass(ctx, host => ctx.forward(host, 'route', key, method, ...args)),
+      forwardToHost(ctx, host => ctx.forward(host, 'route', key, method, ...args)),
     stopKey: (ctx, key: string, drain: boolean): void | Promise<void> =>
-      pass(ctx, host => ctx.forward(host, 'stopKey', key, drain)),
+      forwardToHost(ctx, host => ctx.forward(host, 'stopKey', key, drain)),
   },
   options: { route: { deadline: Infinity }, stopKey: { deadline: Infinity } },
   supervision: { onFault: 'resume' },
 })
 keepsSessions(NAME, SESSION)
 
-function pass(ctx: Ctx, forward: (host: Ref<Router>) => void): void | Promise<void> {
+function forwardToHost(ctx: Ctx, forward: (host: Ref<Router>) => void): void | Promise<void> {
   const { host } = ctx.state
-  if (host === undefined || isGone(ctx, host)) return find(ctx).then(() => pass(ctx, forward))
+  if (host === undefined || isGone(ctx, host)) return findHost(ctx).then(() => forwardToHost(ctx, forward))
   forward(host)
   direct(ctx, [host])
 }
-async function find(ctx: Ctx): Promise<void> {
+async function findHost(ctx: Ctx): Promise<void> {
   const { state } = ctx
   const isClosing = closing(ctx)
-  for (let waited = 0; waited < GIVEN_UP; waited += AGAIN) {
-    for (const { id, state: is } of sites(ctx)) {
-      if (is === 'suspect') continue
-      // its behavior is known by its name here: it needs this one to make the refs of its actors
-      const found = await ctx.lookup({ name: HOST } as never, hostOn(id, state.group)).catch(() => undefined)
+  for (let waited = 0; waited < LOOKUP_TIMEOUT_MS; waited += RETRY_DELAY_MS) {
+    for (const { id, state: nodeState } of sites(ctx)) {
+      if (nodeState === 'suspect') continue
+      // looks the behavior up by name: the host's module imports this one, to make the refs of its actors
+      const found = await ctx.lookup({ name: HOST } as never, hostName(id, state.group)).catch(() => undefined)
       if (found === undefined || isGone(ctx, found)) continue
       state.host = found
       return
     }
     if (isClosing()) {
-      ctx.stop() // it may have begun after all others were told to
-      throw closed(state.group)
+      ctx.stop() // the proxy may have started after the system stopped all other actors
+      throw closingError(state.group)
     }
-    await select({ later: after(AGAIN) })
+    await select({ later: after(RETRY_DELAY_MS) })
   }
   throw new InvalidCall(`there is no group '${state.group}' of copies: open it with system.spawn on some node`)
 }

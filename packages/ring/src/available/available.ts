@@ -1,10 +1,10 @@
-// `available(behavior, options)`: an actor, or one for each key, of which every side of a split network has copies that
-// go on answering, and that merge when it heals.
+// `available(behavior, options)`: an actor, or one per key, whose replicas keep answering on every side of a network
+// partition and merge when it heals. The public API calls replicas "copies".
 //
-//   mergeable/   state that merges             available/copy-host.ts    the group's part on each node
-//   copies/      the protocol between copies   available/copied-actor.ts  the actor of a key
+//   ../mergeable/   the CRDT state                  replica-host.ts   the group's actor on each node
+//   protocol/       the protocol between replicas   replica-actor.ts  the actor of a key
 //
-// Invariant: opening a group makes nothing but this node's host. Each node whose program opens it has copies.
+// Invariant: opening a group spawns only this node's host. Every node whose program opens the group has replicas.
 /* oxlint-disable typescript/no-explicit-any -- inference needs it */
 import {
   type AnyBehavior,
@@ -26,16 +26,16 @@ import {
   type Opener,
   sites,
   spawnRoot,
-  surroundings,
+  environmentOf,
   whenExpelled,
 } from '@troupe/actors/hosting'
-import type { Owner } from './copy-group.ts'
-import { copyHost, OWNERS, REPLACE } from './copy-host.ts'
+import type { Owner } from './replica-group.ts'
+import { replicaHost, OWNERS, REPLACE } from './replica-host.ts'
 import { SESSION, STATED } from './envelope.ts'
-import { copyWay } from './available-proxy.ts'
-import { executor } from './legacy.ts'
+import { availableProxy } from './available-proxy.ts'
+import { handoffTask } from './handoff.ts'
 import { SessionTokens } from './session-token.ts'
-import { type CopySettings, hostOn } from './settings.ts'
+import { type AvailableSettings, hostName } from './settings.ts'
 import type { AnyField } from '../mergeable/field.ts'
 import type { CannotMerge, Mergeable } from '../mergeable/mergeable.ts'
 
@@ -49,7 +49,7 @@ export interface AvailableOptions<Names = string> {
   name?: string
   /**
    * How many nodes have each key. `'all'`: every node has all keys, and answers `readonly` calls itself. Use it for
-   * what is small and read everywhere.
+   * small data that is read everywhere.
    * @default 3
    */
   copies?: number | 'all'
@@ -59,22 +59,22 @@ export interface AvailableOptions<Names = string> {
    */
   write?: number
   /**
-   * How many nodes are asked what they have before a handler runs, this one included. Nodes that cannot be reached do
-   * not count.
+   * How many nodes are consulted for newer changes before a handler runs, this one included. Nodes that cannot be
+   * reached do not count.
    * @default 1
    */
   read?: number
   /** A side of a split network that has fewer nodes than this refuses changes, with TooFewCopies. @default 1 */
   least?: number
   /**
-   * How many bytes a node keeps for others that are gone, as long as it has no place of its own for these keys. Beyond
-   * that it takes no more, and changes have fewer copies.
+   * How many bytes a node stores on behalf of unreachable nodes, for keys that it does not own. Beyond that it accepts
+   * no more, and changes have fewer copies.
    * @default 1 GiB
    */
   standIn?: number
   /** Whether the nodes keep the copies on disk, or only in memory. @default `true` */
   durable?: boolean
-  /** The handler to call, without arguments, when changes of other copies have come. @default none */
+  /** The handler to call, without arguments, when changes from other copies have been merged. @default none */
   merged?: Names
 }
 
@@ -89,7 +89,7 @@ type GivesField<H> = {
           : never
     : never
 }[keyof H]
-/** What `available` asks of a behavior: a state made by `mergeable`, and no handler that returns a part of it. */
+/** What `available` requires of a behavior: a state made by `mergeable`, and no handler that returns a part of it. */
 export type Merges<B> =
   StateOf<B> extends Mergeable<any>
     ? [GivesField<HandlersOf<B>>] extends [never]
@@ -99,16 +99,16 @@ export type Merges<B> =
 
 interface Spec {
   readonly name: string
-  readonly options: Omit<CopySettings, 'group' | 'behavior' | 'init' | 'shards' | 'idle'>
+  readonly options: Omit<AvailableSettings, 'group' | 'behavior' | 'init' | 'shards' | 'idle'>
 }
-/** What `sharded` is to know of such a behavior, which has a way to its keys of its own. */
-interface Made extends Spec {
+/** What `sharded` needs to open an available behavior, which routes to its keys by itself. */
+interface AvailableSpec extends Spec {
   readonly inner: AnyBehavior
 }
-const made = new WeakMap<AnyBehavior, Made>()
+const specs = new WeakMap<AnyBehavior, AvailableSpec>()
 
 /**
- * Keeps copies of an actor on several nodes, and each side of a split network goes on with its own: `await
+ * Keeps copies of an actor on several nodes, so that each side of a split network continues with its own: `await
  * system.spawn(available(post))` gives a ref like any other, and `sharded(available(post))` has one actor for each key.
  * When the network has healed, the copies merge. The state must be made by `mergeable`, from `@troupe/ring/mergeable`.
  */
@@ -127,28 +127,28 @@ export function available<B extends AnyBehavior>(
     merged,
     ...others
   } = options
-  const wrong = (why: string): InvalidCall => new InvalidCall(`available '${name}': ${why}`)
-  const [strange] = Object.keys(others)
-  if (strange !== undefined)
-    throw wrong(`there is no option '${strange}'; there are name, copies, write, read, least, standIn, durable, merged`)
+  const invalid = (why: string): InvalidCall => new InvalidCall(`available '${name}': ${why}`)
+  const [unknownOption] = Object.keys(others)
+  if (unknownOption !== undefined)
+    throw invalid(`there is no option '${unknownOption}'; there are name, copies, write, read, least, standIn, durable, merged`)
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('available: the name of a group must be a string that is not empty')
-  const most = copies === 'all' ? Infinity : copies
-  if (!((Number.isInteger(most) && most >= 1) || most === Infinity))
-    throw wrong(`copies is a whole number from 1 on, or 'all', not ${String(copies)}`)
-  if (!(Number.isInteger(write) && write >= 1)) throw wrong(`write is a whole number from 1 on, not ${String(write)}`)
-  if (!(Number.isInteger(read) && read >= 1 && read <= most))
-    throw wrong(`read is a whole number from 1 to copies, not ${String(read)}`)
-  if (!(Number.isInteger(least) && least >= 1 && least <= most))
-    throw wrong(`least is a whole number from 1 to copies, not ${String(least)}`)
+  const maxCopies = copies === 'all' ? Infinity : copies
+  if (!((Number.isInteger(maxCopies) && maxCopies >= 1) || maxCopies === Infinity))
+    throw invalid(`copies is a whole number from 1 on, or 'all', not ${String(copies)}`)
+  if (!(Number.isInteger(write) && write >= 1)) throw invalid(`write is a whole number from 1 on, not ${String(write)}`)
+  if (!(Number.isInteger(read) && read >= 1 && read <= maxCopies))
+    throw invalid(`read is a whole number from 1 to copies, not ${String(read)}`)
+  if (!(Number.isInteger(least) && least >= 1 && least <= maxCopies))
+    throw invalid(`least is a whole number from 1 to copies, not ${String(least)}`)
   if (standIn !== undefined && !(standIn >= 0))
-    throw wrong(`standIn is a number of bytes, 0 or more, not ${String(standIn)}`)
-  if (typeof durable !== 'boolean') throw wrong(`durable is true or false, not ${String(durable)}`)
+    throw invalid(`standIn is a number of bytes, 0 or more, not ${String(standIn)}`)
+  if (typeof durable !== 'boolean') throw invalid(`durable is true or false, not ${String(durable)}`)
   const spec: Spec = {
     name,
     options: {
-      copies: most,
-      write: Math.min(write, most),
+      copies: maxCopies,
+      write: Math.min(write, maxCopies),
       ...(read > 1 && { read }),
       ...(standIn !== undefined && { standIn }),
       least,
@@ -156,10 +156,10 @@ export function available<B extends AnyBehavior>(
       merged,
     },
   }
-  const hosted = host(b as B, spec) // refuses what is no behavior
+  const hosted = host(b as B, spec) // throws if `b` is not a behavior
   if (merged !== undefined && !Object.hasOwn(b.handlers as object, merged))
-    throw wrong(`merged is the name of a handler, and there is no '${String(merged)}'`)
-  made.set(hosted, { ...spec, inner: b })
+    throw invalid(`merged is the name of a handler, and there is no '${String(merged)}'`)
+  specs.set(hosted, { ...spec, inner: b })
   return hosted
 }
 const host = hostedAs<Spec>(
@@ -172,63 +172,63 @@ const host = hostedAs<Spec>(
   },
 )
 
-/** Whether `sharded` is to leave a behavior to `openCopies`. */
+/** True if `available` returned this behavior, so `sharded` must open it with `openAvailableGroup`. */
 export function isAvailable(b: AnyBehavior): boolean {
-  return made.has(b)
+  return specs.has(b)
 }
-/** One actor for each key. `group`: undefined for the name that `available` was given. */
-export function openCopies(
+/** Opens an available group with one actor per key. If `group` is undefined, the name passed to `available` is used. */
+export function openAvailableGroup(
   system: Opener,
   b: AnyBehavior,
-  { group, ...how }: Pick<CopySettings, 'init' | 'shards' | 'idle'> & { readonly group: string | undefined },
+  { group, ...placement }: Pick<AvailableSettings, 'init' | 'shards' | 'idle'> & { readonly group: string | undefined },
 ): Promise<Keyed<AnyBehavior>> {
-  const spec = made.get(b)!
-  return open(system, spec, { ...how, group: group ?? spec.name })
+  const spec = specs.get(b)!
+  return open(system, spec, { ...placement, group: group ?? spec.name })
 }
 
-/** ms for which a node that the others have declared down waits for its turns to end, and for the others. */
-const LEAVING = 5_000
+/** How long a node that was declared down waits for its turns to end, and again for the handoff to the other nodes. */
+const LEAVE_TIMEOUT_MS = 5_000
 
 async function open(
   system: Opener,
-  { inner, options }: Made,
-  how: Pick<CopySettings, 'group' | 'init' | 'shards' | 'idle'>,
+  { inner, options }: AvailableSpec,
+  placement: Pick<AvailableSettings, 'group' | 'init' | 'shards' | 'idle'>,
 ): Promise<Keyed<AnyBehavior>> {
-  const { group } = how
-  if (options.isDurable && surroundings(system).dataDir === undefined)
+  const { group } = placement
+  if (options.isDurable && environmentOf(system).dataDir === undefined)
     throw new InvalidCall(
       `available '${group}': this node has no folder for its data: set createSystem({ dataDir }), or use available(…, { durable: false }) to keep nothing on disk`,
     )
-  const settings: CopySettings = { ...options, ...how, behavior: namesIn(inner) }
-  const here = await hostHere(system, settings)
-  const other = await here.with({ deadline: Infinity }).ask.opened(settings)
+  const settings: AvailableSettings = { ...options, ...placement, behavior: namesIn(inner) }
+  const localHost = await findOrSpawnHost(system, settings)
+  const other = await localHost.with({ deadline: Infinity }).ask.opened(settings)
   if (other !== undefined) throw new InvalidCall(`available '${group}': a group of this name exists, ${other}`)
-  whenExpelled(system, `copies of ${group}`, async again => {
-    const estate = await here.with({ deadline: LEAVING }).ask.leave()
-    if (estate === undefined) return
-    const heir = await (await again()).spawn(executor, { group, ...estate })
-    await heir.with({ deadline: LEAVING }).ask.give()
+  whenExpelled(system, `copies of ${group}`, async rejoin => {
+    const handoff = await localHost.with({ deadline: LEAVE_TIMEOUT_MS }).ask.leave()
+    if (handoff === undefined) return
+    const task = await (await rejoin()).spawn(handoffTask, { group, ...handoff })
+    await task.with({ deadline: LEAVE_TIMEOUT_MS }).ask.give()
   })
-  return keyed(system, inner, copyWay, group)
+  return keyed(system, inner, availableProxy, group)
 }
-async function hostHere(system: Opener, settings: CopySettings): Promise<Ref<typeof copyHost>> {
-  const name = hostOn(sites(system)[0]!.id, settings.group)
+async function findOrSpawnHost(system: Opener, settings: AvailableSettings): Promise<Ref<typeof replicaHost>> {
+  const name = hostName(sites(system)[0]!.id, settings.group)
   for (;;) {
-    const known = await system.lookup(copyHost, name)
+    const known = await system.lookup(replicaHost, name)
     if (known !== undefined) return known
     try {
-      return await spawnRoot(system, copyHost, settings, { name, pinned: true })
+      return await spawnRoot(system, replicaHost, settings, { name, pinned: true })
     } catch (error) {
       if (!(error instanceof NameTaken)) throw error
     }
   }
 }
 
-// ── what an answer is worth ──────────────────────────────────────────────────────────────────────────────────────
+// ── staleness and sessions ───────────────────────────────────────────────────────────────────────────────────────
 
 type Asks = Record<string, (...args: unknown[]) => Promise<unknown>>
-/** An object with every method that is asked for. */
-function methods(call: (method: string, args: unknown[]) => Promise<unknown>): object {
+/** Returns an object on which calling any method invokes `call` with the method's name and arguments. */
+function methodProxy(call: (method: string, args: unknown[]) => Promise<unknown>): object {
   return new Proxy(
     {},
     {
@@ -238,40 +238,45 @@ function methods(call: (method: string, args: unknown[]) => Promise<unknown>): o
   )
 }
 
-/** An answer of an available actor, and what it is worth. */
+/** An answer of an available actor, with how stale and how durable it is. */
 export interface Stated<T> {
   /** The answer itself. */
   readonly value: T
-  /** All that any owner of the key had so many ms ago is in it. Infinity: some owner has not been heard yet. */
+  /**
+   * The answer includes every change that any owner of the key had this many ms ago. Infinity if some owner has not
+   * reported yet.
+   */
   readonly age: number
-  /** How many nodes have on disk what the call has changed; 0 if it has changed nothing. */
+  /** How many nodes have the call's changes on disk; 0 if the call changed nothing. */
   readonly copies: number
 }
-/** The methods of an available actor, where each answer says what it is worth: `await stated(ref).read()`. */
+/**
+ * Returns the methods of an available actor, with each answer's staleness and durability: `await stated(ref).read()`.
+ */
 export function stated<B>(ref: Ref<B>): {
   readonly [M in keyof ProtocolOf<B>]: ProtocolOf<B>[M] extends (...args: infer A) => infer R
     ? (...args: A) => Promise<Stated<ReplyOf<R>>>
     : never
 } {
   const asks = ref.ask as unknown as Asks
-  return methods((method, args) => asks[STATED]!(method, ...args)) as never
+  return methodProxy((method, args) => asks[STATED]!(method, ...args)) as never
 }
 
-/** The calls of one user, whatever node that one comes in at. */
+/** The calls of one user, on whichever node they arrive. */
 export interface Session<B> {
   /** The methods of the actor. A call rejects with Behind rather than show less than the session has seen. */
   readonly ask: Ref<B>['ask']
-  /** What the session has seen, as a string: pass it to `session` to go on at another node. */
+  /** A token for what the session has seen. Pass it to `session` to continue on another node. */
   readonly seen: string
 }
 /**
- * Makes sure that one user never sees less than before: `const own = session(posts.at('p1'), seen)`. Each answer has
- * all that the user has seen or done there. `own.seen` is for the next request, at whatever node it arrives.
+ * Guarantees that one user never sees an older state than before: `const own = session(posts.at('p1'), seen)`. Each
+ * answer includes everything that the user has read or written there. Pass `own.seen` to the next request, on any node.
  */
 export function session<B>(ref: Ref<B>, seen = ''): Session<B> {
   const asks = ref.ask as unknown as Asks
   const tokens = new SessionTokens(seen)
-  const ask = methods(async (method, args) => {
+  const ask = methodProxy(async (method, args) => {
     const { token, answers } = tokens
     const answer = (await asks[SESSION]!(token, method, ...args)) as { readonly value: unknown; readonly seen: string }
     tokens.add(answer.seen, answers)
@@ -285,17 +290,22 @@ export function session<B>(ref: Ref<B>, seen = ''): Session<B> {
   }
 }
 
-/** For those who run the nodes: who has the copies of a group. */
+/** For operators: the nodes that hold the copies of a group. */
 export interface Owners {
-  /** How each node is: how many shards it owns, how many changes it lacks, and for how long it has been silent. */
+  /**
+   * Returns each node's status: how many shards it owns, how many changes it lacks, and how long it has been silent.
+   */
   inspect(): Promise<readonly Owner[]>
   /**
-   * Says that a node will not come back. Others take its place at once, and not after ten minutes. If it does come
-   * back, its changes are merged all the same. Rejects with InvalidCall if the node is running.
+   * Declares that a node will not come back. Other nodes take over its shards at once, and not after ten minutes. If it
+   * does come back, its changes are still merged. Rejects with InvalidCall if the node is running.
    */
   replace(node: string): Promise<void>
 }
-/** Who has the copies of an available actor, or of a group: `await ownersOf(posts).inspect()`. */
+/**
+ * Inspects or replaces the nodes that hold the copies of an available actor or group: `await
+ * ownersOf(posts).inspect()`.
+ */
 export function ownersOf(group: AnyRef | Keyed<AnyBehavior>): Owners {
   const ref = 'at' in group ? group.at('') : group
   const asks = (ref as Ref<unknown>).ask as unknown as Asks

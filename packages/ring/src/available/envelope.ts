@@ -1,19 +1,18 @@
-// Calls of `stated` and of sessions, and so all calls over HTTP, for handlers that have rules of their own.
+// Makes `stated` and session calls, and so all HTTP calls, respect the options of the target handler.
 //
 //   ~session(token, method, ...args)   ──▶   method(mark, '~session', token, ...args)
 //
-// Such a call is a message for a built-in handler, whose turn would have neither the `deadline` nor the `interleave` of
-// the handler that is meant. So the last host sends it to that handler, with the rest as its first arguments.
+// Such a call addresses a built-in handler, which has neither the `deadline` nor the `interleave` of the target. So the
+// last host sends it to the target handler instead, with an envelope as its first arguments.
 //
-// Invariant: an envelope never leaves its thread. Its mark is random, so no argument of a user is taken for one.
+// Invariant: an envelope never leaves its thread. Its mark is random, so no user argument is mistaken for one.
 
-/**
- * In place of a method, whose name comes first in what follows: the answer says what it is worth; or it belongs to a
- * session, whose token comes before that.
- */
-export const [STATED, SESSION] = ['~stated', '~session'] as const
+/** The pseudo-method for `stated` calls. Its arguments are the real method and that method's arguments. */
+export const STATED = '~stated'
+/** The pseudo-method for session calls. Its arguments are the token, the real method and that method's arguments. */
+export const SESSION = '~session'
 
-/** The options of a handler, as far as copies need them. */
+/** The handler options that matter to replicas. */
 export interface HandlerRules {
   readonly readonly?: boolean
   readonly idempotent?: boolean
@@ -31,20 +30,23 @@ export class Envelopes {
     this.#mark = mark
     this.#rules = rules
   }
-  /** The call as the key's actor is to get it. `called`: its method, without what says that a caller comes first. */
+  /**
+   * Returns the call to deliver to the key's actor. `called` is `method` without the prefix that marks the first
+   * argument as the caller's identity.
+   */
   wrap(method: string, called: string, args: readonly unknown[]): Invocation {
     if (called !== STATED && called !== SESSION) return [method, args]
     const caller = args.slice(0, called === method ? 0 : 1)
     const rest = args.slice(caller.length)
-    const [token, handler, ...own] = called === SESSION ? rest : [undefined, ...rest]
+    const [token, handler, ...handlerArgs] = called === SESSION ? rest : [undefined, ...rest]
     const rules = typeof handler === 'string' ? this.#rules[handler] : undefined
     if (rules?.interleave !== true && rules?.deadline === undefined) return [method, args]
-    return [method.slice(0, -called.length) + String(handler), [...caller, this.#mark, called, token, ...own]]
+    return [method.slice(0, -called.length) + String(handler), [...caller, this.#mark, called, token, ...handlerArgs]]
   }
-  /** The built-in call that these arguments of a handler stand for; undefined if they are its own. */
+  /** Returns the built-in call that an envelope in `args` stands for, or undefined if `args` has no envelope. */
   unwrap(handler: string, args: readonly unknown[]): Invocation | undefined {
     if (args[0] !== this.#mark) return undefined
-    const [, called, token, ...own] = args
-    return called === SESSION ? [SESSION, [token, handler, ...own]] : [STATED, [handler, ...own]]
+    const [, called, token, ...handlerArgs] = args
+    return called === SESSION ? [SESSION, [token, handler, ...handlerArgs]] : [STATED, [handler, ...handlerArgs]]
   }
 }

@@ -1,57 +1,58 @@
-// The actors of keys on this node: children of the group's host, which start with their first message.
+// The actors of keys on this node. They are children of the replica host, and are spawned on their first message.
 //
-// Invariants: a key has one actor at a time. While it ends, messages for the key are held in order, and go to the next
-// actor. The state is not the actor's, so nothing else is lost with it.
+// Invariants:
+// - A key has one actor at a time. While it stops, messages for the key are held in order, and go to the next actor.
+// - The state belongs to the replica, so it survives the actor.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
 import { clock, holdMessage, isEnding, isWorking, keyed, type LastingScope, stopIfIdle } from '@troupe/actors/hosting'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
-import { copiedActor } from './copied-actor.ts'
-import { copyWay } from './available-proxy.ts'
-import type { CopySettings } from './settings.ts'
+import { replicaActor } from './replica-actor.ts'
+import { availableProxy } from './available-proxy.ts'
+import type { AvailableSettings } from './settings.ts'
 
 type HostContext = Context<unknown, 'ended'>
 type Delivery = (actor: UntypedRef) => void
 
 interface KeyActor {
   readonly ref: UntypedRef
-  /** When it last got a message, or was seen at work. */
+  /** When the actor last received a message or was found working, in ms by `clock`. */
   usedAt: number
-  /** What waits for its successor. */
+  /** The messages held for the key's next actor while this one stops. */
   held: Delivery[] | undefined
 }
 
-/** Messages that wait for the next actor of one key. Further ones are refused by the actor that ends. */
+/** How many messages may wait for the next actor of one key. The stopping actor refuses any more. */
 const MAX_HELD = 65_536
 
 export class KeyActors {
   readonly #ctx: HostContext
   readonly #scope: LastingScope
   readonly #inner: AnyBehavior
-  readonly #settings: CopySettings
+  readonly #settings: AvailableSettings
   readonly #actors = new Map<string, KeyActor>()
   #isClosed = false
 
-  constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: CopySettings) {
+  constructor(ctx: HostContext, scope: LastingScope, inner: AnyBehavior, settings: AvailableSettings) {
     this.#ctx = ctx
     this.#scope = scope
     this.#inner = inner
     this.#settings = settings
   }
 
-  /** Passes on the message of the host's turn. */
+  /** Forwards the message that the host is handling to the key's actor. */
   forward(ctx: Context, key: string, method: string, args: readonly unknown[]): void {
     const actor = this.#at(key)
-    if (this.#takes(actor)) return ctx.forward(actor.ref, method, ...args)
+    if (this.#acceptsMessages(actor)) return ctx.forward(actor.ref, method, ...args)
     const send = holdMessage(ctx)
     ;(actor.held ??= []).push(ref => send(ref, method, args))
   }
   /** Calls `deliver` with the key's actor, behind the messages that are held for it. */
   send(key: string, deliver: Delivery): void {
     const actor = this.#at(key)
-    if (this.#takes(actor)) deliver(actor.ref)
+    if (this.#acceptsMessages(actor)) deliver(actor.ref)
     else (actor.held ??= []).push(deliver)
   }
-  #takes({ ref, held }: KeyActor): boolean {
+  #acceptsMessages({ ref, held }: KeyActor): boolean {
     return held === undefined ? !isEnding(this.#scope, ref) : held.length >= MAX_HELD
   }
   #at(key: string): KeyActor {
@@ -61,8 +62,8 @@ export class KeyActors {
   }
   #spawn(key: string): KeyActor {
     const ctx = this.#ctx
-    const as = keyed(ctx, this.#inner, copyWay, this.#settings.group).at(key) as AnyRef
-    const ref = ctx.spawn(copiedActor(this.#inner, undefined), undefined, { as, pinned: true }) as unknown as UntypedRef
+    const as = keyed(ctx, this.#inner, availableProxy, this.#settings.group).at(key) as AnyRef
+    const ref = ctx.spawn(replicaActor(this.#inner, undefined), undefined, { as, pinned: true }) as unknown as UntypedRef
     const actor: KeyActor = { ref, usedAt: clock(ctx), held: undefined }
     this.#actors.set(key, actor)
     ctx.watch(ref, 'ended', key, ref.id)
@@ -75,7 +76,7 @@ export class KeyActors {
     if (actor.held === undefined) return
     try {
       if (this.#isClosed) return
-      this.#spawn(key) // first: if it fails, the messages are still there to be refused
+      this.#spawn(key) // spawn first: if that fails, the messages are still held and can be refused
       for (const deliver of actor.held.splice(0)) this.send(key, deliver)
     } finally {
       refuseHeld(actor)
@@ -85,18 +86,18 @@ export class KeyActors {
     return this.#actors.get(key)?.ref
   }
 
-  /** Ends the actor of a key, behind the messages that are held for it. Its state stays. */
+  /** Stops the actor of a key, after the messages that are held for it. The key's state remains. */
   async stop(key: string, drain: boolean): Promise<void> {
     const actor = this.#actors.get(key)
     if (actor?.held === undefined) return await actor?.ref.stop({ drain })
     await new Promise<void>(stopped => this.send(key, ref => stopped(ref.stop({ drain }))))
   }
-  /** Ends them all, and starts none for what is held. */
+  /** Stops all actors, and spawns no new ones for held messages. */
   async stopAll(): Promise<void> {
     this.#isClosed = true
     await Promise.all([...this.#actors.values()].map(({ ref }) => ref.stop()))
   }
-  /** All have ended with their host. */
+  /** Refuses all held messages. Called after the actors have stopped with their host. */
   close(): void {
     this.#isClosed = true
     for (const actor of this.#actors.values()) refuseHeld(actor)
@@ -113,7 +114,7 @@ export class KeyActors {
   }
 }
 
-/** An actor that has ended fails their asks, and makes dead letters of their tells. */
+/** Delivers held messages to the stopped actor, so that asks fail and tells become dead letters. */
 function refuseHeld({ ref, held }: KeyActor): void {
   for (const deliver of held?.splice(0) ?? []) deliver(ref)
 }

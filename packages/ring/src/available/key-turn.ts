@@ -1,28 +1,29 @@
-// One turn of the actor of a key, on the state that its replica has, and the reply to its message.
+// Runs one turn of a key's actor on its replica's state, and delays the reply until the changes are durable.
 //
 //   handler ─▶ its changes are recorded ─▶ reply: returned, later, or by another actor ─▶ `write` disks ─▶ caller
 //
-// Invariants: a turn ends once, however its handler ends, and what it has changed stays. A deferred reply also waits for
-// what has changed in the key since, up to the end of the code that gives it.
+// Invariants:
+// - A turn ends exactly once, however its handler ends, and its changes are never rolled back.
+// - A deferred reply also waits for later changes of the key, up to the end of the code that resolves it.
 import { type Context, InvalidCall, Refusal, refusal } from '@troupe/actors'
 import type { Reply, ReplyInterceptor } from '@troupe/actors/hosting'
-import type { Copy } from './protocol/copy.ts'
-import { Turn } from './protocol/spread.ts'
+import type { Replica } from './protocol/replica.ts'
+import { Turn } from './protocol/replicator.ts'
 import type { LayeredState } from './layered-state.ts'
 
-/** What a turn needs of the host. */
+/** What a turn needs from the replica host. */
 export interface TurnHost {
   readonly least: number
   readonly states: LayeredState
-  copyOf(key: string): Copy<object>
+  copyOf(key: string): Replica<object>
 }
-/** What the caller gets for a handler's value, when so many disks have its changes. */
-export type ReplyFormat = (value: unknown, copies: number, copy: Copy<object>) => unknown
+/** Builds the reply from a handler's result. `copies` is the number of disks that have the turn's changes. */
+export type ReplyFormat = (value: unknown, copies: number, copy: Replica<object>) => unknown
 
-/** Fewer nodes can be reached than `least` says. `ran` is `'no'`, unless they were lost meanwhile. */
+/** Fewer nodes are reachable than `least` requires. `ran` is `'no'`, unless the nodes were lost during the call. */
 export const TooFewCopies = refusal<{ copies: number; least: number }>('too-few-copies')
 
-export function tooFew(id: string, copies: number, least: number, ran: 'yes' | 'no'): Refusal {
+export function tooFewCopiesError(id: string, copies: number, least: number, ran: 'yes' | 'no'): Refusal {
   const message = `${id}: ${copies} of the ${least} nodes that must have each change can be reached`
   return new Refusal(TooFewCopies.code, { copies, least }, { message, ran })
 }
@@ -34,7 +35,7 @@ export class KeyTurn implements ReplyInterceptor {
   readonly #self: Context['self']
   readonly #host: TurnHost
   readonly #key: string
-  readonly #copy: Copy<object>
+  readonly #replica: Replica<object>
   readonly #format: ReplyFormat
   #turn: Turn | undefined = undefined
 
@@ -43,13 +44,13 @@ export class KeyTurn implements ReplyInterceptor {
     this.#self = ctx.self
     this.#host = host
     this.#key = ctx.key ?? ''
-    this.#copy = host.copyOf(this.#key)
+    this.#replica = host.copyOf(this.#key)
     this.#format = format
   }
 
   run(handler: () => unknown): unknown {
     const ctx = this.#ctx
-    const merged = this.#copy.state(this.#key)
+    const merged = this.#replica.state(this.#key)
     if (ctx.state !== merged && this.#host.states.isForeign(ctx.state)) {
       ctx.log.error(`${this.#self.id}: a new ctx.state, set outside of a turn, is ignored: ${NOT_REPLACED}`)
       ctx.state = undefined
@@ -63,7 +64,7 @@ export class KeyTurn implements ReplyInterceptor {
       throw error
     }
     if (typeof (value as PromiseLike<unknown> | undefined)?.then !== 'function') return this.#end(merged, state, value)
-    this.#turn = this.#copy.waits(this.#key)
+    this.#turn = this.#replica.suspendTurn(this.#key)
     return this.#settled(value as PromiseLike<unknown>, result => this.#end(merged, state, result))
   }
   async #settled(work: PromiseLike<unknown>, end: (value: unknown) => unknown): Promise<unknown> {
@@ -76,7 +77,7 @@ export class KeyTurn implements ReplyInterceptor {
     signal.addEventListener('abort', fail, { once: true })
     try {
       const value = await work
-      if (isOver) return value // nobody waits for it any more
+      if (isOver) return value // the turn was aborted, so the result is unused
       isOver = true
       return end(value)
     } catch (error) {
@@ -86,8 +87,8 @@ export class KeyTurn implements ReplyInterceptor {
       signal.removeEventListener('abort', fail)
     }
   }
-  #finish(): ReturnType<Copy<object>['finish']> {
-    return this.#copy.finish(this.#key, (this.#turn ??= new Turn()))
+  #finish(): ReturnType<Replica<object>['finish']> {
+    return this.#replica.finish(this.#key, (this.#turn ??= new Turn()))
   }
   #end(merged: object, state: unknown, value: unknown): unknown {
     const refused = this.#finish()
@@ -98,13 +99,13 @@ export class KeyTurn implements ReplyInterceptor {
   }
 
   replied(value: unknown, caller: Reply, isDeferred: boolean): void {
-    const [copy, { least }] = [this.#copy, this.#host]
+    const [copy, { least }] = [this.#replica, this.#host]
     const answer = (copies: number): void => {
-      if (copies > 0 && copies < least) caller.reject(tooFew(this.#self.id, copies, least, 'yes'))
+      if (copies > 0 && copies < least) caller.reject(tooFewCopiesError(this.#self.id, copies, least, 'yes'))
       else caller.resolve(this.#format(value, copies, copy))
     }
     if (!isDeferred) return copy.whenSafe(this.#turn!, answer)
-    const turn = copy.resumes(this.#key, this.#turn)
+    const turn = copy.resumeTurn(this.#key, this.#turn)
     queueMicrotask(() => copy.ended(this.#key, turn, answer))
   }
 }

@@ -1,39 +1,39 @@
-// Where a message for a key goes.
+// Routes the messages for the keys of an available group.
 //
-//   message for a key ─▶ the first owner of its shard that can be reached ─▶ the key's actor there
+//   message for a key ─▶ the first reachable owner of its shard ─▶ the key's actor there
 //
-// Invariant: messages for a shard go on to where they went before, until another owner has all that was there. So nobody
-// sees less than before when a node comes back.
+// Invariant: messages for a shard keep going to the same node until the preferred owner has caught up with it. So
+// callers do not see an older state when a node comes back.
 import type { AnyBehavior, Context, Later, Ref } from '@troupe/actors'
-import { clock, handlerOf, lasting, type LastingScope, patience, slotOf } from '@troupe/actors/hosting'
-import type { Copy } from './protocol/copy.ts'
-import type { Reach } from './protocol/spread.ts'
-import { copyOf, covers, type Seen } from '../mergeable/seen.ts'
+import { clock, handlerOf, detached, type LastingScope, remainingTime, slotOf } from '@troupe/actors/hosting'
+import type { Replica } from './protocol/replica.ts'
+import type { Reach } from './protocol/replicator.ts'
+import { copyOf, covers, type VersionVector } from '../mergeable/version-vector.ts'
 import { type Envelopes, type HandlerRules, SESSION, STATED } from './envelope.ts'
 import type { KeyActors } from './key-actors.ts'
-import type { CopySettings } from './settings.ts'
+import type { AvailableSettings } from './settings.ts'
 
-/** What the host on another node handles. */
+/** The call by which a replica host forwards a message to the host on another node. */
 export interface RoutedCalls {
   run(hops: number, key: string, method: string, ...args: unknown[]): unknown
 }
 /** What a router needs of the host on its node. */
 export interface RouterHost {
   readonly node: string
-  readonly settings: CopySettings
+  readonly settings: AvailableSettings
   readonly envelopes: Envelopes
   reach(shard: number): Reach
-  copyOf(shard: number): Copy<object> | undefined
-  /** Undefined for a node that cannot be reached. */
+  copyOf(shard: number): Replica<object> | undefined
+  /** Returns the replica host on a node, or undefined if the node is unreachable. */
   hostAt(node: string): Ref<RoutedCalls> | undefined
   /** Whether another node is leaving the cluster, so that its host is about to stop. */
   isLeaving(node: string): boolean
 }
-/** A call that may be made again, and is on its way to another node. */
+/** A readonly or idempotent call in flight to another node, which is retried if that node is lost. */
 interface Call {
   readonly key: string
   readonly method: string
-  /** The same without what says that a caller comes first. */
+  /** `method` without the prefix that marks the first argument as the caller's identity. */
   readonly called: string
   readonly args: readonly unknown[]
   readonly reply: Later<unknown>
@@ -42,17 +42,20 @@ interface Call {
   tries: number
 }
 
-/** How often a message is passed on, at most: two nodes may differ in who is first. */
-const HOPS = 2
+/** How often a message may be forwarded between nodes, since two nodes may disagree on the first owner. */
+const MAX_HOPS = 2
 
 export class Router {
   readonly #scope: LastingScope
   readonly #host: RouterHost
   readonly #inner: AnyBehavior
   readonly #actors: KeyActors
-  /** Where messages for a shard go; and what the next owner has to have before they go there. */
-  readonly #ways = new Map<number, string>()
-  readonly #next = new Map<number, { readonly to: string; readonly seen: Seen }>()
+  /**
+   * The node that each shard's messages go to. `#pendingRoutes` has the next owner, and the changes that it needs
+   * first.
+   */
+  readonly #routes = new Map<number, string>()
+  readonly #pendingRoutes = new Map<number, { readonly to: string; readonly seen: VersionVector }>()
   readonly #calls = new Set<Call>()
 
   constructor(scope: LastingScope, host: RouterHost, inner: AnyBehavior, actors: KeyActors) {
@@ -61,50 +64,52 @@ export class Router {
     this.#inner = inner
     this.#actors = actors
   }
-  /** Nodes have come, gone, or cannot be heard. */
+  /** Updates the routes and retries calls, after nodes have joined, left or become unreachable. */
   changed(): void {
     for (let shard = 0; shard < this.#host.settings.shards; shard++) this.#choose(shard)
     for (const call of this.#calls)
-      if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#callAgain(call)
+      if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
   }
-  /** Another node has said what it has of a shard. */
+  /**
+   * Called when another node has reported its status for a shard. Switches the route if the next owner has caught up.
+   */
   heard(shard: number): void {
-    if (this.#next.has(shard)) this.#choose(shard)
+    if (this.#pendingRoutes.has(shard)) this.#choose(shard)
   }
 
-  #seenAt(node: string, shard: number): Seen {
-    const copy = this.#host.copyOf(shard)
-    return (node === this.#host.node ? copy?.kept : copy?.heardOf(node)?.seen) ?? new Map()
+  #seenAt(node: string, shard: number): VersionVector {
+    const replica = this.#host.copyOf(shard)
+    return (node === this.#host.node ? replica?.kept : replica?.peerStatus(node)?.seen) ?? new Map()
   }
-  /** Where messages for a shard go from now on. */
+  /** Chooses and returns the node that a shard's messages go to from now on. */
   #choose(shard: number): string {
     const { nodes, owners } = this.#host.reach(shard)
-    const able = nodes.slice(0, Math.max(1, owners))
-    const first = able.find(node => !this.#host.isLeaving(node)) ?? able[0]!
-    const now = this.#ways.get(shard)
-    // who owns nothing of it does not know who is behind: whom it asks does
-    if (now === first || this.#host.copyOf(shard) === undefined) return this.#go(shard, first)
+    const candidates = nodes.slice(0, Math.max(1, owners))
+    const first = candidates.find(node => !this.#host.isLeaving(node)) ?? candidates[0]!
+    const current = this.#routes.get(shard)
+    // a node without a replica cannot tell which owner is behind, but the first owner can
+    if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
     // The next owner knows sooner than this node when it has caught up, and passes messages on until then.
-    if (now !== undefined && first !== this.#host.node && this.#host.isLeaving(now)) return this.#go(shard, first)
-    if (now === undefined || !able.includes(now)) {
-      const all = able.map(node => this.#seenAt(node, shard))
-      const best = able.find((_, at) => all.every(seen => covers(all[at]!, seen)))
-      return this.#go(shard, best ?? able.find((_, at) => all[at]!.size > 0) ?? first)
+    if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current)) return this.#setRoute(shard, first)
+    if (current === undefined || !candidates.includes(current)) {
+      const all = candidates.map(node => this.#seenAt(node, shard))
+      const best = candidates.find((_, at) => all.every(seen => covers(all[at]!, seen)))
+      return this.#setRoute(shard, best ?? candidates.find((_, at) => all[at]!.size > 0) ?? first)
     }
-    const next = this.#next.get(shard)
-    if (next?.to !== first) this.#next.set(shard, { to: first, seen: copyOf(this.#seenAt(now, shard)) })
-    return covers(this.#seenAt(first, shard), this.#next.get(shard)!.seen) ? this.#go(shard, first) : now
+    const next = this.#pendingRoutes.get(shard)
+    if (next?.to !== first) this.#pendingRoutes.set(shard, { to: first, seen: copyOf(this.#seenAt(current, shard)) })
+    return covers(this.#seenAt(first, shard), this.#pendingRoutes.get(shard)!.seen) ? this.#setRoute(shard, first) : current
   }
-  #go(shard: number, to: string): string {
-    this.#next.delete(shard)
-    this.#ways.set(shard, to)
+  #setRoute(shard: number, to: string): string {
+    this.#pendingRoutes.delete(shard)
+    this.#routes.set(shard, to)
     return to
   }
-  #where(key: string, method: string): string {
+  #destinationOf(key: string, method: string): string {
     if (this.#host.settings.copies === Infinity && this.#rules(method)?.readonly === true) return this.#host.node
     const shard = slotOf(key, this.#host.settings.shards)
-    const isSwitching = this.#next.size > 0 && this.#next.has(shard)
-    return (isSwitching ? undefined : this.#ways.get(shard)) ?? this.#choose(shard)
+    const isSwitching = this.#pendingRoutes.size > 0 && this.#pendingRoutes.has(shard)
+    return (isSwitching ? undefined : this.#routes.get(shard)) ?? this.#choose(shard)
   }
   #rules(method: string): HandlerRules | undefined {
     return (this.#inner as { options?: Record<string, HandlerRules> }).options?.[method]
@@ -112,28 +117,28 @@ export class Router {
 
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     const called = handlerOf(ctx, method, false)
-    const own = called === method ? args : args.slice(1) // who calls comes first
-    const handler = called === STATED ? (own[0] as string) : called === SESSION ? (own[1] as string) : called
-    const to = hops >= HOPS ? this.#host.node : this.#where(key, handler)
+    const handlerArgs = called === method ? args : args.slice(1) // the first argument is the caller's identity
+    const handler = called === STATED ? (handlerArgs[0] as string) : called === SESSION ? (handlerArgs[1] as string) : called
+    const to = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
     if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, called, args))
     const { readonly, idempotent } = this.#rules(handler) ?? {}
-    const ms = patience(ctx)
+    const ms = remainingTime(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
       return ctx.forward(peer, 'run', hops + 1, key, method, ...args)
-    // it may run twice: so it need not wait for a node that is lost meanwhile
+    // the call may run twice, so it can be retried elsewhere if the node is lost
     const reply = ctx.later<unknown>()
     const call: Call = { key, method, called, args, reply, until: clock(ctx) + ms, to, tries: 0 }
     this.#calls.add(call)
     this.#ask(
       call,
-      lasting(peer)
+      detached(peer)
         .with({ deadline: ms })
         .ask.run(hops + 1, key, method, ...args),
     )
     return reply
   }
-  #callAgain(call: Call): void {
+  #retry(call: Call): void {
     const ms = call.until - clock(this.#scope)
     if (ms <= 0) return void this.#calls.delete(call)
     const { key, method, args } = call
@@ -142,16 +147,18 @@ export class Router {
     if (peer !== undefined)
       this.#ask(
         call,
-        lasting(peer)
+        detached(peer)
           .with({ deadline: ms })
-          .ask.run(HOPS, key, method, ...args),
+          .ask.run(MAX_HOPS, key, method, ...args),
       )
     else {
-      const [name, own] = this.#host.envelopes.wrap(method, call.called, args)
-      this.#actors.send(key, actor => this.#ask(call, lasting(actor).with({ deadline: ms }).ask[name]!(...own)))
+      const [name, handlerArgs] = this.#host.envelopes.wrap(method, call.called, args)
+      this.#actors.send(key, actor => this.#ask(call, detached(actor).with({ deadline: ms }).ask[name]!(...handlerArgs)))
     }
   }
-  /** The first answer counts; a failure only of the last try. */
+  /**
+   * Tracks one attempt of a call. The first reply of any attempt wins, but only the latest attempt can fail the call.
+   */
   #ask(call: Call, asked: Promise<unknown>): void {
     const tries = ++call.tries
     asked.then(

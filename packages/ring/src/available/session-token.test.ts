@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { seenIn, SessionTokens, together } from './session-token.ts'
+import { seenIn, SessionTokens, mergeTokens } from './session-token.ts'
 
 test('a session in which calls run beside each other knows what any of them has seen', () => {
   const token = (shard: number, ...seen: [string, number[]][]): string => btoa(JSON.stringify([shard, ...seen]))
@@ -8,11 +8,11 @@ test('a session in which calls run beside each other knows what any of them has 
     ['a', [1, 5]],
     ['b', [1, 2]],
   ])
-  expect(seenIn(together(one, other), 0)).toEqual(both)
+  expect(seenIn(mergeTokens(one, other), 0)).toEqual(both)
   expect(seenIn(`${one},${other}`, 0)).toEqual(both)
   expect(seenIn(`${one}, nonsense,${token(1, ['a', [1, 9]])}`, 0)).toEqual(new Map([['a', [1, 5]]]))
-  expect(together(one, token(1, ['a', [1, 2]]))).toBe(token(1, ['a', [1, 2]]))
-  expect(together('', one)).toBe(one)
+  expect(mergeTokens(one, token(1, ['a', [1, 2]]))).toBe(token(1, ['a', [1, 2]]))
+  expect(mergeTokens('', one)).toBe(one)
 })
 
 test('a session whose calls always overlap keeps only what its latest answers name', () => {

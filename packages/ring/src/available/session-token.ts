@@ -1,36 +1,42 @@
-// What a session has seen, as a string: for a header, or wherever a program keeps it.
+// Session tokens: a session's version vector as a string, for an HTTP header or for a program to store.
 //
-// Invariants: it may come from anybody. One that makes no sense is as if there were none, and so is one of another
-// shard. Several with commas between them stand for all that any of them has: calls of one session may run beside each
-// other, and neither answer has what the other one saw. Its length never makes a token count for less.
-import type { Seen } from '../mergeable/seen.ts'
+// Invariants:
+// - A token is untrusted input. A malformed token, or one of another shard, counts as no token.
+// - Tokens joined by commas stand for their union, since concurrent calls of one session may each see other changes.
+// - A long token is never truncated.
+import type { VersionVector } from '../mergeable/version-vector.ts'
 
-/** A longer token is refused. New ones stay below 1,000 characters, but those of earlier releases grew with restarts. */
+/** A longer token is refused. New tokens stay below 1,000 characters, but those of release 8 grow with restarts. */
 const MAX_TOKEN_CHARS = 2 ** 18
-/** With commas between them: more than fit into a header. */
+/** How many tokens may be joined by commas: more than fit into an HTTP header. */
 const MAX_TOKENS = 4_096
 
-/** Whether it is past the limits, within which it is read quickly. */
+/** True if a token exceeds the limits that keep parsing fast. */
 export function isTooLong(token: unknown): boolean {
   return (
     typeof token === 'string' &&
     (token.length > MAX_TOKEN_CHARS || token.split(',', MAX_TOKENS + 1).length > MAX_TOKENS)
   )
 }
-export function tokenOf(shard: number, seen: Seen): string {
+export function tokenOf(shard: number, seen: VersionVector): string {
   return btoa(JSON.stringify([shard, ...seen]))
 }
-/** For calls of one session that run beside each other: what it has seen, with that of one more answer. */
-export function together(seen: string, answer: string): string {
-  const [shard] = parsed(answer) ?? []
+/** Merges a session's token with the token of one more reply, for concurrent calls of one session. */
+export function mergeTokens(seen: string, answer: string): string {
+  const [shard] = parseToken(answer) ?? []
   return shard === undefined ? answer : tokenOf(shard, seenIn(`${seen},${answer}`, shard))
 }
-/** What a session has seen. An answer stands for all that its call has named, so older tokens do not pile up. */
+/**
+ * The current token of a session. A reply's token covers the token that its call sent, so older tokens do not
+ * accumulate.
+ */
 export class SessionTokens {
   token: string
-  /** How many answers have come. */
+  /** The number of replies received. */
   answers = 0
-  /** Two generations of answers, each as one token, and how many had come with the last one of the older. */
+  /**
+   * The replies' tokens, merged in two generations. `#olderUpTo` is the reply count at the end of the older generation.
+   */
   #older = ''
   #olderUpTo = 0
   #newer = ''
@@ -38,33 +44,36 @@ export class SessionTokens {
   constructor(token: string) {
     this.token = token
   }
-  /** `named`: how many answers had come when its call began. */
+  /** Adds the token of a reply. `named` is the number of replies that had arrived when its call started. */
   add(answer: string, named: number): void {
     const isLatest = named === this.answers++
-    this.#newer = isLatest ? answer : together(this.#newer, answer)
+    this.#newer = isLatest ? answer : mergeTokens(this.#newer, answer)
     if (named >= this.#olderUpTo) {
       this.token = this.#older = this.#newer
       this.#olderUpTo = this.answers
       this.#newer = ''
-    } else this.token = together(this.#older, this.#newer)
+    } else this.token = mergeTokens(this.#older, this.#newer)
   }
 }
-export function seenIn(token: unknown, shard: number): Seen {
+export function seenIn(token: unknown, shard: number): VersionVector {
   if (typeof token !== 'string' || token === '') return new Map()
   const all = token.split(',').flatMap(one => {
-    const [of, seen] = parsed(one) ?? []
+    const [of, seen] = parseToken(one) ?? []
     return of === shard ? [seen!] : []
   })
   return all.length === 1 ? all[0]! : union(all)
 }
-/** By sorting: adding one range after the other would take quadratic time for a token that was made to. */
-function union(all: readonly Seen[]): Seen {
+/**
+ * Returns the union of version vectors. It sorts, because adding ranges one by one takes quadratic time for a crafted
+ * token.
+ */
+function union(all: readonly VersionVector[]): VersionVector {
   const pairs = new Map<string, [first: number, last: number][]>()
   for (const [writer, ranges] of all.flatMap(seen => [...seen])) {
     if (!pairs.has(writer)) pairs.set(writer, [])
     for (let at = 0; at < ranges.length; at += 2) pairs.get(writer)!.push([ranges[at]!, ranges[at + 1]!])
   }
-  const seen: Seen = new Map()
+  const seen: VersionVector = new Map()
   for (const [writer, unsorted] of pairs) {
     const ranges: number[] = []
     for (const [first, last] of unsorted.toSorted(([a], [b]) => a - b))
@@ -74,7 +83,7 @@ function union(all: readonly Seen[]): Seen {
   }
   return seen
 }
-function parsed(token: string): readonly [shard: number, Seen] | undefined {
+function parseToken(token: string): readonly [shard: number, VersionVector] | undefined {
   if (token === '') return undefined
   try {
     const [shard, ...seen] = JSON.parse(atob(token)) as [number, ...[string, number[]][]]

@@ -1,46 +1,46 @@
-// What a group of copies is opened with, on which all nodes must agree.
+// The settings of an available group, on which all nodes must agree. The field names are fixed.
 //
-// Invariant: it is plain data, but for the init, which may hold whatever can travel.
+// Invariant: the settings are plain data, except for the init, which may hold any sendable value.
 import type { BehaviorNames } from '@troupe/actors/hosting'
-import { inWords } from '../sharding/group.ts'
+import { describeValue } from '../sharding/group.ts'
 
-export interface CopySettings {
+export interface AvailableSettings {
   readonly group: string
   readonly behavior: BehaviorNames
   readonly shards: number
   readonly init: unknown
-  /** Infinity: every node has one. */
+  /** The number of owners of each shard; Infinity if every node is an owner. */
   readonly copies: number
   readonly write: number
   readonly least: number
-  /** Undefined: 1, as nodes of earlier commits have it. */
+  /** The option `read`. Left undefined for 1, so that the settings equal those of nodes that do not set the field. */
   readonly read?: number | undefined
-  /** Bytes that a node keeps of shards that it does not own; undefined: STAND_IN. */
+  /** How many bytes a node stores for shards that it does not own; undefined for the default. */
   readonly standIn?: number | undefined
   readonly isDurable: boolean
   readonly merged: string | undefined
-  /** ms without a message after which the actor of a key ends; its state stays. */
+  /** A key's actor stops after this many ms without a message. Its state remains. */
   readonly idle: number
 }
 
-/** What the host of a group is found by, on a node. */
-export function hostOn(node: string, group: string): string {
+/** Returns the registered name of the group's replica host on a node. */
+export function hostName(node: string, group: string): string {
   return node === '' ? group : `${group} on ${node}`
 }
-/** What is different, in words; undefined where they are the same. */
-export function difference(there: CopySettings, here: CopySettings): string | undefined {
-  const said = (of: CopySettings, name: keyof CopySettings): string =>
-    name === 'behavior' ? called(of.behavior) : inWords(of[name])
-  const names = Object.keys({ ...there, ...here }) as (keyof CopySettings)[]
-  const name = names.find(one => said(there, one) !== said(here, one))
+/** Describes how two groups' settings differ, for an error message. Returns undefined if they agree. */
+export function describeDifference(existing: AvailableSettings, requested: AvailableSettings): string | undefined {
+  const describeSetting = (of: AvailableSettings, name: keyof AvailableSettings): string =>
+    name === 'behavior' ? describeBehavior(of.behavior) : describeValue(of[name])
+  const names = Object.keys({ ...existing, ...requested }) as (keyof AvailableSettings)[]
+  const name = names.find(one => describeSetting(existing, one) !== describeSetting(requested, one))
   if (name === undefined) return undefined
-  const theirs = there[name] === undefined ? `without ${name}` : `with ${name} ${said(there, name)}`
-  return `${theirs}; this one has ${here[name] === undefined ? 'none' : said(here, name)}`
+  const theirs = existing[name] === undefined ? `without ${name}` : `with ${name} ${describeSetting(existing, name)}`
+  return `${theirs}; this one has ${requested[name] === undefined ? 'none' : describeSetting(requested, name)}`
 }
-function called(behavior: BehaviorNames): string {
+function describeBehavior(behavior: BehaviorNames): string {
   if (!('inner' in behavior)) return behavior.name
-  return `${behavior.name}(${[called(behavior.inner), ...behavior.options.map(one => inWords(one))].join(', ')})`
+  return `${behavior.name}(${[describeBehavior(behavior.inner), ...behavior.options.map(one => describeValue(one))].join(', ')})`
 }
 
-/** The behavior of hosts, by which each thread's way to a group finds one. */
+/** The name of the replica host's behavior, by which proxies and other hosts look it up. */
 export const HOST = 'host of copies'

@@ -1,12 +1,12 @@
-// A ring as people read it: how it is made, and how much of all keys each node has, against what its weight asks for.
+// Describes a ring as text: its settings, and each node's share of the keys beside the share that its weight calls for.
 //
-// Invariant: a share is exact where the strategy keeps a table, and otherwise counted over 16,384 keys, and marked with
+// Invariant: a share is exact if the strategy keeps a table. Otherwise it is sampled over 16,384 keys and marked with
 // ~.
 import type { RingNode } from './node.ts'
 import type { Placement, Settings } from './strategies/placement.ts'
 import { samples } from './plan.ts'
 
-/** The share of all keys that each node owns, 0 to 1, by number. */
+/** Returns the share of all keys that each node owns, 0 to 1, by node index. */
 function sharesOf(placement: Placement, nodes: number): number[] {
   const shares = Array.from({ length: nodes }, () => 0)
   const { spans } = placement
@@ -19,14 +19,14 @@ function sharesOf(placement: Placement, nodes: number): number[] {
     return shares.map(count => count / counted)
   }
   for (let span = 0, first = 0; span < spans.count; span++) {
-    const behind = spans.lastOf(span) + 1
-    shares[spans.ownerOf(span)]! += (behind - first) / spans.size
-    first = behind
+    const end = spans.lastOf(span) + 1
+    shares[spans.ownerOf(span)]! += (end - first) / spans.size
+    first = end
   }
   return shares
 }
 
-export function description(nodes: readonly RingNode[], settings: Settings, placement: Placement): string {
+export function describeRing(nodes: readonly RingNode[], settings: Settings, placement: Placement): string {
   const { strategy, hash, virtualNodes, tableSize } = settings
   const more = [
     `hash ${hash}`,
@@ -43,13 +43,13 @@ export function description(nodes: readonly RingNode[], settings: Settings, plac
     `weight ${weight}`,
     `${about}${percent(shares[node]!)} of ${percent(weight / total)}`,
   ])
-  return [`${strategy} of ${nodes.length} nodes: ${more.join(', ')}`, ...aligned(rows)].join('\n')
+  return [`${strategy} of ${nodes.length} nodes: ${more.join(', ')}`, ...alignColumns(rows)].join('\n')
 }
 
 const percent = (share: number): string => `${(share * 100).toFixed(1)} %`
 
-/** Columns as wide as their widest entry. */
-function aligned(rows: readonly (readonly string[])[]): string[] {
-  const widths = rows[0]!.map((_, column) => rows.reduce((most, row) => Math.max(most, row[column]!.length), 0))
+/** Formats rows as lines, padding each column to its widest entry. */
+function alignColumns(rows: readonly (readonly string[])[]): string[] {
+  const widths = rows[0]!.map((_, column) => rows.reduce((max, row) => Math.max(max, row[column]!.length), 0))
   return rows.map(row => `  ${row.map((text, column) => text.padEnd(widths[column]!)).join('  ')}`.trimEnd())
 }

@@ -1,10 +1,10 @@
-// What a ring is made with, checked and filled in.
+// Validates the options of a ring, and fills in the defaults.
 //
-// Invariant: an option that a strategy does not have is an error and not ignored: whoever sets it believes that it does
-// something, and a ring that differs from the others' by an option sends keys to the wrong nodes in silence.
+// Invariant: an option that the strategy does not support is an error, and is never ignored. The caller expects it to
+// have an effect, and a ring whose options differ from its peers' silently sends keys to the wrong nodes.
 import { hashNamed, type HashName } from './hash/hash.ts'
 import type { Settings, Strategy } from './strategies/placement.ts'
-import { RingError, shown } from './ring-error.ts'
+import { RingError, formatValue } from './ring-error.ts'
 
 /** The options of `ring`. */
 export interface RingOptions {
@@ -33,25 +33,25 @@ const STRATEGIES: readonly Strategy[] = ['ring', 'ketama', 'rendezvous', 'jump',
 const NAMES = ['strategy', 'hash', 'virtualNodes', 'tableSize']
 const VIRTUAL_NODES = 160
 const TABLE_SIZE = 65_537
-const LARGEST_TABLE = 2 ** 24
+const MAX_TABLE_SIZE = 2 ** 24
 
-export function settled(options: RingOptions): Settings {
-  for (const name of Object.keys(options)) if (!NAMES.includes(name)) throw wrong(`there is no option ${shown(name)}`)
+export function resolveOptions(options: RingOptions): Settings {
+  for (const name of Object.keys(options)) if (!NAMES.includes(name)) throw badOption(`there is no option ${formatValue(name)}`)
   const { strategy = 'ring', virtualNodes, tableSize } = options
   if (!STRATEGIES.includes(strategy))
-    throw wrong(`there is no strategy ${shown(strategy)}: use one of ${STRATEGIES.join(', ')}`)
+    throw badOption(`there is no strategy ${formatValue(strategy)}: use one of ${STRATEGIES.join(', ')}`)
   const hash = hashNamed(options.hash ?? (strategy === 'ketama' ? 'md5' : 'murmur3')).name
   if (strategy === 'ketama' && hash !== 'md5')
-    throw wrong(`ketama always uses MD5: leave out hash, or set it to 'md5', and not to ${shown(hash)}`)
+    throw badOption(`ketama always uses MD5: leave out hash, or set it to 'md5', and not to ${formatValue(hash)}`)
   if (virtualNodes !== undefined && strategy !== 'ring')
-    throw wrong(`virtualNodes works only with the strategy 'ring', and not with ${shown(strategy)}`)
+    throw badOption(`virtualNodes works only with the strategy 'ring', and not with ${formatValue(strategy)}`)
   if (tableSize !== undefined && strategy !== 'maglev')
-    throw wrong(`tableSize works only with the strategy 'maglev', and not with ${shown(strategy)}`)
+    throw badOption(`tableSize works only with the strategy 'maglev', and not with ${formatValue(strategy)}`)
   switch (strategy) {
     case 'ring':
-      return { strategy, hash, virtualNodes: counted(virtualNodes ?? VIRTUAL_NODES) }
+      return { strategy, hash, virtualNodes: checkVirtualNodes(virtualNodes ?? VIRTUAL_NODES) }
     case 'maglev':
-      return { strategy, hash, tableSize: primed(tableSize ?? TABLE_SIZE) }
+      return { strategy, hash, tableSize: checkTableSize(tableSize ?? TABLE_SIZE) }
     case 'ketama':
     case 'rendezvous':
     case 'jump':
@@ -61,17 +61,17 @@ export function settled(options: RingOptions): Settings {
   }
 }
 
-function counted(virtualNodes: number): number {
+function checkVirtualNodes(virtualNodes: number): number {
   if (typeof virtualNodes === 'number' && virtualNodes > 0 && virtualNodes < Infinity) return virtualNodes
-  throw wrong(`virtualNodes is a number above 0, not ${shown(virtualNodes)}`)
+  throw badOption(`virtualNodes is a number above 0, not ${formatValue(virtualNodes)}`)
 }
 
-/** A table whose size is no prime has places that some nodes never come to. */
-function primed(size: number): number {
-  let prime = Number.isInteger(size) && size >= 2 && size <= LARGEST_TABLE
+/** Checks that a Maglev table size is prime. Otherwise some nodes' probe sequences would never reach some slots. */
+function checkTableSize(size: number): number {
+  let prime = Number.isInteger(size) && size >= 2 && size <= MAX_TABLE_SIZE
   for (let factor = 2; prime && factor * factor <= size; factor++) prime = size % factor !== 0
   if (prime) return size
-  throw wrong(`tableSize is a prime number up to ${LARGEST_TABLE}, such as ${TABLE_SIZE}, and ${shown(size)} is not`)
+  throw badOption(`tableSize is a prime number up to ${MAX_TABLE_SIZE}, such as ${TABLE_SIZE}, and ${formatValue(size)} is not`)
 }
 
-const wrong = (text: string): RingError => new RingError('bad-option', text)
+const badOption = (text: string): RingError => new RingError('bad-option', text)

@@ -1,9 +1,8 @@
-// What moves from one ring to the next: who gives how much to whom, and what of it, as a list.
+// Computes which keys move between which nodes when one ring replaces another.
 //
-// Two rings that keep their places in one table (strategy, hash and size alike: of 'ring', 'ketama', 'maglev') are
-// compared place by place: ranges and shares are exact, and the ranges applied to the old ring are the new one. Any
-// others are compared by the owners of 16,384 keys: shares are then near, ranges empty. For given keys `of` is exact
-// always.
+// Two table-based rings ('ring', 'ketama', 'maglev') with the same strategy, hash and size are compared position by
+// position. Ranges and shares are then exact, and applying the ranges to the old ring gives the new one. Other rings
+// are compared over 16,384 sample keys: shares are estimates, and ranges are empty. `of` is always exact.
 import { eachPiece, type Spans } from './strategies/spans.ts'
 import type { Key } from './hash/key-bytes.ts'
 
@@ -42,18 +41,18 @@ export interface Plan {
   of<K extends Key>(keys: Iterable<K>): KeyMove<K>[]
 }
 
-/** What a plan needs of a ring. */
-export interface Side {
+/** What a plan needs from each of the two rings. */
+export interface PlannableRing {
   readonly nodes: readonly { readonly id: string }[]
   readonly spans: Spans | undefined
-  /** Rings with the same have their keys at the same positions. */
+  /** Identifies the position space: rings with an equal `table` give each key the same position. */
   readonly table: string
   owner(key: Key): string
 }
 
 const SAMPLES = 2 ** 14
 
-export function planOf(before: Side, after: Side): Plan {
+export function planOf(before: PlannableRing, after: PlannableRing): Plan {
   const of = <K extends Key>(keys: Iterable<K>): KeyMove<K>[] => {
     const moving: KeyMove<K>[] = []
     for (const key of keys) {
@@ -67,12 +66,12 @@ export function planOf(before: Side, after: Side): Plan {
   const ranges = exact ? rangesOf(before, before.spans, after, after.spans) : []
   const size = before.spans?.size ?? 1
   const moves = exact
-    ? summed(ranges, ({ first, last }) => (last - first + 1) / size)
-    : summed(of(samples()), () => 1 / SAMPLES)
+    ? sumByNodePair(ranges, ({ first, last }) => (last - first + 1) / size)
+    : sumByNodePair(of(samples()), () => 1 / SAMPLES)
   return { moves, share: moves.reduce((sum, { share }) => sum + share, 0), exact, ranges, of }
 }
 
-function rangesOf(before: Side, a: Spans, after: Side, b: Spans): RangeMove[] {
+function rangesOf(before: PlannableRing, a: Spans, after: PlannableRing, b: Spans): RangeMove[] {
   const ranges: RangeMove[] = []
   let open: { from: string; to: string; first: number; last: number } | undefined
   eachPiece(a, b, (first, last, inA, inB) => {
@@ -85,19 +84,19 @@ function rangesOf(before: Side, a: Spans, after: Side, b: Spans): RangeMove[] {
   return ranges
 }
 
-function summed<T extends { from: string; to: string }>(list: readonly T[], shareOf: (one: T) => number): Move[] {
+function sumByNodePair<T extends { from: string; to: string }>(list: readonly T[], shareOf: (move: T) => number): Move[] {
   const pairs = new Map<string, { from: string; to: string; share: number }>()
-  for (const one of list) {
-    const { from, to } = one
+  for (const move of list) {
+    const { from, to } = move
     const name = JSON.stringify([from, to])
     const pair = pairs.get(name)
-    if (pair) pair.share += shareOf(one)
-    else pairs.set(name, { from, to, share: shareOf(one) })
+    if (pair) pair.share += shareOf(move)
+    else pairs.set(name, { from, to, share: shareOf(move) })
   }
   return [...pairs.values()].sort((x, y) => y.share - x.share || (x.from + x.to < y.from + y.to ? -1 : 1))
 }
 
-/** Keys that stand for all: numbers, in eight bytes each. */
+/** Yields the sample keys for estimates: consecutive numbers, eight bytes each. */
 export function* samples(): Generator<Uint8Array> {
   for (let n = 0; n < SAMPLES; n++) yield Uint8Array.of(n, n >> 8, 0, 0, 0, 0, 0, 0)
 }

@@ -1,15 +1,16 @@
-// A key's preference list: the nodes that keep it, best first, in as many zones as there are.
+// A key's preference list: the nodes that store the key, best first, spread over as many zones as possible.
 //
-// Invariant: the list takes one node from each zone before it takes a second one from any, two before a third, and so
-// on, as far as zones have that many; within that, nodes stand as the key prefers them. The first is always the owner.
+// Invariants:
+// - The list takes one node from each zone before a second from any, two before a third, and so on.
+// - Within such a round, nodes keep the key's order of preference. The first node is always the owner.
 import type { Key } from './hash/key-bytes.ts'
 import type { RingNode } from './node.ts'
 import type { Placement } from './strategies/placement.ts'
 
-/** The zones of a ring's nodes, numbered. A node without one is a zone of its own. */
+/** Numbers the zones of a ring's nodes. A node without a zone gets its own. */
 export class Zones {
   readonly count: number
-  /** By node. */
+  /** The zone number of each node. */
   readonly of: Uint16Array
   constructor(nodes: readonly RingNode[]) {
     const known = new Map<string, number>()
@@ -24,14 +25,14 @@ export class Zones {
   }
 }
 
-/** The first so many nodes for a key, by number; all there are, if it is asked for more. */
+/** Returns the indices of the first `count` nodes for a key, or of all nodes if there are fewer. */
 export function preferenceList(placement: Placement, zones: Zones, key: Key, count: number): number[] {
   const wanted = Math.min(count, zones.of.length)
   const list: number[] = []
   if (wanted <= zones.count) {
     const seen = new Uint8Array(zones.count)
     placement.prefer(key, node => {
-      if (first(seen, zones.of[node]!)) list.push(node)
+      if (claimZone(seen, zones.of[node]!)) list.push(node)
       return list.length === wanted
     })
     return list
@@ -42,7 +43,7 @@ export function preferenceList(placement: Placement, zones: Zones, key: Key, cou
     const seen = new Uint8Array(zones.count)
     const passed: number[] = []
     for (const node of left) {
-      if (list.length < wanted && first(seen, zones.of[node]!)) list.push(node)
+      if (list.length < wanted && claimZone(seen, zones.of[node]!)) list.push(node)
       else passed.push(node)
     }
     left = passed
@@ -50,7 +51,7 @@ export function preferenceList(placement: Placement, zones: Zones, key: Key, cou
   return list
 }
 
-function first(seen: Uint8Array, zone: number): boolean {
+function claimZone(seen: Uint8Array, zone: number): boolean {
   if (seen[zone] === 1) return false
   seen[zone] = 1
   return true

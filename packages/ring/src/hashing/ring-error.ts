@@ -1,5 +1,5 @@
-// What goes wrong with a ring: a node, an option or a key that makes no sense, or a bound that nobody could keep.
-// All are the caller's, found before anything is changed: a ring that exists always answers.
+// The errors of a ring: an invalid node, option or key, or a load bound that cannot be met. All are the caller's
+// mistakes, and are detected before anything changes, so an existing ring always stays usable.
 
 /**
  * The codes of a RingError: `no-nodes`, `bad-node`, `duplicate-node`, `unknown-node`, `too-many-nodes`, `bad-option`,
@@ -28,8 +28,8 @@ export class RingError extends Error {
   }
 }
 
-/** A value as a message shows it: short, on one line, whatever it is. */
-export function shown(value: unknown): string {
+/** Formats any value for an error message: short, and on one line. */
+export function formatValue(value: unknown): string {
   if (typeof value === 'string') return value.length > 40 ? `'${value.slice(0, 40)}…'` : `'${value}'`
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object'
   if (typeof value === 'function') return 'a function'

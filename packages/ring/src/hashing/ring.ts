@@ -1,29 +1,31 @@
-// The ring: which of its nodes a key belongs to, and what moves when they change. What users hold.
+// The public hash ring: which node a key belongs to, and which keys move when the nodes change.
 //
-// Invariants: a ring never changes: `with` and `without` make another one. The same nodes and options give the same
-// owners on every machine and thread, in whatever order the nodes were given (but for jump, which numbers them as they
-// come). A lookup makes no object and no bigint, except what a hash from elsewhere makes (xxh64, md5).
-import { assigned } from './strategies/bounded-load.ts'
-import { description } from './description.ts'
+// Invariants:
+// - A ring is immutable: `with` and `without` return a new one.
+// - The same nodes and options give the same owners on every machine and thread. The order of the nodes matters only
+//   for jump hashing.
+// - A lookup allocates no object and no bigint, except inside the external hashes (xxh64, md5).
+import { assignBounded } from './strategies/bounded-load.ts'
+import { describeRing } from './description.ts'
 import { hashNamed, type HashName } from './hash/hash.ts'
 import type { Key } from './hash/key-bytes.ts'
 import { nodesOf, type NodeSpec, type RingNode } from './node.ts'
-import { settled, type RingOptions } from './options.ts'
+import { resolveOptions, type RingOptions } from './options.ts'
 import { placementOf, type Placement, type Settings, type Strategy } from './strategies/placement.ts'
-import { planOf, type Plan, type Side } from './plan.ts'
+import { planOf, type Plan, type PlannableRing } from './plan.ts'
 import { preferenceList, Zones } from './preference.ts'
-import { RingError, shown } from './ring-error.ts'
+import { RingError, formatValue } from './ring-error.ts'
 
 /**
- * Says which node each key belongs to. When nodes come and go, few keys move. A ring never changes: `with` and
- * `without` make another one.
+ * Maps each key to a node, so that few keys move when nodes join or leave. A ring never changes: `with` and `without`
+ * make another one.
  */
 export interface Ring {
   /** The nodes, sorted by id; with `'jump'`, in the given order. */
   readonly nodes: readonly RingNode[]
-  /** The strategy that it was made with. */
+  /** The ring's placement strategy. */
   readonly strategy: Strategy
-  /** The hash that it was made with. */
+  /** The ring's hash function. */
   readonly hash: HashName
   /** The id of the node that the key belongs to. */
   owner(key: Key): string
@@ -57,13 +59,13 @@ export interface Ring {
  * RingError if a node or an option is wrong.
  */
 export function ring(nodes: readonly NodeSpec[], options: RingOptions = {}): Ring {
-  const settings = settled(options)
+  const settings = resolveOptions(options)
   return new PlacedRing(nodesOf(nodes, settings.strategy === 'jump'), settings)
 }
 
-const BOUND = 1.25
+const DEFAULT_LOAD_BOUND = 1.25
 
-class PlacedRing implements Ring, Side {
+class PlacedRing implements Ring, PlannableRing {
   readonly nodes: readonly RingNode[]
   readonly #settings: Settings
   readonly #placement: Placement
@@ -97,13 +99,13 @@ class PlacedRing implements Ring, Side {
   }
   owners(key: Key, count: number): string[] {
     if (!(Number.isInteger(count) && count >= 1))
-      throw new RingError('bad-count', `owners(key, count) takes a whole number, 1 or more, and not ${shown(count)}`)
+      throw new RingError('bad-count', `owners(key, count) takes a whole number, 1 or more, and not ${formatValue(count)}`)
     return preferenceList(this.#placement, this.#zones, key, count).map(node => this.#ids[node]!)
   }
-  assign<K extends Key>(keys: Iterable<K>, { bound = BOUND }: { readonly bound?: number } = {}): Map<K, string> {
+  assign<K extends Key>(keys: Iterable<K>, { bound = DEFAULT_LOAD_BOUND }: { readonly bound?: number } = {}): Map<K, string> {
     const list = [...keys]
     const hash = hashNamed(this.hash)
-    const owners = assigned(list, this.nodes, { placement: this.#placement, hash, bound })
+    const owners = assignBounded(list, this.nodes, { placement: this.#placement, hash, bound })
     return new Map(list.map((key, index) => [key, this.#ids[owners[index]!]!]))
   }
   position(key: Key): number | undefined {
@@ -117,23 +119,24 @@ class PlacedRing implements Ring, Side {
     const left = [...this.nodes]
     for (const id of ids) {
       const at = left.findIndex(node => node.id === id)
-      if (at < 0) throw new RingError('unknown-node', `there is no node ${shown(id)} to take out of this ring`)
+      if (at < 0) throw new RingError('unknown-node', `there is no node ${formatValue(id)} to take out of this ring`)
       const last = left.pop()!
-      if (at < left.length) left[at] = last // its number goes to the last, as jump has it; the others sort anyway
+      // the last node takes its index, as jump hashing requires; other strategies sort
+      if (at < left.length) left[at] = last
     }
     return ring(left.map(spec), this.#settings)
   }
 
   plan(next: Ring): Plan {
     if (next instanceof PlacedRing) return planOf(this, next)
-    throw new RingError('bad-option', `plan(next) takes another ring, made by ring(), and not ${shown(next)}`)
+    throw new RingError('bad-option', `plan(next) takes another ring, made by ring(), and not ${formatValue(next)}`)
   }
   describe(): string {
-    return description(this.nodes, this.#settings, this.#placement)
+    return describeRing(this.nodes, this.#settings, this.#placement)
   }
 }
 
-/** A node as it can be given again. */
+/** Converts a ring's node back to the form that `ring()` accepts. */
 function spec({ id, weight, zone }: RingNode): NodeSpec {
   return zone === undefined ? { id, weight } : { id, weight, zone }
 }

@@ -1,5 +1,5 @@
 // @troupe/ring/mergeable: state that several copies may change at the same time, and that merges afterwards. Public names only.
-import './travels.ts'
+import './codec.ts'
 
 export { Counter } from './counter.ts'
 export { Entries } from './entries.ts'

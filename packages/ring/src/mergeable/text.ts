@@ -1,22 +1,29 @@
-// Text that several people write at the same time, by Yjs: a field like the others, for programs that install it.
+// A field for collaborative text, backed by Yjs, for programs that install that package.
 //
-// Invariants: what Yjs says of a change goes out once, as what was touched. Updates may come late, twice, or in any
-// order: what builds on something that has not come yet waits inside the document. A document writes under a number of
-// its own, made of its first event here, of which there is only one: so simulations can be replayed. Positions
-// count the characters of `value`; Yjs also counts an editor's embeds, such as pictures, which `value` leaves out.
+// Invariants:
+// - Each Yjs update goes into exactly one delta.
+// - Updates may arrive late, twice or in any order. An update whose dependencies are missing waits inside the document.
+// - A document's client id derives from its first event on this replica, which is unique. So simulations can be
+//   replayed.
+// - Positions count the characters of `value`. Yjs also counts an editor's embeds, such as pictures, which `value`
+//   omits.
 import { createRequire } from 'node:module'
 import { fileURLToPath } from 'node:url'
 import type * as Yjs from 'yjs'
 import { murmur3OfText } from '../hashing/hash/murmur3.ts'
-import { Field, FILL, GIVE, ISEMPTY, ISSET, PEN, SWEEP, TAKE, type Theirs } from './field.ts'
-import { kindOfField } from './mergeable.ts'
+import { Field, FILL, EXPORT, ISEMPTY, ISSET, WRITER, SWEEP, MERGE, type RemoteField } from './field.ts'
+import { registerFieldKind } from './mergeable.ts'
 
 const KIND = 'text'
-/** Who has made a change: somebody on this copy, or others. */
-const [OURS, THEIRS] = ['ours', 'theirs']
+/** The Yjs transaction origin of a change made on this replica. */
+const LOCAL_ORIGIN = 'ours'
+/** The Yjs transaction origin of a change merged from another replica. */
+const REMOTE_ORIGIN = 'theirs'
 
 let yjs: typeof Yjs | undefined
-/** The same module that the program gets when it imports Yjs: two of them would not know each other's objects. */
+/**
+ * Loads the same Yjs instance that the program imports, since two instances would not recognize each other's objects.
+ */
 function load(): typeof Yjs {
   if (yjs !== undefined) return yjs
   let url: string
@@ -28,34 +35,34 @@ function load(): typeof Yjs {
   return (yjs = createRequire(import.meta.url)(fileURLToPath(url)) as typeof Yjs)
 }
 
-/** Text that several people write at the same time: what `text()` makes. */
+/** Text that several people write at the same time. `text()` makes one. */
 export class Text extends Field<string, readonly Uint8Array[]> {
   readonly kind = KIND
   readonly #doc: Yjs.Doc
   #touched: Uint8Array[] = []
-  /** The writer whose number the document has. */
+  /** The writer from whose event the document's client id was derived. */
   #writer: string | undefined
-  /** Undefined: not known since the last update from elsewhere. */
+  /** Caches whether the text has embeds; undefined after an update from elsewhere. */
   #hasEmbeds: boolean | undefined = false
   constructor() {
     super()
     this.#doc = new (load().Doc)()
     this.#doc.on('update', (update: Uint8Array, by: unknown) => {
-      // also what Yjs changes by itself, as when it deletes needless formatting after an update
-      if (by !== THEIRS && this[PEN].tells) this.#touched.push(update)
+      // includes changes that Yjs makes by itself, as when it deletes redundant formatting after an update
+      if (by !== REMOTE_ORIGIN && this[WRITER].isReplicated) this.#touched.push(update)
     })
   }
   get value(): string {
     return this.#doc.getText().toJSON()
   }
-  /** Changes only what is different, so that what others write elsewhere in it stays. */
+  /** Replaces only the part that differs, so that concurrent edits elsewhere in the text survive. */
   set value(given: string) {
     const [now, next] = [this.value, this.#accepted(given)]
     if (now === next) return
     const [start, end] = sameEnds(now, next)
     this.#replace(start, now.length - start - end, next.slice(start, next.length - end))
   }
-  /** Half of a surrogate pair becomes U+FFFD, as in any UTF-8. */
+  /** Inserts text at a position. Half of a surrogate pair becomes U+FFFD, as in any UTF-8. */
   insert(at: number, text: string): void {
     this.#check(at)
     if (text !== '') this.#replace(at, 0, this.#accepted(text))
@@ -65,22 +72,25 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     this.#check(at + length)
     if (length > 0) this.#replace(at, length, '')
   }
-  /** Yjs sends UTF-8, so the other replicas would get another text than one that is not well formed. */
+  /**
+   * Validates a string and makes it well formed. Yjs sends UTF-8, so other replicas would otherwise get a different
+   * text.
+   */
   #accepted(text: string): string {
     if (typeof text !== 'string')
       throw new TypeError(`a text takes a string, not ${text === null ? 'null' : typeof text}`)
-    return this[PEN].values.accept(text).toWellFormed()
+    return this[WRITER].values.accept(text).toWellFormed()
   }
   #check(at: number): void {
     const length = this.#mixed ? this.value.length : this.#doc.getText().length
     if (!(Number.isInteger(at) && at >= 0 && at <= length))
       throw new RangeError(`there is no place ${at} in a text of ${length} characters`)
   }
-  /** Whether there are embeds between its characters. */
+  /** True if the text has embeds between its characters. */
   get #mixed(): boolean {
     return (this.#hasEmbeds ??= this.#doc.getText().length !== this.value.length)
   }
-  /** Embeds stay, also between characters that are deleted. */
+  /** Replaces `length` characters at `at`. Embeds remain, also between deleted characters. */
   #replace(at: number, length: number, inserted: string): void {
     const spans: readonly Span[] = this.#mixed ? spansOf(this.#doc.getText(), at, length) : [[at, length]]
     this.#change(text => {
@@ -89,23 +99,23 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     })
   }
   /**
-   * For an editor with a document of Yjs: the update that it lacks. `vector` is its `encodeStateVector(doc)`; without
+   * Returns the update that an editor's Yjs document lacks. `vector` is the editor's `encodeStateVector(doc)`; without
    * it, the update has everything. The text is the document's `getText()`.
    */
   since(vector?: Uint8Array): Uint8Array {
     return load().encodeStateAsUpdate(this.#doc, vector)
   }
-  /** Takes in an update of such an editor. Throws if it is none. */
+  /** Applies an update from an editor's Yjs document. Throws if it is not a valid update. */
   apply(given: Uint8Array): void {
     if (typeof given !== 'object' || given === null) throw new TypeError('an update of a text is a Uint8Array')
-    const update = new Uint8Array(this[PEN].values.accept(given))
+    const update = new Uint8Array(this[WRITER].values.accept(given))
     checkUpdate(update)
     this.#begin()
     this.#hasEmbeds = undefined
-    load().applyUpdate(this.#doc, update, OURS)
-    // what builds on something that has not come changes nothing here yet, and may do so on another copy
+    load().applyUpdate(this.#doc, update, LOCAL_ORIGIN)
+    // an update with missing dependencies has no effect here yet, but may have one on another replica
     const { pendingStructs, pendingDs } = this.#doc.store
-    if ((pendingStructs ?? pendingDs) !== null && this[PEN].tells) this.#touched.push(update)
+    if ((pendingStructs ?? pendingDs) !== null && this[WRITER].isReplicated) this.#touched.push(update)
   }
   plain(): string {
     return this.value
@@ -115,11 +125,11 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   }
   #change(change: (text: Yjs.Text) => void): void {
     this.#begin()
-    this.#doc.transact(() => change(this.#doc.getText()), OURS)
+    this.#doc.transact(() => change(this.#doc.getText()), LOCAL_ORIGIN)
   }
   #begin(): void {
-    const event = this[PEN].event()
-    // what state() has written has the same number on all replicas, so none may go on with it
+    const event = this[WRITER].event()
+    // text written by state() has the same client id on all replicas, so no replica may keep using that id
     if (this.#writer !== event[0]) this.#doc.clientID = murmur3OfText(encodeURIComponent(event.join(' ')), 0) >>> 0
     this.#writer = event[0]
   }
@@ -127,7 +137,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   get [ISSET](): boolean {
     return this.#doc.getText().length > 0
   }
-  /** Yjs keeps a little of all that was ever deleted. */
+  /** True only for a text that was never written, because Yjs keeps a trace of everything deleted. */
   get [ISEMPTY](): boolean {
     const { clients, pendingStructs, pendingDs } = this.#doc.store
     return clients.size === 0 && pendingStructs === null && pendingDs === null
@@ -135,19 +145,19 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   [FILL](text: string): void {
     this.value = text
   }
-  [GIVE](what: 'all' | 'touched'): readonly Uint8Array[] | undefined {
+  [EXPORT](what: 'all' | 'touched'): readonly Uint8Array[] | undefined {
     if (what === 'all') return [this.since()]
     const touched = this.#touched
     this.#touched = []
     return touched.length === 0 ? undefined : [load().mergeUpdates(touched)]
   }
-  [TAKE]({ data }: Theirs): void {
+  [MERGE]({ data }: RemoteField): void {
     for (const update of (data ?? []) as readonly Uint8Array[]) {
       this.#hasEmbeds = undefined
       try {
-        load().applyUpdate(this.#doc, update, THEIRS)
+        load().applyUpdate(this.#doc, update, REMOTE_ORIGIN)
       } catch (error) {
-        this[PEN].values.warn('an update of a text could not be merged', error)
+        this[WRITER].values.warn('an update of a text could not be merged', error)
       }
     }
   }
@@ -160,11 +170,11 @@ export class Text extends Field<string, readonly Uint8Array[]> {
 export function text(): Text {
   return new Text()
 }
-kindOfField(KIND, text)
+registerFieldKind(KIND, text)
 
 /**
- * Yjs trusts an update. It would apply half of one that is cut off; and after one with an empty piece, or with a piece
- * that builds on itself, it could not encode the document any more.
+ * Throws for a malformed update, because Yjs does not validate. It would apply half of a truncated update, and could
+ * not encode the document again after an empty or self-referencing struct.
  */
 function checkUpdate(update: Uint8Array): void {
   const { decodeUpdate, ID, Item } = load()
@@ -178,10 +188,13 @@ function checkUpdate(update: Uint8Array): void {
     throw new TypeError('this update of a text is damaged')
 }
 
-/** A position as Yjs counts, and a length. */
+/** A range of the text: a Yjs position, which counts embeds, and a length. */
 type Span = readonly [at: number, length: number]
 
-/** Where so many characters of `value` lie between the embeds, in order. For a length of 0: where to insert. */
+/**
+ * Maps a range of `value` to the Yjs ranges between the embeds, in order. For a length of 0, returns the insertion
+ * point.
+ */
 function spansOf(text: Yjs.Text, at: number, length: number): Span[] {
   const spans: Span[] = []
   let [characters, embeds] = [0, 0]
@@ -197,14 +210,14 @@ function spansOf(text: Yjs.Text, at: number, length: number): Span[] {
   return spans.length === 0 ? [[0, 0]] : spans
 }
 
-/** How many characters are the same at the start and at the end, without half of a pair. */
+/** Returns the lengths of the common prefix and suffix of two strings, without splitting a surrogate pair. */
 function sameEnds(a: string, b: string): [start: number, end: number] {
-  const most = Math.min(a.length, b.length)
+  const max = Math.min(a.length, b.length)
   let start = 0
-  while (start < most && a[start] === b[start]) start++
+  while (start < max && a[start] === b[start]) start++
   if (isFirstHalf(a, start - 1)) start--
   let end = 0
-  while (end < most - start && a.at(-1 - end) === b.at(-1 - end)) end++
+  while (end < max - start && a.at(-1 - end) === b.at(-1 - end)) end++
   if (isFirstHalf(a, a.length - end - 1) || isFirstHalf(b, b.length - end - 1)) end--
   return [start, Math.max(0, end)]
 }

@@ -1,12 +1,14 @@
-// The values that registers and joined fields hold, in a state that has replicas.
+// Guards the values that registers and joined fields hold in a replicated state.
 //
 //   write ── checked, copied, frozen ──▶ the field's value ──▶ the other replicas
-//   read  ── the value itself if nothing in it can change; else a working copy, which is compared at the turn's end
+//   read  ── the value itself if it is immutable; else a working copy, which is compared at the turn's end
 //
-// Invariants: a field holds only what every replica can receive, and exactly as they receive it. No program ever holds
-// a mutable part of that: a Map, a Date, bytes or an instance cannot be frozen. A change of a working copy is a write.
+// Invariants:
+// - A field holds only values that every replica can receive, exactly as they receive them.
+// - User code never holds a mutable part of a stored value. A Map, a Date, bytes or an instance cannot be frozen.
+// - Changing a working copy counts as a write.
 
-/** How the host of a state copies and compares values. `key` says whose state it is. */
+/** How the host of a state copies and compares values. `key` identifies the actor that the state belongs to. */
 export interface ValueRules {
   /** A copy of a value that is to be stored. Throws if the replicas cannot receive it. */
   accept<T>(value: T, key: string): T
@@ -17,17 +19,17 @@ export interface ValueRules {
   warn(text: string, key: string, error: unknown): void
 }
 
-/** What a field does with its values. */
+/** How a field stores its values and hands them to user code. */
 export interface Values {
-  /** What to store for a value. Throws if the replicas cannot receive it. */
+  /** Returns the form of a value to store. Throws if the replicas cannot receive it. */
   accept<T>(value: T): T
-  /** What to give a program for a stored value, where a change of it is to have no effect. */
+  /** Returns a stored value for user code, such that changing the result has no effect on the field. */
   copy<T>(stored: T): T
-  /** What to give a program for the field's current value. `write` is called if the program changes that in place. */
+  /** Returns the field's current value for user code. `write` is called if that code changes the result in place. */
   lend<T>(field: object, stored: T, write: (changed: T) => void): T
   /** A copy of the field's current value, with the changes of its working copy. A change of it has no effect. */
   peek<T>(field: object, stored: T): T
-  /** The program has written `given`, and may go on to change it in place. */
+  /** Tracks `given`, which user code has just written and may still change in place, as the field's working copy. */
   share<T>(field: object, stored: T, given: T, write: (changed: T) => void): void
   /** Writes the field's working copy if it has changed, and forgets it. */
   settle(field: object): void
@@ -36,7 +38,7 @@ export interface Values {
   warn(text: string, error: unknown): void
 }
 
-/** For a state without replicas: it is ordinary state. */
+/** The value handling of a state without replicas, which needs no copies. */
 export const localValues: Values = {
   accept: frozen,
   copy: stored => stored,
@@ -64,7 +66,7 @@ export class ReplicatedValues implements Values {
   readonly #key: string
   readonly #onLend: () => void
   #working: Map<object, WorkingCopy> | undefined
-  /** Why a change of a working copy could not be stored, until somebody is told. */
+  /** The error from storing a changed working copy, kept until it is reported. */
   #refusal: Refused | undefined
 
   /** `onLend` asks the host to call `check` and `release` soon. */
@@ -126,13 +128,13 @@ export class ReplicatedValues implements Values {
       }
     }
   }
-  /** Why a change of a working copy could not be stored, if one could not. Whoever takes it reports it. */
+  /** Returns and clears the error from storing a changed working copy, if any. The caller must report it. */
   takeRefusal(): Refused | undefined {
     const refusal = this.#refusal
     this.#refusal = undefined
     return refusal
   }
-  /** No turn is open: the working copies belong to whoever still holds them. */
+  /** Stops tracking the working copies, once no turn is open. Later changes to them have no effect on the fields. */
   release(): void {
     this.#working = undefined
     const refusal = this.takeRefusal()
@@ -143,7 +145,7 @@ export class ReplicatedValues implements Values {
   }
 }
 
-/** Plain data that a field holds: nobody may change a part of it, as the other copies would not hear of that. */
+/** Deep-freezes the plain data that a field holds, because a change in place would not be replicated. */
 export function frozen<T>(value: T): T {
   if (!isPlain(value) || Object.isFrozen(value)) return value
   Object.freeze(value)
@@ -156,15 +158,20 @@ function isPlain(value: unknown): value is object {
   return prototype === Object.prototype || prototype === null || Array.isArray(value)
 }
 
-/** Properties of a value that is cheaper to walk through than to encode or to remember. */
+/** A value with at most this many properties is cheaper to traverse than to encode or to cache. */
 const SMALL_PROPERTIES = 64
 const SMALL_STRING_CHARS = 2 ** 16
 
-/** Whether a value is a few arrays and plain objects with short strings, and so far from any limit of a message. */
+/**
+ * True if a value consists of a few arrays and plain objects with short strings, and so is far below any message limit.
+ */
 export function isSmallData(value: unknown, mustBeFrozen = false): boolean {
   return remainingAfter(value, SMALL_PROPERTIES, mustBeFrozen) >= 0
 }
-/** How many properties are left of a budget; below 0 if it does not last, or the value is no such data. */
+/**
+ * Subtracts a value's properties from `budget`. The result is negative if the budget is exceeded or the value is not
+ * small plain data.
+ */
 function remainingAfter(value: unknown, budget: number, mustBeFrozen: boolean): number {
   if (typeof value === 'string') return value.length > SMALL_STRING_CHARS ? -1 : budget
   if (typeof value !== 'object' || value === null) return typeof value === 'bigint' ? -1 : budget
@@ -178,7 +185,7 @@ function remainingAfter(value: unknown, budget: number, mustBeFrozen: boolean): 
   return left
 }
 
-/** By a large stored value, so that only its first read walks through it. */
+/** Caches whether each large stored value is immutable, so that only its first read traverses it. */
 const immutability = new WeakMap<object, boolean>()
 
 function isImmutable(value: unknown): boolean {
@@ -191,7 +198,7 @@ function isImmutable(value: unknown): boolean {
   return found
 }
 function isFrozenThroughout(value: object): boolean {
-  const objects = new Set([value]) // the loop also visits those that it adds, each once
+  const objects = new Set([value]) // the loop also visits the objects that it adds, each once
   for (const object of objects) {
     if (!isPlain(object) || !Object.isFrozen(object)) return false
     for (const part of Object.values(object) as unknown[])

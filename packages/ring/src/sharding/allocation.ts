@@ -1,135 +1,139 @@
-// Which node each shard of a group is to be on: by the ring, and where the keys of one node have too much to do, by
-// load. And on which of its threads.
+// Allocates the shards of a group to nodes and threads: by the hash ring, or by load if a node is overloaded.
 //
-// Invariants: by the ring no node has more than BOUND times its part of the shards, by its number of threads, and the
-// same nodes give the same owners, whoever asks. Owners by load last as long as the same nodes are there; when one
-// comes or goes, the ring decides again. What little there is to do is worth no move, and while nothing comes, most
-// counts are left out. On a node shards are spread evenly, and stay on their threads as long as that is so.
+// Invariants:
+// - By the ring, no node has more than MAX_SHARD_FACTOR times its share of the shards, weighted by thread count.
+// - The ring gives the same owners for the same nodes, on every caller.
+// - An allocation by load lasts until a node joins or leaves. Then the ring decides again.
+// - A small load causes no move, and most measurements are skipped while the group is idle.
+// - Within a node, shards are spread evenly, and stay on their threads while the spread is even.
 import type { Ref } from '@troupe/actors'
 import type { Site } from '@troupe/actors/hosting'
 import { ring } from '../hashing/ring.ts'
 import type { Shard } from './shard-coordinator.ts'
 import type { Table } from './shard-table.ts'
 
-/** A node that takes shards. */
+/** A node that can host shards. */
 export interface ShardNode {
   readonly name: string
   readonly threads: readonly number[]
 }
-/** Where a shard is. */
-export interface Location {
+/** The node and thread on which a shard runs. */
+export interface ShardLocation {
   readonly node: string
   readonly thread: number
 }
 
 /**
- * What shards have had to pass on. A coordinator takes it to another node, which may have another release: so names
- * stay.
+ * The message counts of a group's shards. They move between nodes with the coordinator, so the field names are fixed.
  */
-export interface ShardLoads {
-  /** By shard: messages so far, when they were last counted. */
+export interface ShardLoadsWire {
+  /** The total number of messages that each shard had forwarded at the last measurement. */
   passed: readonly number[]
-  /** Who has the shards by load, as long as these nodes are there. */
+  /** The allocation by load, if any: the owner of each shard. It is valid while the set of nodes matches `homes`. */
   relief: { readonly homes: string; readonly owners: readonly string[] } | undefined
-  /** How many counts were left out before the last one, and how many still are before the next. */
+  /** How many measurements an idle group skips in a row. `left` counts down those still to skip. */
   rests: number
   left: number
 }
 
-const BOUND = 1.1
-const OVERLOAD = 1.25
-/** Messages between two counts that are worth a move. */
-const MUCH = 1_000
-/** Counts that are left out in a row, at most. */
-const LONGEST_REST = 11
+/** By the ring, a node gets at most this multiple of its fair share of the shards. */
+const MAX_SHARD_FACTOR = 1.1
+/** A node with more than this multiple of its fair share of the load is overloaded. */
+const MAX_LOAD_FACTOR = 1.25
+/** Shards move by load only if the group received at least this many messages between two measurements. */
+const MIN_MESSAGES_TO_MOVE = 1_000
+/** An idle group skips at most this many load measurements in a row. */
+const MAX_SKIPPED_MEASUREMENTS = 11
 
-/** The owners that the ring gives. */
+/** Returns the owning node of each shard according to the hash ring. */
 function ownersByRing(shards: number, nodes: readonly ShardNode[]): string[] {
   const byRing = ring(nodes.map(({ name, threads }) => ({ id: name === '' ? '-' : name, weight: threads.length })))
   const keys = Array.from({ length: shards }, (_, shard) => `shard ${shard}`)
-  return [...byRing.assign(keys, { bound: BOUND }).values()].map(id => (id === '-' ? '' : id))
+  return [...byRing.assign(keys, { bound: MAX_SHARD_FACTOR }).values()].map(id => (id === '-' ? '' : id))
 }
 
 /**
- * The owners where no node has more than OVERLOAD times its part of the load, by its number of threads, as far as that
- * can be helped: the largest shards go first, each to the node that has least to do. The same owners, where nobody has
- * too much.
+ * Reassigns shards so that, where possible, no node has more than MAX_LOAD_FACTOR times its share of the load, weighted
+ * by thread count. The busiest shards move first, each to the node with the most spare capacity. Returns `owners`
+ * itself if nothing moves.
  */
 export function ownersByLoad(
   owners: readonly string[],
   loads: readonly number[],
   nodes: readonly ShardNode[],
 ): readonly string[] {
-  const all = loads.reduce((sum, load) => sum + load, 0)
+  const totalLoad = loads.reduce((sum, load) => sum + load, 0)
   const threads = nodes.reduce((sum, node) => sum + node.threads.length, 0)
-  const room = new Map(nodes.map(({ name, threads: own }) => [name, (OVERLOAD * all * own.length) / threads]))
-  for (const [shard, owner] of owners.entries()) room.set(owner, (room.get(owner) ?? 0) - loads[shard]!)
-  if ([...room.values()].every(left => left >= 0)) return owners
+  const capacity = new Map(nodes.map(({ name, threads: nodeThreads }) => [name, (MAX_LOAD_FACTOR * totalLoad * nodeThreads.length) / threads]))
+  for (const [shard, owner] of owners.entries()) capacity.set(owner, (capacity.get(owner) ?? 0) - loads[shard]!)
+  if ([...capacity.values()].every(left => left >= 0)) return owners
   const next = [...owners]
   for (const shard of [...owners.keys()].toSorted((a, b) => loads[b]! - loads[a]! || a - b)) {
     const [from, load] = [next[shard]!, loads[shard]!]
-    const [to, left] = [...room].reduce((best, one) => (one[1] > best[1] ? one : best))
-    const before = room.get(from)!
-    if (load === 0 || before >= 0 || left - load <= before) continue // it would be no better there
-    room.set(from, before + load)
-    room.set(to, left - load)
+    const [to, left] = [...capacity].reduce((best, one) => (one[1] > best[1] ? one : best))
+    const before = capacity.get(from)!
+    if (load === 0 || before >= 0 || left - load <= before) continue // the move would not improve the balance
+    capacity.set(from, before + load)
+    capacity.set(to, left - load)
     next[shard] = to
   }
   return next.every((owner, shard) => owner === owners[shard]) ? owners : next
 }
 
-/** By shard: the name of the node that it is to be on. */
-export function ownersOf({ relief }: ShardLoads, shards: number, nodes: readonly Site[]): readonly string[] {
-  return relief?.homes === named(nodes) ? relief.owners : ownersByRing(shards, nodes)
+/** Returns the name of the node that should host each shard. */
+export function allocatedOwners({ relief }: ShardLoadsWire, shards: number, nodes: readonly Site[]): readonly string[] {
+  return relief?.homes === fingerprintOf(nodes) ? relief.owners : ownersByRing(shards, nodes)
 }
 
-/** Counts what has come for each shard since the last time; true where some are to move now. */
+/**
+ * Measures how many messages each shard has received since the last measurement. Returns true if shards should move.
+ */
 export async function measureLoads(
-  seen: ShardLoads,
+  stats: ShardLoadsWire,
   { routers, owners }: Table,
   nodes: readonly Site[],
 ): Promise<boolean> {
-  if (seen.left > 0) {
-    seen.left--
+  if (stats.left > 0) {
+    stats.left--
     return false
   }
   const reports = await Promise.allSettled(routers.map(router => (router as Ref<Shard>).ask.report()))
-  const before = seen.passed
+  const before = stats.passed
   const passed = reports.map((one, shard) => (one.status === 'fulfilled' ? one.value.passed : (before[shard] ?? 0)))
-  seen.passed = passed
+  stats.passed = passed
   const loads = passed.map((count, shard) => Math.max(0, count - (before[shard] ?? count)))
   const next = ownersByLoad(owners, loads, nodes)
-  const all = loads.reduce((sum, load) => sum + load, 0)
-  const isLong = seen.rests > 0 // what has come since is no measure then
-  seen.rests = all === 0 && before.length > 0 ? Math.min(LONGEST_REST, 2 * seen.rests + 1) : 0
-  seen.left = seen.rests
-  if (isLong || next === owners || all < MUCH) return false
-  seen.relief = { homes: named(nodes), owners: next }
+  const totalLoad = loads.reduce((sum, load) => sum + load, 0)
+  const hasSkipped = stats.rests > 0 // after skipped measurements, the counts span too long a time to compare
+  stats.rests = totalLoad === 0 && before.length > 0 ? Math.min(MAX_SKIPPED_MEASUREMENTS, 2 * stats.rests + 1) : 0
+  stats.left = stats.rests
+  if (hasSkipped || next === owners || totalLoad < MIN_MESSAGES_TO_MOVE) return false
+  stats.relief = { homes: fingerprintOf(nodes), owners: next }
   return true
 }
 
-const named = (nodes: readonly Site[]): string => nodes.map(({ id, threads }) => `${id} ${threads.length}`).join()
+const fingerprintOf = (nodes: readonly Site[]): string => nodes.map(({ id, threads }) => `${id} ${threads.length}`).join()
 
-/** Chooses threads for shards, each the one of its node that has the fewest. */
+/** Chooses threads for shards: each shard gets the thread of its node that has the fewest shards. */
 export class ThreadAllocation {
-  /** By node and thread: how many shards are there. */
+  /** The number of shards, by node and thread. */
   readonly #counts = new Map<string, Map<number, number>>()
 
-  constructor(nodes: readonly ShardNode[], locations: Iterable<Location | undefined>) {
+  constructor(nodes: readonly ShardNode[], locations: Iterable<ShardLocation | undefined>) {
     for (const { name, threads } of nodes) this.#counts.set(name, new Map(threads.map(thread => [thread, 0])))
     for (const location of locations) if (location !== undefined) this.#add(location, 1)
   }
-  #add({ node, thread }: Location, count: number): void {
+  #add({ node, thread }: ShardLocation, count: number): void {
     const threads = this.#counts.get(node)
     if (threads?.has(thread) === true) threads.set(thread, threads.get(thread)! + count)
   }
-  /** The thread that one more shard of a node is to be on; counts it there. */
+  /** Returns the thread for one more shard on `node`, and counts the shard there. */
   take(node: string): number {
     const [thread] = [...this.#counts.get(node)!].reduce((least, one) => (one[1] < least[1] ? one : least))
     this.#add({ node, thread }, 1)
     return thread
   }
-  leave(location: Location): void {
+  leave(location: ShardLocation): void {
     this.#add(location, -1)
   }
 }

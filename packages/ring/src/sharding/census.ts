@@ -1,15 +1,18 @@
-// Counts the actors of a sharded group, for the limit on the actors that callers of a gateway create.
+// Counts the actors of a sharded group. The HTTP gateway uses the count to limit how many actors its callers create.
 import type { Context, Later, Ref } from '@troupe/actors'
-import type { Report } from './shard.ts'
+import type { ShardReport } from './shard.ts'
 import type { Table } from './shard-table.ts'
 
-/** Shorter than the time for which a gateway waits for the sum. */
+/** How long to wait for one shard's count. Shorter than the time for which the HTTP gateway waits for the sum. */
 const REPORT_TIMEOUT_MS = 1_000
 
-/** With `has`, a shard says whether that key has an actor. One of an earlier release sends its report instead. */
-export type ReportingShard = Ref<{ report(key?: undefined, has?: string): Report }>
+/**
+ * A shard as the census calls it. Given `has`, a shard from release 9 on replies whether that key has an actor. A shard
+ * of release 8 replies with its report instead.
+ */
+export type ReportingShard = Ref<{ report(key?: undefined, has?: string): ShardReport }>
 
-/** A shard that does not answer in time counts as empty. */
+/** Sums the live actors of all shards. A shard that does not reply in time counts as empty. */
 export function countActors(ctx: Pick<Context, 'later'>, { routers }: Table): Later<number> {
   const sum = ctx.later<number>()
   const counts = routers.map(router =>

@@ -1,8 +1,9 @@
-// What a call hears whose group has stopped, as the system closes: from a `stopping` hook, say, or from a timer.
+// The error for a call to a group that has stopped because the system is closing, such as a call from a `stopping` hook
+// or a timer.
 //
-// Invariant: it is a Refusal, so that no gateway on its way takes it for a fault of its own.
+// Invariant: the error is a Refusal, so no proxy that forwards the call treats it as its own fault.
 import { Refusal } from '@troupe/actors'
 
-export function closed(group: string): Refusal {
+export function closingError(group: string): Refusal {
   return new Refusal('closing', undefined, { message: `${group}: it has stopped, as the system closes`, ran: 'no' })
 }

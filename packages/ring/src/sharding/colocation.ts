@@ -1,22 +1,28 @@
-// Keeps the actors of a shard's keys on its thread: after the shard has moved they follow, a few at a time, each by a
-// move like any other.
+// Keeps the actors of a shard's keys on the shard's thread. After the shard has moved, it moves them there too, a few
+// at a time, by ordinary moves.
 //
-// Invariants: wherever the shard goes meanwhile, it begins again there, and counts nothing that had begun before: word
-// of that may be lost with the node that it has left. An actor that cannot move stays, and is reached where it is; one
-// that could not yet is tried again.
+// Invariants:
+// - If the shard moves again, it starts a new round and ignores earlier moves: their results may be lost with the old
+//   node.
+// - An actor that cannot move stays reachable where it is. A move that failed temporarily is retried.
 import { type Context, type Later, MoveFailed, thread } from '@troupe/actors'
-import { surroundings } from '@troupe/actors/hosting'
+import { environmentOf } from '@troupe/actors/hosting'
 import type { KeyedActor } from './keyed-actor.ts'
 
-/** What a shard knows of that. Plain data. */
+/**
+ * A shard's progress in moving its actors to its own thread. Part of the shard's state, so the field names are fixed.
+ */
 export interface Colocation {
-  /** Keys whose actors may stand elsewhere; how many of them are on their way; whether some could not come yet. */
+  /**
+   * Keys whose actors may still run on another thread. `fetching` counts the moves in progress, and `again` is true if
+   * a move must be retried.
+   */
   astray: string[]
   fetching: number
-  /** Counts how often it has begun. */
+  /** The number of the current round. Results of moves from earlier rounds are ignored. */
   round: number
   again: boolean
-  /** Who wants to know when all are here. */
+  /** Deferred replies to `gathered`, resolved when the round ends. */
   readonly waiting: Later<void>[]
 }
 interface State extends Colocation {
@@ -24,21 +30,22 @@ interface State extends Colocation {
 }
 type Ctx = Context<State, 'came' | 'gather'>
 
-/** Moves at a time; ms between two attempts with those that could not come yet. */
-const WINDOW = 8
-const AGAIN = 500
+/** How many actors of one shard move at a time. */
+const MAX_CONCURRENT_MOVES = 8
+/** The delay before failed moves are retried. */
+const RETRY_DELAY_MS = 500
 
-export const colocated = (): Colocation => ({ astray: [], fetching: 0, round: 0, again: false, waiting: [] })
+export const initialColocation = (): Colocation => ({ astray: [], fetching: 0, round: 0, again: false, waiting: [] })
 
-export const colocation = {
+export const colocationHandlers = {
   gather(ctx: Ctx): void {
     const { state } = ctx
     state.astray = [...state.live.keys()]
     state.fetching = 0
     state.round++
-    fetch(ctx)
+    moveNextActors(ctx)
   },
-  /** Replies once all could have come. */
+  /** Replies once the shard has tried to move each of its actors to its thread. */
   gathered(ctx: Ctx): void | Later<void> {
     const { astray, fetching, waiting } = ctx.state
     if (astray.length === 0 && fetching === 0) return
@@ -50,28 +57,28 @@ export const colocation = {
     if (round !== ctx.state.round) return
     ctx.state.fetching--
     ctx.state.again ||= again
-    fetch(ctx)
+    moveNextActors(ctx)
   },
 }
 
-/** Has as many come as may at a time. */
-function fetch(ctx: Ctx): void {
+/** Starts as many moves as the limit allows, and ends the round when none is left. */
+function moveNextActors(ctx: Ctx): void {
   const { state } = ctx
-  const here = thread(surroundings(ctx).thread)
-  while (state.fetching < WINDOW && state.astray.length > 0) {
+  const here = thread(environmentOf(ctx).thread)
+  while (state.fetching < MAX_CONCURRENT_MOVES && state.astray.length > 0) {
     const actor = state.live.get(state.astray.pop()!)
     if (actor === undefined || actor.ending) continue
     state.fetching++
-    ctx.pipe(isLate(actor.child.move(here)), 'came', state.round)
+    ctx.pipe(needsRetry(actor.child.move(here)), 'came', state.round)
   }
   if (state.fetching > 0) return
-  for (const one of state.waiting.splice(0)) one.resolve()
+  for (const reply of state.waiting.splice(0)) reply.resolve()
   if (!state.again) return
   state.again = false
-  ctx.after(AGAIN, 'gather')
+  ctx.after(RETRY_DELAY_MS, 'gather')
 }
-/** Whether a move that has failed may succeed later. */
-async function isLate(move: Promise<void>): Promise<boolean> {
+/** Waits for a move. Returns true if it failed for a reason that a retry may overcome. */
+async function needsRetry(move: Promise<void>): Promise<boolean> {
   try {
     await move
     return false

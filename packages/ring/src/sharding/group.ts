@@ -1,12 +1,12 @@
-// What a group is opened with, on which all who open it must agree.
+// The settings of a sharded group, on which all nodes that open it must agree.
 //
-// Invariant: who gets a handle of a group has asked for the same one. Regions compare it with what they were made with,
-// the coordinator with what it was begun with.
+// Invariant: a caller gets a handle to a group only if it asked for the same settings. Regions and the coordinator each
+// compare the requested settings with those that they were spawned with.
 import type { AnyBehavior, Ref } from '@troupe/actors'
 import { isHosted } from '@troupe/actors/hosting'
 import type { TableCopy } from './shard-coordinator.ts'
 
-/** What a group is opened with. */
+/** The settings that a sharded group is opened with. */
 export interface GroupSettings {
   readonly group: string
   readonly shards: number
@@ -15,48 +15,52 @@ export interface GroupSettings {
   readonly table: Ref<TableCopy> | undefined
 }
 
-/** The same as plain data that any thread can read, to compare. */
-export interface Group {
+/**
+ * A group's settings as plain data that any thread can read and compare. Sent between nodes: the field names are fixed.
+ */
+export interface GroupWire {
   readonly name: string
   readonly behavior: string
   readonly shards: number
   readonly idle: number
-  /** In words: the value itself may need code that is not everywhere. */
+  /** A description of the init as text, because the value itself may need code that some nodes lack. */
   readonly init: string
-  /** Its keys' actors have a host of their own. */
+  /** True if the keys' actors have their own host, as in `sharded(replicated(…))`. */
   readonly isHosted?: boolean | undefined
-  /** One copy more, hosted by whoever opened the group. */
+  /** An additional copy of the shard table, in an actor that the user provides. */
   readonly table?: Ref<TableCopy> | undefined
 }
 
-export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }: GroupSettings): Group {
-  return { name: group, behavior: inner.name, shards, idle, init: inWords(init), isHosted: isHosted(inner), table }
+export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }: GroupSettings): GroupWire {
+  return { name: group, behavior: inner.name, shards, idle, init: describeValue(init), isHosted: isHosted(inner), table }
 }
 
-/** What the region of a node is found by. */
-export function regionOn(node: string, { group }: Pick<GroupSettings, 'group'>): string {
+/** Returns the registered name of the group's region on a node. */
+export function regionName(node: string, { group }: Pick<GroupSettings, 'group'>): string {
   return node === '' ? group : `${group} on ${node}`
 }
 
-/** What a group has that another one has not, and what that has instead; undefined where they are one. */
-export function difference(there: Group, here: Group): string | undefined {
-  if (there.behavior !== here.behavior || there.shards !== here.shards)
-    return `as ${there.shards} shards of '${there.behavior}'; this one has ${here.shards} of '${here.behavior}'`
-  if (there.idle !== here.idle) return `with idle ${there.idle}; this one has ${here.idle}`
-  if (there.init !== here.init) return `with the init ${there.init}; this one has ${here.init}`
+/** Describes how two groups' settings differ, for an error message. Returns undefined if they agree. */
+export function describeDifference(existing: GroupWire, requested: GroupWire): string | undefined {
+  if (existing.behavior !== requested.behavior || existing.shards !== requested.shards)
+    return `as ${existing.shards} shards of '${existing.behavior}'; this one has ${requested.shards} of '${requested.behavior}'`
+  if (existing.idle !== requested.idle) return `with idle ${existing.idle}; this one has ${requested.idle}`
+  if (existing.init !== requested.init) return `with the init ${existing.init}; this one has ${requested.init}`
   return undefined
 }
 
-/** How deep an init is looked into: it may lead back to itself. */
-const DEPTH = 6
+/** How many levels of an init are described. The limit also ends cycles. */
+const MAX_DESCRIBE_DEPTH = 6
 
-/** The same for equal values; of what is no plain data, as of a ref, it says only that there is something. */
-export function inWords(value: unknown, depth = DEPTH): string {
+/**
+ * Describes a value as text, which is equal for equal values. Anything but plain data, such as a ref, appears as '…'.
+ */
+export function describeValue(value: unknown, depth = MAX_DESCRIBE_DEPTH): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (typeof value !== 'object' || value === null) return String(value)
   if (depth === 0) return '…'
-  if (Array.isArray(value)) return `[${value.map(one => inWords(one, depth - 1)).join(', ')}]`
+  if (Array.isArray(value)) return `[${value.map(item => describeValue(item, depth - 1)).join(', ')}]`
   if (Object.getPrototypeOf(value) !== Object.prototype) return '…'
-  const parts = Object.entries(value).map(([name, part]) => `${name}: ${inWords(part, depth - 1)}`)
+  const parts = Object.entries(value).map(([name, part]) => `${name}: ${describeValue(part, depth - 1)}`)
   return `{ ${parts.toSorted().join(', ')} }`
 }

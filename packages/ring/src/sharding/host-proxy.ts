@@ -1,11 +1,11 @@
-// Each thread's way to a key whose actor has a host of its own, as in `sharded(replicated(counter))`.
+// Each thread's proxy for one key whose actor has its own host, as in `sharded(replicated(counter))`.
 //
-//   sender ─▶ shard gateway ─▶ this ─▶ the host's own way from this thread
-//                                └─ once: which host? ─▶ the key's shard, which opens it where there is none
+//   sender ─▶ shard proxy ─▶ host proxy ─▶ the host's own proxy on this thread
+//                               └─ once: which host? ─▶ the key's shard, which opens the host if needed
 //
-// Invariants: no message goes by a shard, which may be lost with all that it has under way; the host promises what
-// becomes of it. Messages go on in the order in which they have come: until the host is known they wait here, and this
-// actor's mailbox bounds them.
+// Invariants:
+// - Messages bypass the shard, which could be lost with them. The host's delivery guarantees apply.
+// - Messages keep their order. Until the host is known they wait in this actor's mailbox, which bounds them.
 import {
   after,
   behavior,
@@ -24,42 +24,34 @@ import {
   deadLetter,
   HOST_KEY,
   keyed,
-  lasting,
-  type NumberedTell,
-  patience,
+  detached,
+  remainingTime,
   routesOwnKeys,
-  TELL_BATCH,
   tellOnce,
   withKey,
 } from '@troupe/actors/hosting'
-import { closed } from './closed.ts'
+import { closingError } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
-import type { Report } from './shard.ts'
 
-/**
- * In place of a method, for the gateway of a key: which host it has; and that a message goes by its shard all the same.
- */
-export const [HOST, BY_SHARD] = ['~host', '~by shard'] as const
-/** In place of a key, for this: any message; one that may come again, whose first arguments are those of `tellOnce`. */
-export const [ANY, ONCE] = ['', 'once'] as const
-/** The key's shard is lost, and has no successor yet. */
+/** A pseudo-method that asks the shard proxy for the host of a key. */
+export const FIND_HOST = '~host'
+/** A pseudo-key for the host proxy that marks an ordinary message. */
+export const ANY = ''
+/** A pseudo-key for the host proxy that marks a numbered tell. Its first arguments are the sender and the number. */
+export const ONCE = 'once'
+/** The key's shard is lost and has not been replaced yet. */
 export const NoShard = refusal('no-shard')
-/** ms between two attempts. */
-const AGAIN = 20
+/** The delay between two attempts to find a key's host. */
+const RETRY_DELAY_MS = 20
 
-interface Destination {
-  readonly ref: UntypedRef
-  /** It is no host, but the key's shard. */
-  readonly isShard: boolean
-}
 interface State {
   readonly group: string
   readonly key: string
-  to: Destination | undefined
+  to: UntypedRef | undefined
 }
 type Ctx = Context<State>
 
-export const hostGateway = behavior(import.meta, {
+export const hostProxy = behavior(import.meta, {
   name: 'way to the host of a key',
   state: (name: string): State => {
     const [group, key] = JSON.parse(name) as [string, string]
@@ -68,7 +60,7 @@ export const hostGateway = behavior(import.meta, {
   handlers: {
     route(ctx, how: string, method: string, ...args: unknown[]): Later<void> | void | Promise<Later<void> | void> {
       const { to } = ctx.state
-      return to === undefined ? first(ctx, how, method, args) : pass(ctx, to, how, method, args)
+      return to === undefined ? findHostAndForward(ctx, how, method, args) : forwardToHost(ctx, to, how, method, args)
     },
     stopKey(ctx): never {
       throw new InvalidCall(
@@ -79,76 +71,60 @@ export const hostGateway = behavior(import.meta, {
   options: { route: { deadline: Infinity } },
   supervision: { onFault: 'resume' },
 })
-routesOwnKeys(hostGateway.name, name => (JSON.parse(name) as [string, string])[1])
+routesOwnKeys(hostProxy.name, name => (JSON.parse(name) as [string, string])[1])
 
-/** What a group of these is called. */
-export const hostGatewayName = (group: string, key: string): string => JSON.stringify([group, key])
+/** Returns the group name under which the host proxies of a key are spawned. */
+export const hostProxyName = (group: string, key: string): string => JSON.stringify([group, key])
 
-async function first(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<Later<void> | void> {
+async function findHostAndForward(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<Later<void> | void> {
   const { state } = ctx
   const isClosing = closing(ctx)
   try {
-    state.to = await found(ctx)
+    state.to = await findHost(ctx)
   } catch (error) {
-    if (patience(ctx) < Infinity) throw error
+    if (remainingTime(ctx) < Infinity) throw error
     // a throw would report it under this actor's name, not under the key's
     const to = `${state.group}/${state.key}`
     if (isClosing()) return deadLetter(ctx, to, method, 'stopped')
     return deadLetter(ctx, to, method, 'lost', { detail: (error as Error).message, ran: 'no' })
   }
-  return pass(ctx, state.to, how, method, args)
+  return forwardToHost(ctx, state.to, how, method, args)
 }
 
-function pass(
-  ctx: Ctx,
-  { ref, isShard }: Destination,
-  how: string,
-  method: string,
-  args: unknown[],
-): Later<void> | void {
-  if (method === HOST_KEY && !isShard) {
-    const [hostKey, name, ...own] = args as [string, string, ...unknown[]]
+function forwardToHost(ctx: Ctx, ref: UntypedRef, how: string, method: string, args: unknown[]): Later<void> | void {
+  if (method === HOST_KEY) {
+    const [hostKey, name, ...methodArgs] = args as [string, string, ...unknown[]]
     const host: UntypedRef = withKey(ref, hostKey)
-    return ctx.forward(host, name, ...own)
+    return ctx.forward(host, name, ...methodArgs)
   }
-  if (how === ANY) return isShard ? ctx.forward(ref, BY_SHARD, method, ...args) : ctx.forward(ref, method, ...args)
-  const [from, number, ...own] = args as [string, number, ...unknown[]]
+  if (how === ANY) return ctx.forward(ref, method, ...args)
+  const [from, number, ...methodArgs] = args as [string, number, ...unknown[]]
   const arrived = ctx.later<void>()
-  const told = isShard ? tellByShard(ref, from, [number, method, own]) : tellOnce(ref, from, number, method, own)
-  // that may take long, so no turn waits for it
-  Promise.resolve(told).then(
+  const delivery = tellOnce(ref, from, number, method, methodArgs)
+  // delivery may take long, so the turn does not wait for it
+  Promise.resolve(delivery).then(
     () => arrived.resolve(),
     (error: Error) => arrived.reject(error),
   )
   return arrived
 }
 
-/** The release of that shard knows no batches. */
-function tellByShard(shard: UntypedRef, from: string, tell: NumberedTell): Promise<unknown> {
-  const tells = tell[1] === TELL_BATCH ? (tell[2][0] as NumberedTell[]) : [tell]
-  return Promise.all(
-    tells.map(async ([number, method, args]) => await tellOnce(shard, from, number, BY_SHARD, [method, ...args])),
-  )
-}
-
-async function found(ctx: Ctx): Promise<Destination> {
+async function findHost(ctx: Ctx): Promise<UntypedRef> {
   const { group, key } = ctx.state
   const isClosing = closing(ctx)
-  const gateway = await behaviorNamed(ctx, 'shard gateway')
-  const shard = keyed(ctx, gateway, gateway as never, group).at(key) as unknown as UntypedRef
+  const proxy = await behaviorNamed(ctx, 'shard gateway')
+  const shard = keyed(ctx, proxy, proxy as never, group).at(key) as unknown as UntypedRef
   for (;;) {
     try {
-      // all who come later wait for it, too, so it does not end with the ask that was first; and the opening,
-      // which may wait in a queue, would inherit a deadline
-      const said = (await lasting(shard).with({ deadline: Infinity }).ask[HOST]!()) as UntypedRef | Report
-      // one of an earlier release says how it is, whatever it is asked
-      return 'keys' in said ? { ref: shard, isShard: true } : { ref: said, isShard: false }
+      // No deadline: later messages wait for this lookup too, so it must outlive the first ask. The opening, which may
+      // wait in a queue, would also inherit a deadline.
+      return (await detached(shard).with({ deadline: Infinity }).ask[FIND_HOST]!()) as UntypedRef
     } catch (error) {
-      if (isClosing()) throw closed(group)
-      // the shard is lost, with whatever it was about to open: the next one opens it, or finds it
+      if (isClosing()) throw closingError(group)
+      // the shard was lost, possibly while opening the host: its replacement opens or finds the host
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
         throw error
     }
-    await select({ later: after(AGAIN) })
+    await select({ later: after(RETRY_DELAY_MS) })
   }
 }

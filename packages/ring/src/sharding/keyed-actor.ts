@@ -1,43 +1,49 @@
-// The actor of a key as its shard knows it, and the messages that wait for it.
+// A shard's record of one key's actor, and the messages held for that actor.
 //
-// Invariants: while it ends none goes to it. Those that are held go on in the order in which they have come, before any
-// that comes later.
+// Invariants:
+// - No message is delivered to an actor that is stopping.
+// - Held messages are delivered in arrival order, before any later message.
 import type { Ref } from '@troupe/actors'
 
-/** A ref of which no method is known. */
+/** A ref whose methods are not known at compile time. */
 export type UntypedRef = Ref<Record<string, (...args: unknown[]) => unknown>>
 
-/** The actor of a key: this shard's child, or, where the behavior has a host of its own, whatever that has opened. */
+/**
+ * A shard's record of one key's actor: a child of the shard, or the ref that the behavior's own host has opened. Most
+ * fields move between nodes with the shard, so their names are fixed.
+ */
 export interface KeyedActor {
   child: UntypedRef
   isHosted: boolean
-  /** Its host has been told which key it is the actor of. */
+  /** True once the host knows its key. False only in a shard that came from release 8 (see open-host.ts). */
   isNamed: boolean
-  /** While it is passivated: its state was asked for, or its end was heard first. */
+  /**
+   * Set during passivation: 'asked' once the state is requested, 'ended' if the actor stopped before the state arrived.
+   */
   resting?: 'asked' | 'ended' | undefined
-  /** ms since 1970 */
+  /** When the actor was last used, in ms since 1970. */
   used: number
-  /** It has been told to end. */
+  /** True while the actor takes no messages: it is stopping, or its host is still opening. */
   ending: boolean
-  /** How many messages are held, or have not gone yet though they may. */
+  /** How many messages are held, including those that are released but not delivered yet. */
   waiting: number
-  /** Settles with its end, for those that are held. */
+  /** Held messages wait for this promise, which settles when the key has an actor that takes messages again. */
   gone: PromiseWithResolvers<void> | undefined
 }
 
-/** It takes messages: those that are held first. */
+/** Marks the actor as taking messages again, and releases the held messages first. */
 export function resume(actor: KeyedActor): void {
   const { gone } = actor
   Object.assign(actor, { ending: false, gone: undefined })
   gone?.resolve()
 }
 
-/** Runs it behind those that are held already, once the key's actor is one that takes messages. */
+/** Calls `run` once the key's actor takes messages, after the messages that are already held. */
 export async function whenResumed<T>(actor: KeyedActor, run: () => T): Promise<Awaited<T>> {
   actor.waiting++
   if (!actor.ending) await Promise.resolve()
   while (actor.ending) await (actor.gone ??= Promise.withResolvers()).promise
-  // before anything else has a turn: nothing may come between
+  // synchronous with `run`, so that no other message can overtake this one
   actor.waiting--
   return await run()
 }

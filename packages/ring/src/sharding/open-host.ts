@@ -1,18 +1,17 @@
-// How a shard opens the host of a key's actor, as in `sharded(replicated(counter))`, and tells it the key, which its
-// handlers see as `ctx.key`.
+// Opens the host of a key's actor for a shard, as in `sharded(replicated(counter))`, and passes the key to it. Handlers
+// see the key as `ctx.key`.
 //
-// Invariant: a host is told the key only while all nodes have a release whose replicas can know it: others would make
-// another state of the same calls. So where nodes are updated one after the other, groups are opened without, and are
-// opened again, with their key, once the last old node has gone.
+// A shard that moves here from release 8 may have hosts that were opened without their key (`isNamed: false`). The
+// shard opens these again with the key.
 import type { AnyBehavior, AnyRef, Context } from '@troupe/actors'
-import { closing, openHosted, perThread, replicasKnowKeys, sites } from '@troupe/actors/hosting'
+import { closing, openHosted, perThread, sites } from '@troupe/actors/hosting'
 import type { KeyedActor } from './keyed-actor.ts'
 import type { GroupSettings } from './group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
-/** What a shard knows of that. */
+/** The part of a shard's state for passing keys to hosts that lack them. */
 export interface HostNaming {
-  /** A host is being told its key, in a turn that waits: so the shard does not move meanwhile. */
+  /** True while a host is being reopened with its key. That turn stays open, so the shard cannot move meanwhile. */
   isNaming: boolean
 }
 interface State extends HostNaming {
@@ -20,26 +19,25 @@ interface State extends HostNaming {
 }
 type Ctx = Context<State, 'sweep'>
 
-/** ms until it is tried again where it has failed, as a node was lost meanwhile. */
-const AGAIN = 1_000
+/** The delay before reopening a host is retried, for example after a node was lost. */
+const RETRY_DELAY_MS = 1_000
 const LOG_REPEAT_MS = 600_000
 const MAX_LOGGED_FAILURES = 1_000
 const loggedFailuresOf = perThread(() => new Map<string, number>())
 const openingQueueOf = perThread(() => new OpeningQueue())
 
-/** Has the host open a key's actor, or find it: in a turn that stays open until then. */
+/** Opens or finds the hosted actor of a key. The calling turn stays open until the promise settles. */
 export function openHost(
   ctx: Ctx,
   inner: AnyBehavior,
   { group, init }: GroupSettings,
   key: string,
-  isNamed: boolean,
 ): Promise<AnyRef> {
-  const options = { name: `${group}/${key}`, ...(isNamed && { key }) }
+  const options = { name: `${group}/${key}`, key }
   return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
 }
 
-/** Returns what logs that a key could not be opened. Each message to the key tries again, so repeats are left out. */
+/** Returns a function that logs a failure to open a key. Each message to the key retries, so repeats are suppressed. */
 export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
   const { log } = ctx
   const [isClosing, now, loggedAt] = [closing(ctx), ctx.now(), loggedFailuresOf(ctx)]
@@ -52,31 +50,31 @@ export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
   }
 }
 
-/** By a shard that has started: `sweep` is called now, and whenever other nodes are there. */
+/** Makes a started shard run `sweep` now, and whenever the set of nodes changes. */
 export function watchNodes(ctx: Ctx): void {
   sites(ctx, 'sweep')
   ctx.self.tell.sweep()
 }
 
-/** One after the other, as there may be thousands. */
-export async function nameNext(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
+/** Reopens the next host that lacks its key. Handles one host at a time, as there may be thousands. */
+export async function passKeyToNextHost(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { state } = ctx
-  if (state.isNaming || !replicasKnowKeys(ctx)) return
-  const next = unnamed(state)
+  if (state.isNaming) return
+  const next = findHostWithoutKey(state)
   if (next === undefined) return
   const [key, actor] = next
   state.isNaming = true
   try {
-    await openHost(ctx, inner, settings, key, true)
+    await openHost(ctx, inner, settings, key)
     actor.isNamed = true
     ctx.self.tell.sweep()
   } catch {
-    ctx.after(AGAIN, 'sweep') // it goes on without, as before
+    ctx.after(RETRY_DELAY_MS, 'sweep') // meanwhile the host keeps running without its key
   } finally {
     state.isNaming = false
   }
 }
-function unnamed({ live }: State): [string, KeyedActor] | undefined {
-  for (const one of live) if (!one[1].isNamed && !one[1].ending) return one
+function findHostWithoutKey({ live }: State): [string, KeyedActor] | undefined {
+  for (const entry of live) if (!entry[1].isNamed && !entry[1].ending) return entry
   return undefined
 }

@@ -1,8 +1,10 @@
-// Limits how many hosts of keys a thread opens at a time. An opening is many steps of several actors, which poll while
-// they wait. A thousand at once would share the processor, finish together if at all, and all miss their deadlines.
+// Limits how many hosts of keys a thread opens at a time. An opening takes many steps of several actors, which poll
+// while they wait. A thousand at once would share the processor, finish together if at all, and all miss their
+// deadlines.
 //
-// Invariants: openings start in the order in which they came. One that takes long, as its nodes are down, gives up its
-// place and goes on.
+// Invariants:
+// - Openings start in arrival order.
+// - A slow opening, for example one whose nodes are down, releases its slot and continues.
 import { after, select, settled } from '@troupe/actors'
 
 const MAX_OPENINGS = 48

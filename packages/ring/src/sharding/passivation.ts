@@ -1,45 +1,55 @@
-// Passivation: an idle key's actor ends, and its shard keeps its state until the next message. For that the behavior
-// gets two handlers more: one gives the state away and ends the actor, the other shows the state, for copies elsewhere.
-// An actor that has work in progress when it is asked gives nothing away, and goes on.
+// Passivation: an idle key's actor stops, and its shard keeps the state until the next message. The behavior gets two
+// more handlers: one returns the state and stops the actor, the other returns the state for read caches. An actor with
+// work in progress declines passivation.
 //
-// Invariants: its handlers see the behavior's own state, and nothing between. What it gives away is the last that it
-// does: whatever comes from then on waits for the next one, which begins with that. Only behaviors with a `checkpoint`
-// are passivated: they say that their state can be plain data, and is worth it. It has no checkpoint itself: whoever is
-// lost with a thread must not come back beside the one that its shard makes anew.
+// Invariants:
+// - The behavior's handlers see its own state, without a wrapper.
+// - Returning the state is the actor's last action. Later messages wait for the next incarnation, which starts from it.
+// - Only behaviors with a `checkpoint` keep their state: they declare that it can be plain data and is worth keeping.
+// - The wrapper has no checkpoint: an actor lost with its thread must not revive beside the one that its shard
+//   respawns.
 import type { AnyBehavior, Behavior, Context } from '@troupe/actors'
 import { composed, isWorking } from '@troupe/actors/hosting'
 
-/** What one begins with. */
-export interface Begun {
+/** The init of a passivatable actor. The field names are fixed, as the init moves between nodes with the actor. */
+export interface PassivatableInit {
   readonly init: unknown
-  /** As an earlier one of its key has left it. */
+  /** The state that the key's previous incarnation left when it was passivated. */
   readonly kept: { readonly state: unknown } | undefined
 }
 type Handlers = Record<string, (ctx: Context, ...args: never[]) => unknown>
-/** No other handler can be named so: these are no words. Other releases know them. */
-export const [PASSIVATE, LOOK] = ['~rest', '~look']
+/**
+ * The name of the handler that returns the state and stops the actor. The '~' avoids a clash with a user's handlers.
+ * Other releases call it by this name.
+ */
+export const PASSIVATE = '~rest'
+/** The name of the handler that returns the state for a read cache. Other releases call it by this name. */
+export const READ_STATE = '~look'
 
 export function hasCheckpoint(inner: AnyBehavior): boolean {
   return (inner as { checkpoint?: unknown }).checkpoint !== undefined
 }
 
-/** What an older version of it has left, as this one would have. Throws where it does not take that. */
-export function upgraded(inner: AnyBehavior, from: number, left: unknown): unknown {
-  const { name, version, upgrade, snapshot } = inner as unknown as Parts
+/**
+ * Converts a state saved by version `from` of the behavior to the current version. Throws if the behavior has no
+ * `upgrade`, or if that throws.
+ */
+export function upgradeSavedState(inner: AnyBehavior, from: number, saved: unknown): unknown {
+  const { name, version, upgrade, snapshot } = inner as unknown as BehaviorDefinition
   if (upgrade === undefined) throw new Error(`version ${version} of '${name}' has no upgrade(fromVersion, old)`)
-  const state = upgrade(from, left)
+  const state = upgrade(from, saved)
   return snapshot === undefined ? state : snapshot(state)
 }
 
-export const passivatable = composed<undefined, Behavior<[Begun], unknown, Handlers>>(
+export const passivatable = composed<undefined, Behavior<[PassivatableInit], unknown, Handlers>>(
   import.meta,
   'attended',
   inner => {
     const { state, handlers, snapshot, restore, upgrade, started, stopping, options, mailbox, supervision } =
-      inner as unknown as Parts
-    const plain = (own: unknown): unknown => (snapshot === undefined ? own : snapshot(own))
-    const made = {
-      state: ({ init, kept }: Begun) => {
+      inner as unknown as BehaviorDefinition
+    const toPlain = (current: unknown): unknown => (snapshot === undefined ? current : snapshot(current))
+    const definition = {
+      state: ({ init, kept }: PassivatableInit) => {
         if (kept === undefined) return state(init)
         return restore === undefined ? kept.state : restore(kept.state)
       },
@@ -47,20 +57,20 @@ export const passivatable = composed<undefined, Behavior<[Begun], unknown, Handl
         ...handlers,
         [PASSIVATE](ctx: Context) {
           if (isWorking(ctx)) return undefined
-          const state = plain(ctx.state)
+          const state = toPlain(ctx.state)
           ctx.stop()
           return { state }
         },
-        [LOOK]: (ctx: Context) => plain(ctx.state),
+        [READ_STATE]: (ctx: Context) => toPlain(ctx.state),
       },
       ...{ snapshot, restore, upgrade, started, stopping, mailbox, supervision },
-      options: { ...(options as object | undefined), [LOOK]: { readonly: true } },
+      options: { ...(options as object | undefined), [READ_STATE]: { readonly: true } },
     }
-    // what a behavior does not have must not be there at all
-    return Object.fromEntries(Object.entries(made).filter(([, part]) => part !== undefined)) as typeof made as never
+    // a definition must omit the parts that the behavior lacks, not set them to undefined
+    return Object.fromEntries(Object.entries(definition).filter(([, part]) => part !== undefined)) as typeof definition as never
   },
 )
-interface Parts {
+interface BehaviorDefinition {
   readonly name: string
   readonly version: number
   readonly state: (init: unknown) => unknown

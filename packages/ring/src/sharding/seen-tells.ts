@@ -1,14 +1,14 @@
-// The numbered tells that a shard has passed on. An actor drops repeats itself, but forgets the numbers when it ends;
-// and a replicated sender repeats its last tells after a restart, however long that takes.
+// Deduplicates the numbered tells that a shard forwards. An actor drops duplicates itself, but forgets the numbers when
+// it stops, and a replicated sender resends its last tells after a restart, however long that takes.
 //
-// Invariant: the table is bounded, and forgets the pair of sender and key that was used longest ago.
+// Invariant: the table is bounded, and evicts the least recently used pair of sender and key.
 
-/** By key and sender: the highest number. Plain data, as it moves with its shard. */
+/** The highest tell number for each pair of key and sender. Plain data, as it moves with its shard. */
 export type SeenTells = Map<string, number>
 
 const MAX_PAIRS = 1_024
 
-/** Notes a tell, and gives whether it is a repeat. */
+/** Records a numbered tell, and returns true if it is a duplicate. */
 export function isRepeat(seen: SeenTells, key: string, from: string, number: number): boolean {
   const pair = `${key.length} ${key}${from}`
   if (number <= (seen.get(pair) ?? 0)) return true

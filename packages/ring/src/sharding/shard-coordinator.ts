@@ -1,18 +1,14 @@
-// The coordinator of a sharded group: decides which shards there are, and on which node each is. There is one in a
-// cluster, found by the group's name.
+// The coordinator of a sharded group: a cluster singleton, registered under the group's name, that creates shards and
+// allocates them to nodes.
 //
-//   nodes come and go ──▶ coordinator ── make ──▶ regions, one on each node ── spawn ──▶ shards
-//                              ├──────── write ─▶ regions: each has a copy of the table
-//                              └──────── move ──▶ shards, whose keys' actors follow them
-//
-// Invariants: a table is acted upon only once every node that may be there has it, or is down. A shard gets a successor
-// only when its end has been heard, and no actor of its keys is left. Shards stay what they are while they move, so a
-// coordinator that knows too little can only place them badly. A coordinator that has been replaced ends.
+//   membership changes ──▶ coordinator ── make ──▶ regions, one on each node ── spawn ──▶ shards
+//                               ├──────── write ─▶ regions: each has a copy of the table
+//                               └──────── move ──▶ shards, whose keys' actors follow them
 import { behavior, type Context, type Ended, type Later, type Ref } from '@troupe/actors'
-import { bereft, expendable, isGone, type Router, type Site, sites } from '@troupe/actors/hosting'
-import { difference, type Group, regionOn } from './group.ts'
-import type { Report } from './shard.ts'
-import { measureLoads, ownersOf, type ShardLoads, ThreadAllocation } from './allocation.ts'
+import { stopOrphans, expendable, isGone, type Router, type Site, sites } from '@troupe/actors/hosting'
+import { describeDifference, type GroupWire, regionName } from './group.ts'
+import type { ShardReport } from './shard.ts'
+import { measureLoads, allocatedOwners, type ShardLoadsWire, ThreadAllocation } from './allocation.ts'
 import { rebalance } from './rebalance.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'
 
@@ -22,66 +18,79 @@ export interface TableCopy {
 }
 
 export interface Shard extends Router {
-  report(): Report
+  report(): ShardReport
   gathered(): void
 }
 export interface ShardCoordinator {
   /**
-   * A region has taken this one for its coordinator, and says what it knows. Replies with the group, where that is
-   * another one.
+   * Registers a region with this coordinator, together with the region's copy of the table. Replies with the
+   * coordinator's group settings if they differ from `group`.
    */
-  join(region: Ref<ShardRegion>, node: string, group: Group, copy: Table): Group | undefined
-  /** One that is newer than that. */
+  join(region: Ref<ShardRegion>, node: string, group: GroupWire, copy: Table): GroupWire | undefined
+  /** Replies with the shard table once its epoch is greater than `epoch`. */
   table(epoch: number): Table
 }
 export interface ShardRegion {
-  /** Whether that coordinator is still the one that may. */
+  /** Stores the table. Returns false if the region has since joined a coordinator other than `by`. */
   write(by: string, table: Table): boolean
   /** Spawns shards on threads of its node. */
   make(coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Ref<Shard>[]
-  /** Sees to it that there is a region on another node, which joins by itself; false where that node lacks the code. */
+  /**
+   * Spawns a region on another node, which then joins by itself. Returns false if that node lacks the behavior's code.
+   */
   invite(node: string, id: string): boolean
 }
 
 interface Member {
-  /** Its region: other releases know it by this name. */
+  /** The node's region. The field name is fixed, as the coordinator's state moves between nodes. */
   readonly keeper: Ref<Pick<ShardRegion, 'write'>>
-  /** The table that it has. */
+  /** The epoch of the region's copy of the table. */
   epoch: number
 }
 interface State {
-  readonly group: Group
-  /** By node. */
+  readonly group: GroupWire
+  /** The regions that have joined, by node id. */
   readonly members: Map<string, Member>
-  /** Nodes that have been asked to take part: undefined while they may; else the version of those that cannot. */
+  /**
+   * The nodes invited to start a region. The value is the node's version if it lacks the code, and otherwise undefined.
+   */
   readonly invited: Map<string, number | undefined>
   table: Table
-  /** The highest epoch that any copy has had. */
+  /** The highest epoch of any copy of the table. */
   highest: number
-  /** What gateways have been told of. */
+  /** The published table, which shard proxies receive. */
   shown: Table
-  /** Shards that have ended. */
+  /** Shards that have stopped and need a replacement. */
   readonly lost: Set<number>
   readonly waiting: { readonly epoch: number; readonly later: Later<Table> }[]
-  readonly weights: ShardLoads
-  /** A round is under way; something has happened since it began. */
+  readonly weights: ShardLoadsWire
+  /** True while a reconciliation round runs. `again` is true if something has changed since the round started. */
   busy: boolean
   again: boolean
-  /** While a round waits for shards that move: ends that. */
+  /** Set while a round waits for shard moves. Calling it ends the wait. */
   interrupt?: (() => void) | undefined
 }
 type CoordinatorContext = Context<State, keyof ShardCoordinator | 'tend' | 'ended' | 'vacant' | 'weigh'>
 
-/** ms until it tries again what has failed. */
-const AGAIN = 100
-/** ms between two looks at who has how much to do. */
-const WEIGH_EVERY = 5_000
-/** Instead of a node: the copy that somebody else hosts. */
-const HOSTED = 'hosted'
+/** The delay before a failed round is retried. */
+const RETRY_DELAY_MS = 100
+/** The interval between two load measurements. */
+const MEASURE_INTERVAL_MS = 5_000
+/** The key in `members` for the user's copy of the table (the option `table`), which belongs to no node. */
+const USER_TABLE = 'hosted'
 
+/**
+ * The coordinator's behavior. Its name, handler names and state fields are fixed, as other releases use them.
+ *
+ * Invariants:
+ * - The coordinator acts on a table only once every node that may be running has the table, or is down.
+ * - A shard is replaced only after its termination notice, and when no actor of its keys is left.
+ * - Shards keep their identity when they move, so a coordinator with stale knowledge can only place them badly.
+ * - A coordinator that has been superseded stops.
+ */
 export const shardCoordinator = behavior(import.meta, {
   name: 'shard steward',
-  state: (group: Group): State => ({
+  state: (group: GroupWire): State => ({
     ...{ group, members: new Map(), invited: new Map(), table: NO_TABLE, highest: 0, shown: NO_TABLE },
     ...{
       lost: new Set(),
@@ -92,21 +101,21 @@ export const shardCoordinator = behavior(import.meta, {
     },
   }),
   started(ctx, why) {
-    // what it knew is lost; those who watch it find another one
+    // its state is lost, so it stops: the regions watch it, and spawn a new coordinator
     if (why === 'revived' || why === 'restarted') return ctx.stop()
     sites(ctx, 'tend')
     ctx.self.tell.tend()
-    if (why === 'spawned') ctx.every(WEIGH_EVERY, 'weigh')
+    if (why === 'spawned') ctx.every(MEASURE_INTERVAL_MS, 'weigh')
   },
   handlers: {
-    join(ctx, region: Ref<ShardRegion>, node: string, group: Group, copy: Table): Group | undefined {
+    join(ctx, region: Ref<ShardRegion>, node: string, group: GroupWire, copy: Table): GroupWire | undefined {
       const { state } = ctx
-      if (difference(state.group, group) !== undefined) {
+      if (describeDifference(state.group, group) !== undefined) {
         ctx.watch(region, 'vacant', node)
         return state.group
       }
       state.members.set(node, { keeper: region, epoch: copy.epoch })
-      learn(state, copy)
+      adoptNewerTable(state, copy)
       ctx.self.tell.tend()
       return undefined
     },
@@ -116,25 +125,26 @@ export const shardCoordinator = behavior(import.meta, {
       ctx.state.waiting.push({ epoch, later })
       return later
     },
-    /** A shard has ended, by itself or with its node. */
+    /** Handles the termination of a shard, which stopped or was lost with its node. */
     ended(ctx, shard: number, { actor }: Ended) {
       if (ctx.state.table.routers[shard]?.id !== actor) return
       ctx.state.lost.add(shard)
       ctx.state.interrupt?.()
       ctx.self.tell.tend()
     },
-    /** The region that another group had there has ended, and stands in the way of this one's no longer. */
+    /** Handles the termination of a region with conflicting settings, so that its node can be invited again. */
     vacant(ctx, node: string) {
       ctx.state.invited.delete(node)
       ctx.self.tell.tend()
     },
-    /** Looks whether a node has too much to do with its keys. */
+    /** Measures the load of the shards, and starts a round if a node is overloaded. */
     async weigh(ctx) {
       const { weights, shown, busy } = ctx.state
       const nodes = nodesForShards(ctx)
       if (nodes.length < 2 || busy || shown.epoch === 0) return
       if (await measureLoads(weights, shown, nodes)) ctx.self.tell.tend()
     },
+    /** Runs reconciliation rounds until nothing has changed during a round. */
     async tend(ctx) {
       const { state } = ctx
       state.again = true
@@ -143,12 +153,12 @@ export const shardCoordinator = behavior(import.meta, {
       try {
         while (state.again) {
           state.again = false
-          await round(ctx)
+          await reconcile(ctx)
         }
       } catch (error) {
-        // else somebody could not be reached, or has gone: there will be word of it, or it was nothing
+        // other errors mean that a node is unreachable or down: a membership change follows, or the retry succeeds
         if (error instanceof Superseded) ctx.stop()
-        else ctx.after(AGAIN, 'tend')
+        else ctx.after(RETRY_DELAY_MS, 'tend')
       } finally {
         state.busy = false
       }
@@ -164,16 +174,16 @@ export const shardCoordinator = behavior(import.meta, {
   },
   supervision: { onFault: 'stop' },
 })
-// regions and gateways look for the next one
+// lost calls do no harm: regions and proxies look up the next coordinator
 expendable('shard steward', ['join', 'table'])
 
-async function round(ctx: CoordinatorContext): Promise<void> {
+async function reconcile(ctx: CoordinatorContext): Promise<void> {
   const { state } = ctx
   const admitted = sites(ctx).filter(site => site.state !== 'joining')
-  forget(state, admitted)
-  const all = admitted.some(cannotRunActors) ? await withoutBystanders(ctx, admitted) : admitted
+  removeDepartedNodes(state, admitted)
+  const all = admitted.some(cannotRunActors) ? await withoutBlockedNodes(ctx, admitted) : admitted
   await invite(ctx, all)
-  if (!isComplete(state, all)) return // whoever is missing joins, or is down some time
+  if (!isComplete(state, all)) return // each missing node eventually joins or is declared down
   if (state.shown.epoch === 0) await takeOver(ctx)
   const nodes = nodesForShards(ctx)
   if (nodes.length === 0) return
@@ -181,14 +191,14 @@ async function round(ctx: CoordinatorContext): Promise<void> {
   await replicateTable(ctx)
   if (state.again) return
   publish(state)
-  // an end is about to be heard where one of them is gone
+  // a shard is lost: its termination notice will start another round
   if (state.table.routers.some(router => isGone(ctx, router))) return
   let isInterrupted = false
   const isOver = (): boolean => state.again || isInterrupted
   const moved = rebalance(state.table, nodes, isOver, error =>
     ctx.log.warn(`${state.group.name}: a shard could not move to the node that it belongs to`, error),
   )
-  // the answer to a move may have gone with a node: lost shards do not wait until it is overdue
+  // the reply to a move may be lost with a node, so replacing lost shards must not wait for its deadline
   const lost = new Promise<void>(done => (state.interrupt = done))
   try {
     await Promise.race([moved, lost])
@@ -198,35 +208,35 @@ async function round(ctx: CoordinatorContext): Promise<void> {
   }
 }
 
-/** Nodes that have shards, or are to get some. */
+/** Returns the nodes that can host shards: those that are up and whose region has joined. */
 function nodesForShards(ctx: CoordinatorContext): Site[] {
   return sites(ctx).filter(site => site.state === 'up' && ctx.state.members.has(site.id))
 }
 
-// ── who takes part ──────────────────────────────────────────────────────────────────────────────────────────────
+// ── regions ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-function forget({ members, invited }: State, all: readonly Site[]): void {
-  const there = new Set(all.map(({ id }) => id))
+function removeDepartedNodes({ members, invited }: State, all: readonly Site[]): void {
+  const present = new Set(all.map(({ id }) => id))
   for (const [id, { keeper: region }] of members) {
-    if (there.has(id) || id === HOSTED) continue
+    if (present.has(id) || id === USER_TABLE) continue
     members.delete(id)
-    region.stop().catch(() => {}) // it may have moved, as its node has left
+    region.stop().catch(() => {}) // the region may have moved elsewhere when its node left
   }
-  for (const id of invited.keys()) if (!there.has(id)) invited.delete(id)
+  for (const id of invited.keys()) if (!present.has(id)) invited.delete(id)
 }
 
 /** Whether the only thread of the node is blocked. */
 function cannotRunActors({ blocked, threads }: Site): boolean {
   return blocked && threads.includes(0)
 }
-/** Leaves out the nodes that cannot answer an invitation, and have no region: they have no shard, and no copy of the table. */
-async function withoutBystanders(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
+/** Filters out blocked nodes without a region. They cannot answer an invitation, and hold no shard and no table. */
+async function withoutBlockedNodes(ctx: CoordinatorContext, all: readonly Site[]): Promise<Site[]> {
   const { group, members } = ctx.state
   const region = { name: `shard keeper(${group.behavior})` } as never
   const takesPart = async (site: Site): Promise<boolean> =>
     !cannotRunActors(site) ||
     members.has(site.id) ||
-    (await ctx.lookup(region, regionOn(site.id, { group: group.name }))) !== undefined
+    (await ctx.lookup(region, regionName(site.id, { group: group.name }))) !== undefined
   const verdicts = await Promise.all(all.map(takesPart))
   return all.filter((_, at) => verdicts[at])
 }
@@ -238,11 +248,11 @@ async function invite({ state }: CoordinatorContext, all: readonly Site[]): Prom
   const missing = all.filter(site => !members.has(site.id) && !lacksCode(state, site) && site.state !== 'suspect')
   for (const { id, name, version } of missing) {
     if (invited.has(id) && invited.get(id) === undefined) continue
-    const is = await (member.keeper as Ref<ShardRegion>).ask.invite(name, id)
-    invited.set(id, is ? undefined : version)
+    const hasCode = await (member.keeper as Ref<ShardRegion>).ask.invite(name, id)
+    invited.set(id, hasCode ? undefined : version)
   }
 }
-/** Whether its program did not know the behavior, and knows nothing else since. */
+/** True if the node lacked the behavior when it was invited, and its code has not changed since. */
 function lacksCode({ invited }: State, { id, version }: Site): boolean {
   return invited.get(id) === version
 }
@@ -250,50 +260,54 @@ function isComplete(state: State, all: readonly Site[]): boolean {
   return all.every(site => site.state !== 'suspect' && (state.members.has(site.id) || lacksCode(state, site)))
 }
 
-/** Until this one has acted, the newest copy is the one that counts: the last coordinator may have acted upon it. */
-function learn(state: State, copy: Table): void {
+/**
+ * Takes a region's copy of the table into account. Until this coordinator has published a table, it adopts the newest
+ * copy, because the previous coordinator may have acted on that.
+ */
+function adoptNewerTable(state: State, copy: Table): void {
   state.highest = Math.max(state.highest, copy.epoch)
   if (state.shown.epoch === 0 && copy.epoch > state.table.epoch) state.table = copy
 }
 
-// ── which shards there are ──────────────────────────────────────────────────────────────────────────────────────
+// ── shards ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** It has the shards of the coordinator before it, if there was one. */
+/** Takes over the shards of the previous coordinator, if there was one. */
 async function takeOver(ctx: CoordinatorContext): Promise<void> {
   const { state } = ctx
   const { group, members } = state
   if (group.table !== undefined) {
     const copy = await group.table.ask.claim(ctx.self.id)
-    members.set(HOSTED, { keeper: group.table, epoch: copy.epoch })
-    learn(state, copy)
+    members.set(USER_TABLE, { keeper: group.table, epoch: copy.epoch })
+    adoptNewerTable(state, copy)
   }
   const { routers } = state.table
   for (const [shard, router] of routers.entries()) ctx.watch(router, 'ended', shard)
-  // one that nobody knew of but the last coordinator may be about to end: this keeps it, or its end will be heard
+  // A shard that only the previous coordinator knew may be about to stop. Asking for its report keeps it alive;
+  // otherwise the watch reports its termination.
   await Promise.allSettled(routers.map(router => (router as Ref<Shard>).ask.report()))
 }
 
-/** A new table, if shards are missing, which are made where they belong, or belong elsewhere than before. */
+/** Spawns missing shards on their allocated nodes, and creates a new table if shards or their owners have changed. */
 async function allocate(ctx: CoordinatorContext, nodes: readonly Site[]): Promise<void> {
   const { state } = ctx
   const { group, table } = state
-  const owners = ownersOf(state.weights, group.shards, nodes)
+  const owners = allocatedOwners(state.weights, group.shards, nodes)
   const lost = table.epoch === 0 ? [...Array(group.shards).keys()] : [...state.lost]
   if (lost.length === 0 && owners.every((owner, shard) => owner === table.owners[shard])) return
   const routers = [...table.routers]
   if (table.epoch > 0 && lost.length > 0)
-    await bereft(
+    await stopOrphans(
       ctx,
       lost.map(shard => routers[shard]!),
     )
   const threads = new ThreadAllocation(nodes, [])
   for (const { name, id } of nodes) {
-    const own = lost.filter(shard => owners[shard] === name)
-    if (own.length === 0) continue
+    const shardsToSpawn = lost.filter(shard => owners[shard] === name)
+    if (shardsToSpawn.length === 0) continue
     const region = state.members.get(id)!.keeper as Ref<ShardRegion>
-    const places = own.map(() => threads.take(name))
-    const made = await region.ask.make(ctx.self, places)
-    for (const [at, shard] of own.entries()) routers[shard] = made[at]!
+    const threadIds = shardsToSpawn.map(() => threads.take(name))
+    const spawned = await region.ask.make(ctx.self, threadIds)
+    for (const [at, shard] of shardsToSpawn.entries()) routers[shard] = spawned[at]!
   }
   for (const shard of lost) {
     state.lost.delete(shard)
@@ -302,22 +316,22 @@ async function allocate(ctx: CoordinatorContext, nodes: readonly Site[]): Promis
   state.table = { epoch: ++state.highest, routers, owners }
 }
 
-/** Every region gets the table. Throws where one cannot be reached. */
+/** Writes the table to every region that lacks it. Throws if a region is unreachable. */
 async function replicateTable(ctx: CoordinatorContext): Promise<void> {
   const { table, members } = ctx.state
   const behind = [...members.values()].filter(({ epoch }) => epoch !== table.epoch)
   const written = behind.map(async member => {
-    const has = await member.keeper.ask.write(ctx.self.id, table)
-    if (has) member.epoch = table.epoch
+    const isAccepted = await member.keeper.ask.write(ctx.self.id, table)
+    if (isAccepted) member.epoch = table.epoch
     else throw new Superseded()
   })
   await Promise.all(written)
 }
 
-/** A region has joined another coordinator since. */
+/** Thrown when a region has joined another coordinator, so this one must stop. */
 class Superseded extends Error {}
 
-/** Gateways may use it. */
+/** Publishes the current table to the shard proxies. */
 function publish(state: State): void {
   const { waiting, group } = state
   const table = { ...state.table, isHosted: group.isHosted }

@@ -1,10 +1,12 @@
-// Each thread's way to a sharded group: has the coordinator tell it which shards there are, and is passed by. Where
-// keys have hosts of their own it stays, and passes messages to these (host-gateway.ts).
+// Each thread's proxy for a sharded group. It gets the shard table from the coordinator, after which senders bypass it.
+// If keys have their own hosts, it stays in the path and forwards to these (host-proxy.ts).
 //
-// Invariants: it forwards in the order in which messages have come. What is for a shard that is lost waits here until
-// there is another one, and all behind it; of all other shards nothing comes here meanwhile. Its mailbox bounds what
-// waits, and an ask waits no longer than whoever has asked. Where nobody knows of the group for GIVEN_UP ms, it ends,
-// and says so to all that waits. In a system that closes it does not wait so long, and that is no fault.
+// Invariants:
+// - The proxy forwards messages in arrival order.
+// - A message for a lost shard waits here, with all behind it, until the shard is replaced. Other shards are reached
+//   directly meanwhile. The mailbox bounds the waiting messages, and an ask waits no longer than its deadline.
+// - If no coordinator is found for LOOKUP_TIMEOUT_MS, the proxy fails all waiting messages and stops. In a closing
+//   system it gives up earlier, which is not a fault.
 import {
   after,
   behavior,
@@ -24,41 +26,44 @@ import {
   direct,
   isGone,
   keyed,
-  lasting,
+  detached,
   type Router,
   slotOf,
 } from '@troupe/actors/hosting'
 import { countActors, type ReportingShard } from './census.ts'
-import { closed } from './closed.ts'
+import { closingError } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
-import { ANY, BY_SHARD, HOST, hostGateway, hostGatewayName, NoShard, ONCE } from './host-proxy.ts'
+import { ANY, FIND_HOST, hostProxy, hostProxyName, NoShard, ONCE } from './host-proxy.ts'
 import { shardCoordinator } from './shard-coordinator.ts'
 import { NO_TABLE, type Table } from './shard-table.ts'
 
 interface State {
   readonly group: string
   table: Table
-  /** Whether a message is held back, in a turn that waits: until that has gone on none may pass this one by. */
+  /** True while a turn holds a message back. Senders must not bypass the proxy until that message is forwarded. */
   holds: boolean
-  /** The ways to keys that have a host of their own. */
-  readonly hosts: Map<string, HostGateway>
-  /** Settles when there is a newer one, or will never be. It stays on its thread, so it need not be plain data. */
+  /** The host proxies, by key, if keys have their own hosts. */
+  readonly hosts: Map<string, HostProxy>
+  /**
+   * Resolves when a newer table arrives, and rejects if none will. The proxy never moves, so this need not be plain
+   * data.
+   */
   news: PromiseWithResolvers<void>
 }
 type Ctx = Context<State, 'route' | 'routeOnce' | 'stopKey' | 'learned'>
 
 type ShardRouter = Ref<Required<Router>>
-/** Whatever is sent to a key's host. */
-interface HostGateway {
+/** A handle to the host proxy of one key. `how` is ANY or ONCE. */
+interface HostProxy {
   at(how: string): UntypedRef
 }
 
-/** ms: longer than it takes to find out that a node has stopped, and who stands in for its coordinator. */
-const GIVEN_UP = 4_000
-/** ms between two attempts. */
-const AGAIN = 20
+/** How long to look for a coordinator. Longer than it takes to detect a stopped node and replace its coordinator. */
+const LOOKUP_TIMEOUT_MS = 4_000
+/** The delay between two lookups of the coordinator. */
+const RETRY_DELAY_MS = 20
 
-export const shardGateway = behavior(import.meta, {
+export const shardProxy = behavior(import.meta, {
   name: 'shard gateway',
   state: (group: string): State => ({
     group,
@@ -68,18 +73,14 @@ export const shardGateway = behavior(import.meta, {
     news: Promise.withResolvers(),
   }),
   started(ctx) {
-    follow(ctx).catch(() => {}) // it has ended
+    followTables(ctx).catch(() => {}) // the proxy has stopped
   },
   handlers: {
     route(ctx, key: string, method: string, ...args: unknown[]): void | Promise<void> | Later<number> {
-      if (method === HOST) return askForHost(ctx, key)
+      if (method === FIND_HOST) return askForHost(ctx, key)
       if (method === CENSUS) return census(ctx, key, args[0] as CensusQuestion)
-      if (method === BY_SHARD) {
-        const [own, ...rest] = args as [string, ...unknown[]]
-        return pass(ctx, key, router => ctx.forward(router, 'route', key, own, ...rest))
-      }
-      const toHost = (gateway: HostGateway): void => ctx.forward(gateway.at(ANY), method, ...args)
-      return pass(ctx, key, router => ctx.forward(router, 'route', key, method, ...args), toHost)
+      const toHost = (proxy: HostProxy): void => ctx.forward(proxy.at(ANY), method, ...args)
+      return forward(ctx, key, router => ctx.forward(router, 'route', key, method, ...args), toHost)
     },
     routeOnce(
       ctx,
@@ -89,24 +90,20 @@ export const shardGateway = behavior(import.meta, {
       method: string,
       ...args: unknown[]
     ): void | Promise<void> {
-      if (method === BY_SHARD) {
-        const [own, ...rest] = args as [string, ...unknown[]]
-        return pass(ctx, key, router => ctx.forward(router, 'routeOnce', key, from, number, own, ...rest))
-      }
-      const toHost = (gateway: HostGateway): void => ctx.forward(gateway.at(ONCE), method, from, number, ...args)
-      return pass(ctx, key, router => ctx.forward(router, 'routeOnce', key, from, number, method, ...args), toHost)
+      const toHost = (proxy: HostProxy): void => ctx.forward(proxy.at(ONCE), method, from, number, ...args)
+      return forward(ctx, key, router => ctx.forward(router, 'routeOnce', key, from, number, method, ...args), toHost)
     },
     stopKey(ctx, key: string, drain: boolean): void | Promise<void> {
-      return pass(ctx, key, router => ctx.forward(router, 'stopKey', key, drain))
+      return forward(ctx, key, router => ctx.forward(router, 'stopKey', key, drain))
     },
     learned(ctx, table: Table | undefined) {
       const { state } = ctx
       const { news, group } = state
       if (table === undefined) {
-        news.promise.catch(() => {}) // nobody may be waiting
+        news.promise.catch(() => {}) // avoids an unhandled rejection if no message is waiting
         const isClosing = closing(ctx)
         news.reject(
-          isClosing() ? closed(group) : new InvalidCall(`there is no group '${group}': spawn sharded(…) first`),
+          isClosing() ? closingError(group) : new InvalidCall(`there is no group '${group}': spawn sharded(…) first`),
         )
         return ctx.stop()
       }
@@ -124,29 +121,29 @@ export const shardGateway = behavior(import.meta, {
   },
   supervision: { onFault: 'stop' },
 })
-answersCensus(shardGateway.name)
+answersCensus(shardProxy.name)
 
 type ToShard = (router: ShardRouter) => void
-type ToHost = (gateway: HostGateway) => void
+type ToHost = (proxy: HostProxy) => void
 
 /**
- * Gives it to the key's host, where keys have their own and `toHost` is given; else to its shard, as soon as there is
- * one.
+ * Forwards a message to the key's host, if keys have hosts and `toHost` is given. Otherwise forwards it to the key's
+ * shard, waiting for that shard if necessary.
  */
-function pass(ctx: Ctx, key: string, toShard: ToShard, toHost?: ToHost): void | Promise<void> {
-  if (!hasPassed(ctx, key, toShard, toHost)) return wait(ctx, key, toShard, toHost)
+function forward(ctx: Ctx, key: string, toShard: ToShard, toHost?: ToHost): void | Promise<void> {
+  if (!tryForward(ctx, key, toShard, toHost)) return waitAndForward(ctx, key, toShard, toHost)
   routeDirectly(ctx)
 }
-async function wait(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): Promise<void> {
+async function waitAndForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): Promise<void> {
   const { state } = ctx
   state.holds = true
-  while (!hasPassed(ctx, key, toShard, toHost)) await state.news.promise
+  while (!tryForward(ctx, key, toShard, toHost)) await state.news.promise
   state.holds = false
   routeDirectly(ctx)
 }
-function hasPassed(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
+function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | undefined): boolean {
   if (toHost !== undefined && ctx.state.table.isHosted === true) {
-    toHost(hostGatewayOf(ctx, key))
+    toHost(hostProxyOf(ctx, key))
     return true
   }
   const router = routerOf(ctx, key)
@@ -154,22 +151,25 @@ function hasPassed(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | und
   toShard(router)
   return true
 }
-/** Messages go straight to the shards from now on; or all come here, as the hosts of keys are none of this group's. */
+/** Lets senders bypass this proxy and send straight to the shards, unless the keys have their own hosts. */
 function routeDirectly(ctx: Ctx): void {
   const { routers, isHosted } = ctx.state.table
   direct(ctx, isHosted === true ? [] : routers)
 }
-function hostGatewayOf(ctx: Ctx, key: string): HostGateway {
+function hostProxyOf(ctx: Ctx, key: string): HostProxy {
   const { hosts, group } = ctx.state
-  let gateway = hosts.get(key)
-  if (gateway === undefined)
+  let proxy = hosts.get(key)
+  if (proxy === undefined)
     hosts.set(
       key,
-      (gateway = keyed(ctx, hostGateway, hostGateway, hostGatewayName(group, key)) as unknown as HostGateway),
+      (proxy = keyed(ctx, hostProxy, hostProxy, hostProxyName(group, key)) as unknown as HostProxy),
     )
-  return gateway
+  return proxy
 }
-/** For the key's way itself, which asks again where this is refused: nobody else is to wait for a shard. */
+/**
+ * Asks the key's shard for its host, on behalf of a host proxy. Throws NoShard instead of waiting for a lost shard,
+ * which would block other keys. The host proxy retries.
+ */
 function askForHost(ctx: Ctx, key: string): void {
   const router = routerOf(ctx, key)
   if (router === undefined) throw NoShard()
@@ -177,7 +177,7 @@ function askForHost(ctx: Ctx, key: string): void {
 }
 function census(ctx: Ctx, key: string, question: CensusQuestion): void | Promise<void> | Later<number> {
   if (question === 'count') return countActors(ctx, ctx.state.table)
-  return pass(ctx, key, router => ctx.forward(router as unknown as ReportingShard, 'report', undefined, key))
+  return forward(ctx, key, router => ctx.forward(router as unknown as ReportingShard, 'report', undefined, key))
 }
 function routerOf(ctx: Ctx, key: string): ShardRouter | undefined {
   const { routers } = ctx.state.table
@@ -186,37 +186,37 @@ function routerOf(ctx: Ctx, key: string): ShardRouter | undefined {
   return isGone(ctx, router) ? undefined : router
 }
 
-/** What was told last, and by which coordinator: another one may have begun to count anew. */
-interface Told {
+/** The last table received, and the id of its coordinator. Another coordinator may number its epochs from the start. */
+interface ReceivedTable {
   readonly by: string
   readonly table: Table
 }
 
-/** As long as it lives, it hears of each new table. */
-async function follow(ctx: Ctx): Promise<void> {
-  let told: Told | undefined = { by: '', table: NO_TABLE }
+/** Long-polls the coordinator for new tables, for as long as the proxy lives. */
+async function followTables(ctx: Ctx): Promise<void> {
+  let last: ReceivedTable | undefined = { by: '', table: NO_TABLE }
   do {
-    told = await next(ctx, told)
-    ctx.self.tell.learned(told?.table)
-  } while (told !== undefined)
+    last = await nextTable(ctx, last)
+    ctx.self.tell.learned(last?.table)
+  } while (last !== undefined)
 }
-/** Undefined where there is no coordinator to tell of one. */
-async function next(ctx: Ctx, told: Told): Promise<Told | undefined> {
+/** Waits for a table newer than `last`. Returns undefined if no coordinator is found. */
+async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable | undefined> {
   const isClosing = closing(ctx)
-  for (let waited = 0; waited < GIVEN_UP; waited += AGAIN) {
+  for (let waited = 0; waited < LOOKUP_TIMEOUT_MS; waited += RETRY_DELAY_MS) {
     try {
       const coordinator = await ctx.lookup(shardCoordinator, ctx.state.group)
       if (coordinator !== undefined) {
-        const known = coordinator.id === told.by ? told.table.epoch : 0
-        // not only for whoever waits just now, who may give up earlier
-        const asked = lasting(coordinator).with({ deadline: Infinity }).ask.table(known)
+        const known = coordinator.id === last.by ? last.table.epoch : 0
+        // no deadline: the table serves all messages, not only the ask that happens to be waiting
+        const asked = detached(coordinator).with({ deadline: Infinity }).ask.table(known)
         return { by: coordinator.id, table: await asked }
       }
     } catch (error) {
       if (error instanceof SystemClosed || error instanceof TurnEnded) break
     }
     if (isClosing()) break
-    await select({ later: after(AGAIN) })
+    await select({ later: after(RETRY_DELAY_MS) })
   }
   return undefined
 }

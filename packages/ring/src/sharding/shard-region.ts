@@ -1,9 +1,11 @@
-// A group's region on one node: has a copy of the group's table, and spawns shards there, as only who has opened the
-// group knows the code.
+// A group's region on one node. It holds a copy of the shard table and spawns the node's shards, since only a node that
+// has opened the group has the code.
 //
-// Invariants: there is one region on a node, by its name, and it obeys one coordinator, which it has joined and
-// watches. When that has ended, each region looks for another one, or becomes the one that begins it: its name has a
-// single winner.
+// Invariants:
+// - A node has one region per group, enforced by the region's registered name.
+// - A region accepts writes from one coordinator, which it has joined and watches.
+// - When that coordinator stops, each region looks up or spawns the next. The name registry lets only one spawn
+//   succeed.
 import {
   type Behavior,
   BehaviorUnavailable,
@@ -14,42 +16,44 @@ import {
   SystemClosed,
   thread,
 } from '@troupe/actors'
-import { composed, expendable, sites, spawnRoot, spawnSheltered } from '@troupe/actors/hosting'
-import { difference, type Group, groupOf, type GroupSettings, regionOn } from './group.ts'
+import { composed, expendable, sites, spawnRoot, spawnOnWorker } from '@troupe/actors/hosting'
+import { describeDifference, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
-import { type Copy, NO_TABLE, type Table, write } from './shard-table.ts'
+import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
 
-interface State extends Copy {
-  /** Whose it is, also while it is drained away from there. */
+interface State extends TableState {
+  /** The id of the region's home node. It stays the same if the region is moved off a draining node. */
   node: string
-  /** Who has opened the group here, and waits until it has shards. */
-  readonly opening: Later<Group | undefined>[]
-  /** Another group has its name. */
-  other: Group | undefined
+  /** Deferred replies to callers that opened the group on this node, and wait until it has shards. */
+  readonly opening: Later<GroupWire | undefined>[]
+  /** The settings of an existing group with the same name, if they conflict with this region's. */
+  other: GroupWire | undefined
 }
-export interface Opened {
-  /** Replies when the group has its shards; or with the group that has its name, and other ones. */
-  opened(wanted: Group): Group | undefined
+export interface OpenableRegion {
+  /**
+   * Replies with undefined once the group has its shards, or with the existing settings if they conflict with `wanted`.
+   */
+  opened(wanted: GroupWire): GroupWire | undefined
 }
 type Ctx = Context<State, 'seek' | 'opened' | 'write' | 'make' | 'invite'>
 interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknown> {
   seek(ctx: Ctx): Promise<void>
-  opened(ctx: Ctx, wanted: Group): Group | undefined | Later<Group | undefined>
+  opened(ctx: Ctx, wanted: GroupWire): GroupWire | undefined | Later<GroupWire | undefined>
   write(ctx: Ctx, by: string, table: Table): boolean
   make(ctx: Ctx, coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Later<Ref<Shard>[]>
   invite(ctx: Ctx, node: string, id: string): Later<boolean>
 }
 
-/** ms until it looks again for a coordinator where that has failed. */
-const AGAIN = 50
+/** The delay before a failed attempt to join a coordinator is retried. */
+const RETRY_DELAY_MS = 50
 
 export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>>(
   import.meta,
   'shard keeper',
   (inner, settings) => ({
     state: () => ({ node: '', by: '', table: NO_TABLE, opening: [], other: undefined }),
-    // the copy must outlast its thread
+    // the copy of the table must survive the loss of its thread
     checkpoint: 'turn',
     upgrade: (_from, old: State) => old,
     started(ctx, why) {
@@ -58,63 +62,66 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       ctx.self.tell.seek!()
     },
     handlers: {
-      /** Joins the coordinator that there is, or begins one. */
+      /** Joins the group's coordinator, and spawns it first if there is none. */
       async seek(ctx) {
-        const own = groupOf(inner, settings)
+        const group = groupOf(inner, settings)
         try {
           const coordinator =
-            (await ctx.lookup(shardCoordinator, own.name)) ??
-            (await spawnSheltered(ctx, shardCoordinator, own, own.name))
+            (await ctx.lookup(shardCoordinator, group.name)) ??
+            (await spawnOnWorker(ctx, shardCoordinator, group, group.name))
           const { state } = ctx
           state.by = coordinator.id
           ctx.watch(coordinator, 'seek')
-          state.other = await coordinator.ask.join(ctx.self, state.node, own, state.table)
-          if (state.other !== undefined) answer(ctx, state.other)
+          state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
+          if (state.other !== undefined) replyToOpeners(ctx, state.other)
         } catch (error) {
-          // another region was faster, or who keeps the names has just gone
-          if (!(error instanceof SystemClosed)) ctx.after(error instanceof NameTaken ? 0 : AGAIN, 'seek')
+          // another region spawned the coordinator first, or the name registry was just lost
+          if (!(error instanceof SystemClosed)) ctx.after(error instanceof NameTaken ? 0 : RETRY_DELAY_MS, 'seek')
         }
       },
       opened(ctx, wanted) {
         const { table, other, opening } = ctx.state
-        if (other !== undefined) ctx.stop() // it is nobody's region
+        if (other !== undefined) ctx.stop() // the region belongs to no running group
         if (other !== undefined) return other
-        const own = groupOf(inner, settings)
-        if (difference(own, wanted) !== undefined) return own
+        const group = groupOf(inner, settings)
+        if (describeDifference(group, wanted) !== undefined) return group
         if (table.epoch > 0) return undefined
-        const later = ctx.later<Group | undefined>()
+        const later = ctx.later<GroupWire | undefined>()
         opening.push(later)
         return later
       },
       write(ctx, by, table) {
-        const has = write(ctx.state, by, table)
-        if (has) answer(ctx, undefined)
-        return has
+        const isAccepted = write(ctx.state, by, table)
+        if (isAccepted) replyToOpeners(ctx, undefined)
+        return isAccepted
       },
       make(ctx, coordinator, threads) {
         const kind = shard(inner, settings)
         const all = threads.map(n => spawnRoot(ctx, kind, coordinator, { on: thread(n), pinned: true }))
-        return told<Ref<Shard>[]>(ctx, Promise.all(all))
+        return deferReply<Ref<Shard>[]>(ctx, Promise.all(all))
       },
       invite(ctx, name, id): Later<boolean> {
-        const there = { name: regionOn(id, settings), on: { node: name } }
-        return told(ctx, invited(spawnRoot(ctx, shardRegion(inner, settings), undefined, there)))
+        const there = { name: regionName(id, settings), on: { node: name } }
+        return deferReply(ctx, wasSpawned(spawnRoot(ctx, shardRegion(inner, settings), undefined, there)))
       },
     },
     supervision: { onFault: 'resume' },
   }),
 )
-// the coordinator plans anew without it
+// lost calls do no harm: the coordinator plans again without this region
 expendable('shard keeper', ['write', 'make', 'invite'])
 
-/** Where it fails, as a thread or a node is lost meanwhile, that is for the coordinator to know, and no fault. */
-function told<T>(ctx: Ctx, work: Promise<T>): Later<T> {
+/**
+ * Turns a promise into a deferred reply. A failure, such as a lost thread or node, then goes to the coordinator and is
+ * not a fault of the region.
+ */
+function deferReply<T>(ctx: Ctx, work: Promise<T>): Later<T> {
   const reply = ctx.later<T>()
   const fail = (error: Error): void => reply.reject(error)
   work.then(value => reply.resolve(value), fail)
   return reply
 }
-async function invited(spawned: Promise<unknown>): Promise<boolean> {
+async function wasSpawned(spawned: Promise<unknown>): Promise<boolean> {
   try {
     await spawned
   } catch (error) {
@@ -124,9 +131,9 @@ async function invited(spawned: Promise<unknown>): Promise<boolean> {
   return true
 }
 
-/** To who has opened the group here. */
-function answer(ctx: Ctx, other: Group | undefined): void {
+/** Replies to the callers that wait in `opened`. Stops the region if its settings conflict with `other`. */
+function replyToOpeners(ctx: Ctx, other: GroupWire | undefined): void {
   const waiting = ctx.state.opening.splice(0)
-  for (const one of waiting) one.resolve(other)
+  for (const reply of waiting) reply.resolve(other)
   if (other !== undefined && waiting.length > 0) ctx.stop()
 }

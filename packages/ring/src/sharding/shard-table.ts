@@ -1,30 +1,33 @@
-// The table of a group's shards: plain data, and who keeps a copy of it.
+// The shard table of a group, and the behavior that keeps a copy of it.
 //
-// A copy obeys one coordinator at a time (shard-coordinator.ts): the last one that it has joined. A coordinator acts on
-// a table only once every copy has it. So any one copy tells whoever comes after a coordinator that was lost all that
-// this one can have done, and two coordinators that do not know of each other cannot both go on.
+// A copy accepts writes only from the coordinator that it joined last (shard-coordinator.ts). A coordinator acts on a
+// table only once every copy has it. So any one copy shows a new coordinator everything that the lost one may have
+// done, and two coordinators that are unaware of each other cannot both proceed.
 import { behavior, type Ref } from '@troupe/actors'
 import type { Router } from '@troupe/actors/hosting'
 
 export interface Table {
-  /** Counts its changes; 0 as long as there are no shards. */
+  /** The version of the table; 0 until the shards exist. */
   readonly epoch: number
-  /** By shard. They stay the same while shards move. */
+  /** The ref of each shard. A ref stays valid while its shard moves. */
   readonly routers: readonly Ref<Router>[]
-  /** By shard: the name of the node that it belongs to. */
+  /** The name of the node that each shard is allocated to. */
   readonly owners: readonly string[]
-  /** The keys' actors have a host of their own, so shards only open them: messages go to the host (host-gateway.ts). */
+  /**
+   * True if the keys' actors have their own hosts. Shards then only open the hosts, and messages bypass the shards
+   * (host-proxy.ts).
+   */
   readonly isHosted?: boolean | undefined
 }
 export const NO_TABLE: Table = { epoch: 0, routers: [], owners: [] }
 
-/** The table, and the id of the coordinator that may change it. Plain data. */
-export interface Copy {
+/** A copy of the shard table. `by` is the id of the only coordinator that may write it. The field names are fixed. */
+export interface TableState {
   by: string
   table: Table
 }
-/** Whether it was that coordinator's to write. */
-export function write(copy: Copy, by: string, table: Table): boolean {
+/** Stores the table if `by` is the copy's coordinator, and returns whether it did. */
+export function write(copy: TableState, by: string, table: Table): boolean {
   if (copy.by !== by) return false
   copy.table = table
   return true
@@ -36,9 +39,9 @@ export function write(copy: Copy, by: string, table: Table): boolean {
  */
 export const shardTable = behavior(import.meta, {
   name: 'shard table',
-  state: (): Copy => ({ by: '', table: NO_TABLE }),
+  state: (): TableState => ({ by: '', table: NO_TABLE }),
   handlers: {
-    /** From now on that coordinator alone writes. */
+    /** Makes `by` the only coordinator that may write, and returns the current table. */
     claim(ctx, by: string): Table {
       ctx.state.by = by
       return ctx.state.table

@@ -1,10 +1,10 @@
-// A shard: the router of its keys. It spawns the actor of a key as its child when the first message for it comes, and
-// forwards to it what comes from then on.
+// A shard routes the messages for its keys. It spawns a key's actor as its child on the first message.
 //
-// Invariants: of a key there is at most one actor at a time. While one ends, what comes for its key is held back, in
-// order, and goes to the next one once that end has been heard. A held message is a turn that waits, beside all others;
-// so none of it is state, and a shard moves only when nothing is held. Where it goes its keys' actors follow, a few at
-// a time, each reachable all the while by the ways of any actor that moves.
+// Invariants:
+// - A key has at most one actor at a time.
+// - While a key's actor stops, its messages are held in order. They go to the next actor after the termination notice.
+// - A held message is a waiting interleaved turn, not state. So a shard moves only when it holds no message.
+// - When a shard moves, its actors follow a few at a time, and stay reachable like any moving actor.
 import {
   ActorStopped,
   type AnyBehavior,
@@ -16,7 +16,7 @@ import {
   Refusal,
 } from '@troupe/actors'
 import {
-  bereft,
+  stopOrphans,
   composed,
   expendable,
   FLUSH,
@@ -25,42 +25,45 @@ import {
   isHosted,
   isWorking,
   keyed,
-  replicasKnowKeys,
-  routes,
+  registerRouter,
   sites,
   stopIfIdle,
-  surroundings,
+  environmentOf,
   tellOnce,
   unpipe,
 } from '@troupe/actors/hosting'
-import { hasCheckpoint, passivatable, PASSIVATE, upgraded } from './passivation.ts'
+import { hasCheckpoint, passivatable, PASSIVATE, upgradeSavedState } from './passivation.ts'
 import { type KeyedActor, resume, type UntypedRef, whenResumed } from './keyed-actor.ts'
-import { shardGateway } from './shard-proxy.ts'
-import { colocated, type Colocation, colocation } from './colocation.ts'
-import { failureLogger, type HostNaming, nameNext, openHost, watchNodes } from './open-host.ts'
+import { shardProxy } from './shard-proxy.ts'
+import { initialColocation, type Colocation, colocationHandlers } from './colocation.ts'
+import { failureLogger, type HostNaming, passKeyToNextHost, openHost, watchNodes } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
-/** How a shard is, for its coordinator. */
-export interface Report {
+/** A shard's location and load, as reported to its coordinator. Sent between nodes: the field names are fixed. */
+export interface ShardReport {
   readonly node: string
   readonly thread: number
   readonly keys: number
-  /** Messages for its keys so far. */
+  /** How many messages the shard has forwarded so far. */
   readonly passed: number
 }
 
+/** A shard's state. It moves between nodes, so the field names are fixed. */
 interface State extends Colocation, HostNaming {
   passed: number
   readonly live: Map<string, KeyedActor>
   /** The states of passivated actors, by key. */
   readonly kept: Map<string, { readonly state: unknown }>
-  /** Whom nobody may know of this shard without; undefined once somebody else does. */
+  /**
+   * The coordinator that spawned this shard. The shard stops with it, until the first `report` shows that the shard is
+   * in the table and clears this field.
+   */
   maker: Ref<ShardCoordinator> | undefined
   seenTells?: SeenTells
 }
-type Plain = Omit<State, 'live'> & {
+type ShardStateWire = Omit<State, 'live'> & {
   live: (Pick<KeyedActor, 'child' | 'isHosted' | 'resting' | 'used' | 'ending'> & { isNamed?: boolean; key: string })[]
 }
 type Names =
@@ -85,7 +88,7 @@ interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknow
   ended(ctx: Ctx, key: string): void
   rest(ctx: Ctx, key: string): Promise<void>
   sweep(ctx: Ctx): void | Promise<void>
-  report(ctx: Ctx, key?: string, has?: string): Report
+  report(ctx: Ctx, key?: string, has?: string): ShardReport
   abandoned(ctx: Ctx): void
   gather(ctx: Ctx): void
   gathered(ctx: Ctx): void | Later<void>
@@ -94,15 +97,15 @@ interface Handlers extends Record<string, (ctx: Ctx, ...args: never[]) => unknow
 export type ShardBehavior = Behavior<[Ref<ShardCoordinator>], State, Handlers>
 
 export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard', (inner, settings) => ({
-  state: maker => ({ live: new Map(), kept: new Map(), passed: 0, isNaming: false, maker, ...colocated() }),
-  snapshot: packed,
-  restore: unpacked,
-  upgrade(from, old: Plain) {
-    const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgraded(inner, from, state) }] as const)
-    return unpacked({ ...old, kept: new Map(kept) })
+  state: maker => ({ live: new Map(), kept: new Map(), passed: 0, isNaming: false, maker, ...initialColocation() }),
+  snapshot: toWire,
+  restore: fromWire,
+  upgrade(from, old: ShardStateWire) {
+    const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const)
+    return fromWire({ ...old, kept: new Map(kept) })
   },
   async started(ctx, why) {
-    routes(ctx, keyed(ctx, inner, shardGateway, settings.group))
+    registerRouter(ctx, keyed(ctx, inner, shardProxy, settings.group))
     if (isHosted(inner)) watchNodes(ctx)
     if (why === 'moved') {
       unpipe(ctx)
@@ -111,38 +114,38 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     if (settings.idle < Infinity) ctx.every(Math.max(1, settings.idle / 2), 'sweep')
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
     // its thread was lost: which of its keys' actors stood elsewhere, nobody knows any more
-    await bereft(ctx, [ctx.self])
+    await stopOrphans(ctx, [ctx.self])
   },
   handlers: {
     route: (ctx, key, method, ...args) =>
       method === FLUSH ? undefined : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
-    /** Answers when the actor has it. Of a group that may be long, so no turn waits for it. */
+    /** Replies when the actor has the tell. That may take long for a replicated actor, so the reply is deferred. */
     async routeOnce(ctx, key, from, number, method, ...args) {
       const arrived = ctx.later<void>()
       const fail = (error: Error): void => arrived.reject(error)
       await send(ctx, inner, settings, key, ({ child }) => {
-        // a host has the numbers in its state
+        // a host deduplicates tells in its own state
         if (!isHosted(inner) && isRepeat((ctx.state.seenTells ??= new Map()), key, from, number))
           return arrived.resolve()
-        const told = tellOnce(child, from, number, method, args) ?? Promise.resolve()
-        told.then(() => arrived.resolve(), fail)
+        const delivery = tellOnce(child, from, number, method, args) ?? Promise.resolve()
+        delivery.then(() => arrived.resolve(), fail)
       })
       return arrived
     },
-    stopKey: (ctx, key, drain) => stopped(ctx, settings, key, drain),
+    stopKey: (ctx, key, drain) => stopKeyActor(ctx, settings, key, drain),
     opened: (ctx, key, child) => opened(ctx, settings, key, child),
-    /** The actor of a key has ended, for whatever reason: the next one is made when it is wanted. */
+    /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
-    /** Passivates those that have had no message and no work for so long; hosts last, and are told their keys. */
-    sweep: ctx => (isHosted(inner) ? nameNext(ctx, inner, settings) : passivateIdle(ctx, settings)),
+    /** Passivates idle actors. Hosts are never passivated: for them, this passes keys to those that lack theirs. */
+    sweep: ctx => (isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
-    /** Nobody else knows of it, or ever will. */
+    /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
     abandoned: ctx => ctx.stop(),
-    ...colocation,
+    ...colocationHandlers,
   },
   options: {
-    // a message that is held waits as long as its actor takes to end, and its ask as long as its own deadline says
+    // a held message waits as long as its actor takes to stop, and an ask is limited only by its own deadline
     route: { interleave: true, deadline: Infinity },
     routeOnce: { interleave: true, deadline: Infinity },
     stopKey: { interleave: true, deadline: Infinity },
@@ -152,29 +155,29 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     report: { interleave: true, deadline: Infinity },
     sweep: { interleave: true, deadline: Infinity },
   },
-  // one key's actor that faults too often is made anew by its next message: all others have nothing to do with that
+  // an actor that faults too often is respawned by its next message, without affecting the other keys
   supervision: { onFault: 'resume' },
 }))
-// whoever asks asks its successor then
+// lost calls do no harm: the caller then asks the shard's replacement
 expendable('shard', ['report', 'gathered'])
 
 /**
- * How it is; or which host a key has, where keys have their own; or whether the key `has` has an actor. A handler more
- * would be another protocol than that of earlier releases.
+ * Answers three queries: with `has`, whether that key has an actor; with `key`, the key's host; otherwise the shard's
+ * report. They share one handler because a shard with an additional handler could not move to release 8.
  */
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
   if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
-  return key === undefined ? reported(ctx) : hostOf(ctx, inner, settings, key)
+  return key === undefined ? buildReport(ctx) : hostOf(ctx, inner, settings, key)
 }
-/** Who asks has told others of it: from now on it outlives whoever has made it. */
-function reported(ctx: Ctx): Report {
+/** Returns the shard's report. The caller has published the shard, so from now on it outlives its coordinator. */
+function buildReport(ctx: Ctx): ShardReport {
   const { maker, live, passed } = ctx.state
   if (maker !== undefined) ctx.unwatch(maker)
   ctx.state.maker = undefined
-  return { node: sites(ctx)[0]!.name, thread: surroundings(ctx).thread, keys: live.size, passed }
+  return { node: sites(ctx)[0]!.name, thread: environmentOf(ctx).thread, keys: live.size, passed }
 }
 
-function stopped(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void | Promise<void> | Later<void> {
+function stopKeyActor(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void | Promise<void> | Later<void> {
   const actor = ctx.state.live.get(key)
   if (actor === undefined) return void ctx.state.kept.delete(key)
   if (actor.isHosted) {
@@ -189,7 +192,7 @@ function stopped(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean
   return actor.ending || actor.waiting > 0 ? whenResumed(actor, stop) : stop()
 }
 
-/** The ref that the key's host has given, once it is open. */
+/** Returns the ref of a key's host, once the host is open. */
 async function hostOf(
   ctx: Ctx,
   inner: AnyBehavior,
@@ -201,7 +204,7 @@ async function hostOf(
   return host
 }
 
-/** The host of a key's actor has it, or could not have it: who waits for it hears so, and the log why. */
+/** Handles the result of opening a key's host: releases the held messages, or fails them. */
 function opened(
   { state, self }: Ctx,
   { group }: GroupSettings,
@@ -211,15 +214,15 @@ function opened(
   const actor = state.live.get(key)!
   const isRefused = child instanceof Refusal
   if (child !== undefined && !isRefused) {
-    if (!actor.isNamed) self.tell.sweep() // all may have been updated meanwhile
+    if (!actor.isNamed) self.tell.sweep() // the host was opened without its key, on release 8
     return resume(Object.assign(actor, { child }))
   }
   state.live.delete(key)
   actor.gone?.reject(isRefused ? child : new ActorStopped(`${group}/${key}: it could not be opened`, { ran: 'no' }))
 }
 
-/** No turn is open that holds a message when it moves. */
-function packed({ live, ...rest }: State): Plain {
+/** Converts a shard's state to plain data for a move. No message is held at that point. */
+function toWire({ live, ...rest }: State): ShardStateWire {
   return {
     ...rest,
     live: [...live].map(([key, { child, isHosted, isNamed, resting, used, ending }]) => {
@@ -227,10 +230,10 @@ function packed({ live, ...rest }: State): Plain {
     }),
   }
 }
-function unpacked({ live, ...rest }: Plain): State {
-  const all = live.map(({ key, ...one }): [string, KeyedActor] => [
+function fromWire({ live, ...rest }: ShardStateWire): State {
+  const all = live.map(({ key, ...fields }): [string, KeyedActor] => [
     key,
-    { isNamed: false, ...one, waiting: 0, gone: undefined },
+    { isNamed: false, ...fields, waiting: 0, gone: undefined },
   ])
   return { ...rest, isNaming: false, live: new Map(all) }
 }
@@ -239,22 +242,25 @@ function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
     if (actor.ending) continue
-    // Its work may last until just before the next sweep.
+    // The actor's work may last until just before the next sweep.
     if (isWorking(ctx, actor.child)) actor.used = now + idle / 2
     else if (actor.used <= now - idle) passivate(ctx, key, actor)
   }
 }
-/** It is idle: it ends, and its state is kept where its behavior says so. */
+/** Starts to passivate an idle actor. Its state is kept if its behavior has a checkpoint. */
 function passivate(ctx: Ctx, key: string, actor: KeyedActor): void {
   actor.ending = true
   actor.resting = 'asked'
   ctx.after(0, 'rest', key)
 }
-/** The shard does not move before it has the state: a promise that it had left behind could be lost with its node. */
+/**
+ * Stops an idle actor and stores its state. The open turn keeps the shard from moving until the state arrives, because
+ * a promise left on the old node could be lost with that node.
+ */
 async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): Promise<void> {
   const { live, kept: all } = ctx.state
   const actor = live.get(key)!
-  // it may be busy for as long as it likes: who gives up would never know whether it ends
+  // no deadline: the actor may be busy for any time, and after a timeout the shard would not know whether it stops
   const asked = hasCheckpoint(inner)
     ? actor.child.with({ deadline: Infinity }).ask[PASSIVATE]!()
     : stopIfIdle(ctx, actor.child)
@@ -263,13 +269,13 @@ async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, 
   const hasEnded = actor.resting === 'ended'
   actor.resting = undefined
   if (hasEnded) ended(ctx, inner, settings, key)
-  else if (!ends) resume(Object.assign(actor, { used: ctx.now() })) // it has work after all, or a full mailbox
+  else if (!ends) resume(Object.assign(actor, { used: ctx.now() })) // the actor has work after all, or a full mailbox
 }
 function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): void {
   const { live } = ctx.state
   const actor = live.get(key)
   if (actor === undefined) return
-  if (actor.resting !== undefined) return void (actor.resting = 'ended') // what it has left is on its way
+  if (actor.resting !== undefined) return void (actor.resting = 'ended') // its state is still in transit
   live.delete(key)
   if (actor.waiting === 0) return
   const { child, used } = spawnActor(ctx, inner, settings, key)
@@ -281,21 +287,20 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
   ctx.state.live.set(key, actor)
   return actor
 }
-/** Messages for it are held until its host is open. */
+/** Starts to open a key's host, and returns its record. Messages for the key are held until the host is open. */
 function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
-  const isNamed = replicasKnowKeys(ctx)
   const logFailure = failureLogger(ctx, `${settings.group}/${key}`)
-  const opened = openHost(ctx, inner, settings, key, isNamed).catch((error: unknown) => {
+  const opened = openHost(ctx, inner, settings, key).catch((error: unknown) => {
     logFailure(error)
-    return error instanceof Refusal ? error : undefined // which says what is missing
+    return error instanceof Refusal ? error : undefined // a Refusal explains to callers what is missing
   })
   ctx.pipe(opened, 'opened', key)
   const none = { child: undefined!, waiting: 0, gone: undefined }
-  return { ...none, isHosted: true, isNamed, used: ctx.now(), ending: true }
+  return { ...none, isHosted: true, isNamed: true, used: ctx.now(), ending: true }
 }
-/** With what its last life has left, if that was passivated. */
+/** Spawns a key's actor as a child, with its passivated state if there is one. */
 function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): KeyedActor {
-  const as = keyed(ctx, inner, shardGateway, group).at(key)
+  const as = keyed(ctx, inner, shardProxy, group).at(key)
   const { kept: all } = ctx.state
   const kept = all.get(key)
   all.delete(key)
@@ -308,7 +313,7 @@ function spawnChild(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings
   return { child, isHosted: false, isNamed: true, used: ctx.now(), ending: false, waiting: 0, gone: undefined }
 }
 
-/** To the actor of a key, which is made if there is none; when it is its turn. */
+/** Calls `pass` with the key's actor, after any held messages. Spawns the actor if there is none. */
 function send(
   ctx: Ctx,
   inner: AnyBehavior,
@@ -317,13 +322,13 @@ function send(
   pass: (actor: KeyedActor) => void,
 ): void | Promise<void> {
   const actor = ctx.state.live.get(key) ?? spawnActor(ctx, inner, settings, key)
-  const now = (): void => {
+  const deliver = (): void => {
     actor.used = ctx.now()
     ctx.state.passed++
     pass(actor)
   }
-  // it may still be elsewhere, on a node that is lost: its end will be heard
+  // the actor may have stayed behind on a node that is now lost: hold messages until its termination notice
   if (!actor.isHosted && isGone(ctx, actor.child)) actor.ending = true
-  if (actor.ending || actor.waiting > 0) return whenResumed(actor, now)
-  now()
+  if (actor.ending || actor.waiting > 0) return whenResumed(actor, deliver)
+  deliver()
 }

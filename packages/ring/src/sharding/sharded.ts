@@ -1,12 +1,10 @@
-// `sharded(behavior, options)`: one actor a key, over all threads and nodes. `system.spawn` of it opens the group, or
-// finds it by its name.
+// `sharded(behavior, options)`: one actor per key, across all threads and nodes. `system.spawn` opens the group, or
+// finds it by name. README.md describes the parts.
 //
-//   hosting/gateway.ts             each thread's way to the group         sharding/shard.ts         the router of some keys, and their actors
-//   sharding/shard-coordinator.ts   which shards there are, and where      sharding/shard-region.ts  the group's part on each node
-//   sharding/shard-table.ts         which shards there are, as data        sharding/allocation.ts    which node a shard belongs to
-//
-// A group has a fixed number of shards; a key always has the same one. Invariant: opening a group makes nothing but
-// this node's region; all else follows from who is there, so it is the same whoever opens first, and how often.
+// Invariants:
+// - A group has a fixed number of shards, and a key always belongs to the same shard.
+// - Opening a group spawns only this node's region. Everything else follows from cluster membership, so the result does
+//   not depend on which node opens first, or how often.
 import {
   type AnyBehavior,
   type Behavior,
@@ -18,12 +16,12 @@ import {
   type SpawnOptions,
 } from '@troupe/actors'
 import { hosted, isHosted, keyed, type Opener, type Site, sites, spawnRoot } from '@troupe/actors/hosting'
-import { isAvailable, openCopies } from '../available/available.ts'
+import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { hasCheckpoint } from './passivation.ts'
-import { type CopiesOf, copyGateway } from './copies.ts'
-import { difference, groupOf, type GroupSettings, regionOn } from './group.ts'
-import { shardGateway } from './shard-proxy.ts'
-import { type Opened, shardRegion } from './shard-region.ts'
+import { type CacheSpec, readCache } from './read-cache.ts'
+import { describeDifference, groupOf, type GroupSettings, regionName } from './group.ts'
+import { shardProxy } from './shard-proxy.ts'
+import { type OpenableRegion, shardRegion } from './shard-region.ts'
 import type { TableCopy } from './shard-coordinator.ts'
 
 /**
@@ -57,12 +55,12 @@ export function sharded<I extends unknown[], S, H>(
   ...options: [] extends I ? [options?: ShardOptions & { init?: I[0] }] : [options: ShardOptions & { init: I[0] }]
 ): Hosted<Keyed<Behavior<I, S, H>>> {
   const { name = b?.name, shards = 64, idle = Infinity, init, table, ...others } = options[0] ?? {}
-  const isOurs = typeof b === 'object' && isAvailable(b)
+  const isAvailableBehavior = typeof b === 'object' && isAvailable(b)
   if (isHosted(b) && b.name === undefined)
     throw new InvalidCall('sharded(…): this is a sharded group already: pass the behavior itself')
-  const strange = Object.keys(others)
-  if (strange.length > 0)
-    throw new InvalidCall(`sharded: there is no '${strange[0]}'; there are name, shards, idle, table, init`)
+  const unknownOptions = Object.keys(others)
+  if (unknownOptions.length > 0)
+    throw new InvalidCall(`sharded: there is no '${unknownOptions[0]}'; there are name, shards, idle, table, init`)
   if (typeof name !== 'string' || name === '')
     throw new InvalidCall('sharded: the name of a group must be a string that is not empty')
   if (!Number.isInteger(shards) || shards < 1 || shards > 4_096) {
@@ -71,20 +69,20 @@ export function sharded<I extends unknown[], S, H>(
   if (!(typeof idle === 'number' && idle > 0)) {
     throw new InvalidCall(`sharded '${name}': idle is a number of ms above 0, not ${String(idle)}`)
   }
-  if (isOurs && table !== undefined)
+  if (isAvailableBehavior && table !== undefined)
     throw new InvalidCall(`sharded '${name}': copies have no table; ownersOf(group).inspect() says who has them`)
   const settings: GroupSettings = { group: name, shards, init, idle, table }
   return hosted((system, spawned) => {
     checkSpawn(name, spawned)
-    // which nodes have a key, and the way there, is its host's to say
-    return isOurs ? openCopies(system, b, { init, shards, idle, group: options[0]?.name }) : open(system, b, settings)
+    // an available behavior does its own placement and routing
+    return isAvailableBehavior ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name }) : open(system, b, settings)
   }) as never
 }
 
 /**
- * Copies of a group's actors, one on each thread that reads them, for keys that many read: `copies(system, counter, {
- * within: 50 }).at('hot')`. Answers are at most `within` ms old. It works for `readonly` handlers of behaviors with a
- * `checkpoint`. Throws InvalidCall.
+ * Cached copies of a group's actors, one on each thread that reads them, for keys with many readers: `copies(system,
+ * counter, { within: 50 }).at('hot')`. Answers are at most `within` ms old. It works for `readonly` handlers of
+ * behaviors with a `checkpoint`. Throws InvalidCall.
  */
 export function copies<I extends unknown[], S, H>(
   by: Pick<Opener, 'lookup'>,
@@ -95,8 +93,8 @@ export function copies<I extends unknown[], S, H>(
     throw new InvalidCall(`copies: within is a number of ms above 0, not ${String(within)}`)
   if (!hasCheckpoint(b))
     throw new InvalidCall(`copies: '${b?.name}' has no checkpoint, and copies work only for behaviors that have one`)
-  const of: CopiesOf = { group: name, behavior: b.name, within }
-  return keyed(by, b, copyGateway, JSON.stringify(of))
+  const of: CacheSpec = { group: name, behavior: b.name, within }
+  return keyed(by, b, readCache, JSON.stringify(of))
 }
 
 function checkSpawn(group: string, spawned: SpawnOptions): void {
@@ -109,23 +107,23 @@ function checkSpawn(group: string, spawned: SpawnOptions): void {
 async function open(system: Opener, inner: AnyBehavior, settings: GroupSettings): Promise<Keyed<AnyBehavior>> {
   const { group } = settings
   const [{ id }] = sites(system) as [Site]
-  const region = await regionHere(system, inner, settings, id)
-  const own = groupOf(inner, settings)
-  const other = await region.with({ deadline: Infinity }).ask.opened(own)
+  const region = await findOrSpawnRegion(system, inner, settings, id)
+  const requested = groupOf(inner, settings)
+  const other = await region.with({ deadline: Infinity }).ask.opened(requested)
   if (other !== undefined)
-    throw new InvalidCall(`sharded '${group}': a group of this name exists, ${difference(other, own)}`)
-  return keyed(system, inner, shardGateway, group)
+    throw new InvalidCall(`sharded '${group}': a group of this name exists, ${describeDifference(other, requested)}`)
+  return keyed(system, inner, shardProxy, group)
 }
 
-/** This node's part in the group, which may have been asked to take part before. */
-async function regionHere(
+/** Finds or spawns this node's region. It may exist already, because the coordinator has invited the node. */
+async function findOrSpawnRegion(
   system: Opener,
   inner: AnyBehavior,
   settings: GroupSettings,
   node: string,
-): Promise<Ref<Opened>> {
+): Promise<Ref<OpenableRegion>> {
   const kind = shardRegion(inner, settings)
-  const name = regionOn(node, settings)
+  const name = regionName(node, settings)
   for (;;) {
     const known = await system.lookup(kind, name)
     if (known !== undefined) return known

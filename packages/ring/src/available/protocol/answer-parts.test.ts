@@ -1,8 +1,8 @@
 import { serialize } from 'node:v8'
 import { expect, test } from 'vitest'
-import { allOf, counter, map, mergeable, register, set } from '../../mergeable/mergeable.ts'
-import { inSizedParts, reassembled } from './answer-parts.ts'
-import { gather, type Gathered, type News } from './messages.ts'
+import { fullStateOf, counter, map, mergeable, register, set } from '../../mergeable/mergeable.ts'
+import { inSizedParts, reassemble } from './answer-parts.ts'
+import { gather, type Gathered, type KeyStateWire } from './messages.ts'
 
 const sizeOf = (value: unknown): number => serialize(value).length
 
@@ -13,10 +13,10 @@ test('a key of any size travels in small parts, which may come twice and in any 
   for (let n = 0; n < 500; n++) state.tags.add(n)
   for (let n = 0; n < 500; n++) state.lists.at(n < 490 ? 'long' : `short ${n}`).add(n)
   const last = new Map([['a', 1]])
-  const news: News[] = [
+  const news: KeyStateWire[] = [
     { key: 'deleted', last, fields: {} },
-    { key: 'large', last, fields: allOf(state).fields },
-    { key: 'small', last, fields: { likes: allOf(state).fields['likes']! } },
+    { key: 'large', last, fields: fullStateOf(state).fields },
+    { key: 'small', last, fields: { likes: fullStateOf(state).fields['likes']! } },
   ]
   const remains = { seen: new Map(), gone: new Map(), whole: false, news }
   const parts = [...inSizedParts('1', remains, 1_000, sizeOf)]
@@ -26,5 +26,5 @@ test('a key of any size travels in small parts, which may come twice and in any 
   const gathered: Gathered = new Map()
   const [first, ...others] = parts
   for (const part of [...others.toReversed(), ...others]) expect(gather(gathered, part)).toBeUndefined()
-  expect(reassembled(gather(gathered, first!)!)).toEqual(news)
+  expect(reassemble(gather(gathered, first!)!)).toEqual(news)
 })

@@ -1,35 +1,36 @@
-// Cuts an answer into parts of a limited size, and puts together the keys that had to be split for that.
+// Splits a catch-up answer into parts of a limited size, and reassembles the keys that had to be split.
 //
-// Invariants: parts are made one at a time, as the link takes them, so only the last one says how many there are. A key
-// is split between its fields, and between the entries of a field. A single value is never split. Only nodes from
-// release 9 on understand such parts.
-import type { AnswerPart, News, Remains } from './messages.ts'
+// Invariants:
+// - Parts are produced lazily, as the link accepts them, so only the last part carries the number of parts.
+// - A key is split between its fields, and between the entries of a field. A single value is never split.
+// - Only nodes from release 9 on understand such parts.
+import type { AnswerPart, KeyStateWire, CatchUpAnswerWire } from './messages.ts'
 
-/** Bytes that a value takes in a message. */
+/** Returns the serialized size of a value, in bytes. */
 export type SizeOf = (value: unknown) => number
 
 export function* inSizedParts(
   answer: string,
-  remains: Remains,
+  content: CatchUpAnswerWire,
   maxBytes: number,
   sizeOf: SizeOf,
 ): Generator<AnswerPart> {
-  let news: News[] = []
+  let news: KeyStateWire[] = []
   let [at, bytes] = [0, 0]
-  for (const one of remains.news)
-    for (const [fragment, size] of fragmentsOf(one, maxBytes, sizeOf)) {
+  for (const keyState of content.news)
+    for (const [fragment, size] of fragmentsOf(keyState, maxBytes, sizeOf)) {
       if (news.length > 0 && bytes + size > maxBytes) {
-        yield { ...remains, answer, at: at++, of: Infinity, news }
+        yield { ...content, answer, at: at++, of: Infinity, news }
         news = []
         bytes = 0
       }
       news.push(fragment)
       bytes += size
     }
-  yield { ...remains, answer, at, of: at + 1, news }
+  yield { ...content, answer, at, of: at + 1, news }
 }
 
-function* fragmentsOf(news: News, maxBytes: number, sizeOf: SizeOf): Generator<readonly [News, bytes: number]> {
+function* fragmentsOf(news: KeyStateWire, maxBytes: number, sizeOf: SizeOf): Generator<readonly [KeyStateWire, bytes: number]> {
   const size = sizeOf(news)
   const fields = Object.entries(news.fields)
   if (size <= maxBytes || fields.length === 0) return yield [news, size]
@@ -40,7 +41,9 @@ function* fragmentsOf(news: News, maxBytes: number, sizeOf: SizeOf): Generator<r
       continues = true
     }
 }
-/** The data of a field is a Map by item, key or writer, or a list of values. `concat` undoes the split. */
+/**
+ * Splits the data of a field, which is a Map by item, key or writer, or a list of values. `concat` undoes the split.
+ */
 function* piecesOf(data: unknown, maxBytes: number, sizeOf: SizeOf): Generator<readonly [unknown, bytes: number]> {
   const size = sizeOf(data)
   const entries: unknown[] = size > maxBytes && (data instanceof Map || Array.isArray(data)) ? [...data] : []
@@ -56,10 +59,10 @@ function* piecesOf(data: unknown, maxBytes: number, sizeOf: SizeOf): Generator<r
   } else yield [data, size]
 }
 
-/** The keys of an answer, from its fragments in order. */
-export function reassembled(fragments: readonly News[]): readonly News[] {
+/** Reassembles the keys of a catch-up answer from its fragments, which must be in order. */
+export function reassemble(fragments: readonly KeyStateWire[]): readonly KeyStateWire[] {
   if (!fragments.some(({ continues }) => continues === true)) return fragments
-  const keys: News[][] = []
+  const keys: KeyStateWire[][] = []
   for (const fragment of fragments)
     if (fragment.continues === true) keys.at(-1)!.push(fragment)
     else keys.push([fragment])
@@ -67,7 +70,7 @@ export function reassembled(fragments: readonly News[]): readonly News[] {
     const { key, last } = all[0]!
     const byName = grouped(all.flatMap(({ fields }) => Object.entries(fields)))
     const fields = [...byName].map(([name, pieces]) => [name, [pieces[0]![0], concat(pieces.map(([, data]) => data))]])
-    return { key, last, fields: Object.fromEntries(fields) as News['fields'] }
+    return { key, last, fields: Object.fromEntries(fields) as KeyStateWire['fields'] }
   })
 }
 function concat(pieces: readonly unknown[]): unknown {

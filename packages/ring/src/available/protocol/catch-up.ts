@@ -1,38 +1,43 @@
-// The questions that a replica has asked to catch up, and the parts of their answers that have come.
+// Tracks a replica's catch-up requests, and the parts of their answers that have arrived.
 //
-// Invariants: the answer to any of its questions counts, however late it comes: the replica still has all that the
-// question named. It asks one node at a time, and asks again only when nothing comes from there. Each repeated question
-// to a node waits twice as long, as a slow link only gets slower by answers that are sent twice.
-import { type AnswerPart, gather, type Gathered, type News } from './messages.ts'
+// Invariants:
+// - The answer to any request is valid however late it arrives, since the replica still has all that the request
+//   listed.
+// - A replica asks one node at a time, and asks again only when nothing arrives from that node.
+// - Repeated requests to a node back off exponentially, because duplicate answers make a slow link slower.
+import { type AnswerPart, gather, type Gathered, type KeyStateWire } from './messages.ts'
 
-/** A question, and what has come of its answers. */
+/** A catch-up request, and the parts of its answers received so far. */
 interface Round {
   readonly to: string
   readonly askedAt: number
-  /** When it was asked, or a part last came. */
+  /** When the request was sent, or a part last arrived. */
   activeAt: number
   readonly parts: Gathered
 }
 
-/** The longest wait before a node is asked again, in timeouts. */
+/** The longest wait before a node is asked again, as a multiple of the timeout. */
 const MAX_BACKOFF = 8
-/** ms without a part after which no answer is expected any more. */
+/** A request is abandoned after this long without a part. */
 const ABANDON_MS = 600_000
 
 export class CatchUp {
   readonly #timeout: number
   readonly #transferAt: (from: string) => number
-  /** By id, the oldest first. */
+  /** The open requests by id, oldest first. */
   readonly #rounds = new Map<string, Round>()
-  /** By node that has not answered: how often it was asked, and when last. */
+  /** For each node that has not answered: the number of requests, and the time of the last. */
   readonly #attempts = new Map<string, { readonly count: number; readonly at: number }>()
 
-  /** `transferAt`: when a part of a long answer last came from a node, for any shard. This one may be queued behind it. */
+  /**
+   * `transferAt` returns when a part of a long answer last arrived from a node, for any shard. This shard's answer may
+   * be queued behind that one.
+   */
   constructor(timeoutMs: number, transferAt: (from: string) => number = () => -Infinity) {
     this.#timeout = timeoutMs
     this.#transferAt = transferAt
   }
-  /** Whether an answer of one of these nodes may be on its way. */
+  /** True if an answer from one of the reachable nodes may still be in transit. */
   isWaiting(now: number, reachable: ReadonlySet<string>): boolean {
     for (const { to, activeAt } of this.#rounds.values())
       if (reachable.has(to) && now - Math.max(activeAt, this.#transferAt(to)) < this.#timeout) return true
@@ -46,21 +51,24 @@ export class CatchUp {
     this.#rounds.set(id, { to, askedAt: now, activeAt: now, parts: new Map() })
     this.#attempts.set(to, { count: (this.#attempts.get(to)?.count ?? 0) + 1, at: now })
   }
-  /** The node was out of reach or has restarted: its silence says nothing about the link. */
+  /**
+   * Resets the backoff for a node that was unreachable or has restarted, since its silence did not indicate a slow
+   * link.
+   */
   resetBackoff(node: string): void {
     this.#attempts.delete(node)
   }
 
   /**
-   * All of an answer, once this was its last part. Half of it might never be followed by the other half, and nobody
-   * else would ever have that.
+   * Records one part, and returns the whole answer once it is complete. A partial answer is never merged: the rest
+   * might never arrive, and no other replica would have the same partial state.
    */
   receive(
     from: string,
     id: string,
     part: AnswerPart,
     now: number,
-  ): { readonly news: readonly News[]; readonly askedAt: number } | undefined {
+  ): { readonly news: readonly KeyStateWire[]; readonly askedAt: number } | undefined {
     const round = this.#rounds.get(id)
     if (round?.to !== from) return undefined
     round.activeAt = now
@@ -72,7 +80,7 @@ export class CatchUp {
     this.resetBackoff(from)
     return { news, askedAt: round.askedAt }
   }
-  /** From time to time. */
+  /** Drops abandoned requests. Called periodically. */
   prune(now: number): void {
     for (const [id, { to, activeAt }] of this.#rounds)
       if (now - Math.max(activeAt, this.#transferAt(to)) > ABANDON_MS) this.#rounds.delete(id)

@@ -1,11 +1,12 @@
-// Which key each change was of, by writer: so whoever was away asks for keys, and no write is kept for anybody.
+// Records which key each change belongs to, by writer. A replica that was away then receives the current state of the
+// changed keys, so individual writes need not be kept for it.
 //
-// Invariants: the changes of a writer are in order. Of a key the last one is enough.
-import type { Seen } from '../../mergeable/seen.ts'
+// Invariant: a writer's entries are sorted by number. Only the last entry of each key is needed.
+import type { VersionVector } from '../../mergeable/version-vector.ts'
 import type { Logged } from './journal.ts'
 import { isGap } from './writer.ts'
 
-/** By writer: its last change of a key. */
+/** The number of each writer's last change of one key. */
 type Last = Map<string, number>
 
 export class ChangeLog {
@@ -20,7 +21,9 @@ export class ChangeLog {
   copy(): ReadonlyMap<string, readonly Logged[]> {
     return new Map([...this.#byWriter].map(([writer, log]) => [writer, [...log]]))
   }
-  /** `keys`: how many there are, so that it knows when much of this is out of date. */
+  /**
+   * Records a change of `key`. `keys` is the number of keys in the shard, which determines when the log is compacted.
+   */
   note(key: string, writer: string, number: number, keys: number): void {
     let log = this.#byWriter.get(writer)
     if (log === undefined) this.#byWriter.set(writer, (log = []))
@@ -34,8 +37,8 @@ export class ChangeLog {
       log.filter(entry => last.get(entry.key) === entry),
     )
   }
-  /** The keys that have changed since somebody had seen `theirs`, of what is `seen` here. */
-  since(seen: Seen, theirs: Seen): Map<string, Last> {
+  /** Returns the keys with changes that are in the version vector `seen` but not in `theirs`. */
+  since(seen: VersionVector, theirs: VersionVector): Map<string, Last> {
     const keys = new Map<string, Last>()
     for (const [writer, log] of this.#byWriter) {
       const missing = firstMissing(seen.get(writer), theirs.get(writer))
@@ -43,7 +46,7 @@ export class ChangeLog {
     }
     return keys
   }
-  /** All keys of which it knows a change. */
+  /** Returns all keys in the log. */
   whole(): Map<string, Last> {
     const keys = new Map<string, Last>()
     for (const [writer, log] of this.#byWriter) for (const logged of log.toReversed()) add(keys, writer, logged)
@@ -61,7 +64,10 @@ function add(keys: Map<string, Last>, writer: string, { key, number }: Logged): 
   const last = keys.get(key) ?? new Map<string, number>()
   if (!last.has(writer)) keys.set(key, last.set(writer, number))
 }
-/** The first change in these ranges that is not in the others. A gap that was closed has none. */
+/**
+ * Returns the first change number in `ranges` that is not in `others`, or Infinity. A closed restart gap holds no
+ * changes.
+ */
 function firstMissing(ranges: readonly number[] = [], others: readonly number[] = []): number {
   for (let at = 0; at < ranges.length; at += 2) {
     let next = ranges[at]!

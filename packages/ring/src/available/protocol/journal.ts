@@ -1,43 +1,43 @@
-// What a copy has on disk: what it was and what has come since, as it came. Who reads that takes it in once more, in
-// the same order.
+// The format of a replica on disk: a snapshot, and the entries merged since. Recovery replays the entries in order. All
+// field names and tags are stored, and so are fixed.
 //
-// Invariant: an entry is written before anybody hears of what is in it.
-import type { Part } from '../../mergeable/mergeable.ts'
-import type { Event, Seen } from '../../mergeable/seen.ts'
-import type { Answer, News } from './messages.ts'
+// Invariant: an entry is on disk before its content is revealed to any other node or caller.
+import type { DeltaWire } from '../../mergeable/mergeable.ts'
+import type { Event, VersionVector } from '../../mergeable/version-vector.ts'
+import type { AnswerHeaderWire, KeyStateWire } from './messages.ts'
 
-/** Something that a copy has taken in. */
+/** One journal entry: a change, a catch-up answer ('news'), or the retirement of a writer name ('over'). */
 export type Entry =
   | {
       readonly is: 'change'
       readonly key: string
-      readonly parts: readonly Part[]
+      readonly parts: readonly DeltaWire[]
       readonly event: Event
-      /** It was made here. */
+      /** True if this replica made the change. */
       readonly isOwn: boolean
     }
-  | ({ readonly is: 'news'; readonly news: readonly News[] } & Answer)
-  /** Others know more of this name than its disk did: nobody writes under it any more. */
+  | ({ readonly is: 'news'; readonly news: readonly KeyStateWire[] } & AnswerHeaderWire)
+  /** Retires a writer name, because other replicas know more changes under it than this disk did. */
   | { readonly is: 'over'; readonly name: string }
 
-/** All that a copy is. */
+/** The complete state of a replica. `seen`, `over` and `gone` mean the same as in a catch-up answer. */
 export interface Snapshot {
-  /** The names that it may write under, with the last number that it has written under each. */
+  /** The writer names that the replica may use, with the last change number written under each. */
   readonly names: ReadonlyMap<string, number>
-  readonly seen: Seen
-  /** As in an answer. */
-  readonly over?: Seen | undefined
-  readonly gone: Seen
+  readonly seen: VersionVector
+  /** Events not yet received that are known to be superseded. */
+  readonly over?: VersionVector | undefined
+  readonly gone: VersionVector
   readonly log: ReadonlyMap<string, readonly Logged[]>
-  readonly states: ReadonlyMap<string, Part>
+  readonly states: ReadonlyMap<string, DeltaWire>
 }
-/** Of a writer's change: which key it was of. */
+/** An entry of the change log: the number of a writer's change, and the key that it changed. */
 export interface Logged {
   readonly number: number
   readonly key: string
 }
 export interface Saved {
   readonly snapshot: Snapshot | undefined
-  /** What has come after it. */
+  /** The entries written after the snapshot. */
   readonly entries: readonly Entry[]
 }

@@ -1,24 +1,26 @@
-// Which nodes have copies, by their names, and which of them own a shard. Each node keeps this, and tells the others.
+// The member table of an available group: which nodes hold replicas, and which own each shard. Nodes exchange and merge
+// it.
 //
-// Invariants: of two words about one node the one with the higher version counts; of equal versions the one that it is
-// no member, and a node that hears this of itself says that it is one, with the next version. So all end up with the
-// same members, and the same owners.
+// Invariants:
+// - Of two records for a node, the higher version wins. With equal versions, removal wins.
+// - A running node that learns of its own removal adds itself again, with the next version.
+// - So all nodes converge on the same members and the same owners.
 import { ring, type Ring } from '../../hashing/ring.ts'
 
 export interface Member {
   readonly version: number
   readonly isIn: boolean
-  /** What it may fail together with; empty where nothing is said. */
+  /** The node's failure zone; empty if none is set. */
   readonly zone: string
 }
-/** By the name of a node. Plain data. */
+/** The member records by node name. Sent and stored as plain data. */
 export type MemberTable = ReadonlyMap<string, Member>
 
 export class Members {
   readonly #all: Map<string, Member>
   readonly #copies: number
   #ring: Ring | undefined
-  /** By shard: all nodes, in the order in which they are to have it. */
+  /** The cached preference list of each shard. */
   readonly #lists = new Map<number, readonly string[]>()
 
   constructor(copies: number, saved: MemberTable = new Map()) {
@@ -31,22 +33,22 @@ export class Members {
   get names(): string[] {
     return [...this.#all].flatMap(([name, { isIn }]) => (isIn ? [name] : []))
   }
-  /** It is one from now on, or no more. Gives whether that is news. */
+  /** Adds or removes a member. Returns true if the table changed. */
   set(name: string, isIn: boolean, zone = this.#all.get(name)?.zone ?? ''): boolean {
     const before = this.#all.get(name)
     if (before === undefined ? !isIn : before.isIn === isIn && before.zone === zone) return false
     this.#put(name, { version: (before?.version ?? 0) + 1, isIn, zone })
     return true
   }
-  /** Takes in what another node knows. Gives whether something is new. */
+  /** Merges another node's table. Returns true if this table changed. */
   merge(table: MemberTable): boolean {
     let isNew = false
     for (const [name, member] of table) {
-      const own = this.#all.get(name)
+      const local = this.#all.get(name)
       const isLater =
-        own === undefined ||
-        member.version > own.version ||
-        (member.version === own.version && own.isIn && !member.isIn)
+        local === undefined ||
+        member.version > local.version ||
+        (member.version === local.version && local.isIn && !member.isIn)
       if (!isLater) continue
       this.#put(name, member)
       isNew = true
@@ -58,7 +60,7 @@ export class Members {
     this.#ring = undefined
     this.#lists.clear()
   }
-  /** All members, the owners first. */
+  /** Returns a shard's preference list: all members, with the owners first. */
   listOf(shard: number): readonly string[] {
     let list = this.#lists.get(shard)
     if (list === undefined) {

@@ -1,42 +1,42 @@
-// What the copies of a shard say to each other. All of it is plain data, and may be lost, doubled, or come in another
-// order than it was sent in.
+// The messages between the replicas of a shard. They are plain data, and may be lost, duplicated or reordered. All
+// field names and tags are fixed, as other nodes read them.
 //
-//   change   a turn has changed this                    to the owners, once it is on the sender's disk
-//   has      all that is on my disk                     after what came is there, in a steady beat, and if asked
-//   want     this is what I have seen: what have you?   by an owner that lacks something of a `has`
-//   news     the keys that have changed since           the answer, taken in only when all of it has come
-import type { Part } from '../../mergeable/mergeable.ts'
-import type { Event, Seen } from '../../mergeable/seen.ts'
+//   change   the delta of one turn                 to the owners, once it is on the sender's disk
+//   has      status: the version vector on disk    as an acknowledgement, periodically, and on request
+//   want     catch-up request                      by an owner that lacks changes listed in a `has`
+//   news     catch-up answer: the changed keys     merged only when all its parts have arrived
+import type { DeltaWire } from '../../mergeable/mergeable.ts'
+import type { Event, VersionVector } from '../../mergeable/version-vector.ts'
 
-/** A key with all that somebody has of it. */
-export interface News {
+/** The full state of one key, as sent in a catch-up answer. */
+export interface KeyStateWire {
   readonly key: string
-  readonly fields: Part['fields']
-  /** The last change of the key by each writer, so that it can be passed on. */
+  readonly fields: DeltaWire['fields']
+  /** The number of each writer's last change of the key, for the receiver's change log. */
   readonly last: ReadonlyMap<string, number>
-  /** It is a further fragment of the key in front of it (answer-parts.ts). */
+  /** True if this is a further fragment of the preceding key (answer-parts.ts). */
   readonly continues?: boolean
 }
-/** What one of several messages that are an answer together has in common with the others. */
-export interface Answer {
-  /** Whoever takes it in has seen this. */
-  readonly seen: Seen
-  /** Of what its sender has not seen: events that others have replaced. */
-  readonly over?: Seen | undefined
-  /** Nobody remembers any more which keys were deleted up to there. */
-  readonly gone: Seen
-  /** Of a key that is in none of them nothing is left. */
+/** The fields that all parts of a catch-up answer share. */
+export interface AnswerHeaderWire {
+  /** The sender's version vector, which the receiver has seen too once it has merged the answer. */
+  readonly seen: VersionVector
+  /** Events that the sender has not received, but knows to be superseded. */
+  readonly over?: VersionVector | undefined
+  /** The garbage collection horizon: keys deleted up to this version vector are forgotten. */
+  readonly gone: VersionVector
+  /** True if the answer lists every key, so a key that it omits is empty at the sender. */
   readonly whole: boolean
 }
-/** What a copy says of itself, whoever hears it. */
-export interface Word {
-  /** Nobody else writes under these. */
+/** The status that a replica reports to all peers. `seen` is the version vector of its disk, `life` its incarnation. */
+export interface ReplicaStatusWire {
+  /** The writer names that only this replica uses. */
   readonly names: readonly string[]
-  readonly seen: Seen
-  /** What it has deleted up to there, it has dropped: it does not go on with any of that. */
-  readonly tidied?: Seen | undefined
+  readonly seen: VersionVector
+  /** The replica has dropped its tombstones up to this version vector, and will not build on the deleted values. */
+  readonly tidied?: VersionVector | undefined
   readonly life?: string | undefined
-  /** It owns nothing of this, and takes no more for others. */
+  /** True if the replica's node does not own the shard, and accepts no more changes on behalf of others. */
   readonly isFull?: boolean | undefined
 }
 export type Message =
@@ -44,60 +44,60 @@ export type Message =
       readonly is: 'change'
       readonly key: string
       /**
-       * The last one is new. Those in front may not be safe yet, so they go along: nobody is to have half of what a
-       * writer did.
+       * The deltas of the key; the last is the new one. Earlier deltas that are not on enough disks yet are included,
+       * so that no replica has only half of what a writer did.
        */
-      readonly parts: readonly Part[]
+      readonly parts: readonly DeltaWire[]
       readonly event: Event
     }
-  | (Word & {
+  | (ReplicaStatusWire & {
       readonly is: 'has'
-      /** ms by the sender's clock, which begins again with each life of a copy. */
+      /** The time of sending, in ms by the sender's clock, which restarts with each incarnation of a replica. */
       readonly at: number
-      /** The last `at` that has come from whoever gets it, and in which life. */
+      /** The last `at` that the sender got from the receiver. `of` is the receiver's incarnation at that time. */
       readonly echo: number | undefined
       readonly of?: string | undefined
-      /** Somebody waits: the answer is another `has`, at once, also from who has no copy. */
+      /** True if a call is waiting: the receiver answers at once with a `has`, even if it has no replica. */
       readonly asks?: boolean | undefined
-      /** No `change` brings what the receiver lacks of this, so it should ask at once. */
+      /** True if no `change` will bring what the receiver lacks, so it should request that at once. */
       readonly urgent?: boolean | undefined
     })
-  | { readonly is: 'want'; readonly round: string; readonly seen: Seen }
+  | { readonly is: 'want'; readonly round: string; readonly seen: VersionVector }
   | ({ readonly is: 'news'; readonly round: string } & AnswerPart)
 
-/** All that somebody lacks of what another one has. */
-export type Remains = Answer & { readonly news: readonly News[] }
-/** The same from somebody who ends. */
-export type Legacy = Remains & {
-  /** Whoever takes it in must have seen this. */
-  readonly since: Seen
+/** A complete catch-up answer: all keys with changes that the receiver lacks. */
+export type CatchUpAnswerWire = AnswerHeaderWire & { readonly news: readonly KeyStateWire[] }
+/** Handoff data: an unrequested catch-up answer from a replica that stops. */
+export type HandoffWire = CatchUpAnswerWire & {
+  /** The receiver must have seen these changes to merge the data. */
+  readonly since: VersionVector
 }
-export type AnswerPart = Remains & {
-  /** A question that has come twice has two answers. */
+export type AnswerPart = CatchUpAnswerWire & {
+  /** The id of the answer, since a duplicated request has two answers. `at` is the index of this part. */
   readonly answer: string
   readonly at: number
-  /** How many parts there are. Infinity: the last one says so. */
+  /** The number of parts, or Infinity if only the last part will carry it. */
   readonly of: number
 }
-/** In messages of so many keys. */
-export function inParts(answer: string, remains: Remains, chunk: number): AnswerPart[] {
-  const of = Math.max(1, Math.ceil(remains.news.length / chunk))
+/** Splits an answer into parts of at most `chunk` keys. */
+export function inParts(answer: string, content: CatchUpAnswerWire, chunk: number): AnswerPart[] {
+  const of = Math.max(1, Math.ceil(content.news.length / chunk))
   return Array.from({ length: of }, (_, at) => {
-    return { ...remains, answer, at, of, news: remains.news.slice(at * chunk, (at + 1) * chunk) }
+    return { ...content, answer, at, of, news: content.news.slice(at * chunk, (at + 1) * chunk) }
   })
 }
-/** What has come of an answer, by its name. */
-export type Gathered = Map<string, { of: number; readonly parts: Map<number, readonly News[]> }>
-/** The keys of all parts in order, once the last part is there. */
-export function gather(gathered: Gathered, { answer, at, of, news }: AnswerPart): readonly News[] | undefined {
-  const known = gathered.get(answer) ?? { of, parts: new Map<number, readonly News[]>() }
+/** The parts received so far, by answer id. */
+export type Gathered = Map<string, { of: number; readonly parts: Map<number, readonly KeyStateWire[]> }>
+/** Records one part. Once the answer is complete, returns the keys of all its parts in order. */
+export function gather(gathered: Gathered, { answer, at, of, news }: AnswerPart): readonly KeyStateWire[] | undefined {
+  const known = gathered.get(answer) ?? { of, parts: new Map<number, readonly KeyStateWire[]>() }
   gathered.set(answer, known)
   known.of = Math.min(known.of, of)
   if (known.parts.set(at, news).size < known.of) return undefined
   return [...known.parts].toSorted(([a], [b]) => a - b).flatMap(([, keys]) => keys)
 }
 
-/** What a node without a copy says to a `has` that asks. */
-export function noCopy({ at, life }: Extract<Message, { is: 'has' }>): Message {
+/** Returns the empty status with which a node without a replica answers a status request. */
+export function emptyStatus({ at, life }: Extract<Message, { is: 'has' }>): Message {
   return { is: 'has', names: [], seen: new Map(), at: 0, echo: at, of: life }
 }

@@ -1,41 +1,41 @@
-// Keeps the tokens of sessions short, however many writers a shard has had.
+// Keeps session tokens short, however many writers a shard has had.
 //
-// A milestone is an event without an effect. It is never sent as a `change`, only in answers, and an answer brings all
-// that its sender has seen. So whoever has a milestone has all that its writer had seen by then, and a token can name
-// the milestone in place of all that. This holds on nodes of any release.
+// A milestone is an event without an effect. It is never sent as a `change`, only in catch-up answers, and an answer
+// brings everything that its sender has seen. So a replica that has a milestone has everything that its writer had seen
+// by then, and a token can name the milestone instead. This holds on nodes of any release.
 //
-// Invariant: a token names a milestone only once that is on the disk. It prefers one that all owners have.
-import { copyOf, type Event, hasSeen, see, type Seen, without } from '../../mergeable/seen.ts'
+// Invariant: a token names a milestone only once that is on disk. It prefers a milestone that all owners have.
+import { copyOf, type Event, hasSeen, see, type VersionVector, without } from '../../mergeable/version-vector.ts'
 
 interface Milestone {
   readonly event: Event
-  /** What it stands for, itself included. */
-  readonly seen: Seen
+  /** The version vector that the milestone stands for, including the milestone itself. */
+  readonly seen: VersionVector
 }
 
-/** Characters of a token from which a new milestone is made. */
+/** A token longer than this causes a new milestone. */
 const LONG_TOKEN_CHARS = 640
-/** Characters of a token from which it names a milestone that some owner lacks. */
+/** Rather than grow longer than this, a token names a milestone that some owner still lacks. */
 const MAX_TOKEN_CHARS = 900
 
 export class Milestones {
   #latest: Milestone | undefined
-  /** The latest that all owners have. */
+  /** The latest milestone that all owners have. */
   #stable: Milestone | undefined
 
   get latest(): Event | undefined {
     return this.#latest?.event
   }
-  isDue(seen: Seen): boolean {
+  isDue(seen: VersionVector): boolean {
     const token = since(this.#latest, seen)
-    // a milestone's own name stays, however long it is
+    // a token with one writer cannot be shortened, however long that writer's name is
     return token.size > 1 && charactersOf(token) > LONG_TOKEN_CHARS
   }
-  add(event: Event, seen: Seen): void {
+  add(event: Event, seen: VersionVector): void {
     this.#latest = { event, seen: copyOf(seen) }
   }
-  /** Events that only a replica has which has all of `kept`. */
-  standingFor(kept: Seen, isOnAllOwners: (event: Event) => boolean): Seen {
+  /** Returns a short list of events such that a replica that has them has all of `kept`. */
+  standingFor(kept: VersionVector, isOnAllOwners: (event: Event) => boolean): VersionVector {
     const latest = this.#latest
     if (latest === undefined || !hasSeen(kept, ...latest.event)) return since(this.#stable, kept)
     if (latest !== this.#stable && isOnAllOwners(latest.event)) this.#stable = latest
@@ -44,14 +44,14 @@ export class Milestones {
   }
 }
 
-function since(milestone: Milestone | undefined, seen: Seen): Seen {
+function since(milestone: Milestone | undefined, seen: VersionVector): VersionVector {
   if (milestone === undefined) return seen
   const rest = without(seen, milestone.seen)
   see(rest, ...milestone.event)
   return rest
 }
-/** At most, as JSON in base64. */
-function charactersOf(seen: Seen): number {
+/** Returns an upper bound for the length of a version vector as JSON in base64. */
+function charactersOf(seen: VersionVector): number {
   let characters = 8
   for (const [writer, ranges] of seen) characters += writer.length + 7 + ranges.length * (`${ranges.at(-1)}`.length + 1)
   return (characters * 4) / 3

@@ -1,52 +1,59 @@
 // What a replica knows of the other replicas of its shard: what each has on disk, and how fresh that knowledge is.
 //
-// Invariants: within one incarnation of a peer, what it has seen only grows. A clock reading counts only if the peer
-// says that it belongs to this incarnation of this replica.
-import { covers, type Seen } from '../../mergeable/seen.ts'
+// Invariants:
+// - Within one incarnation of a peer, its version vector only grows.
+// - An echoed clock reading counts only if it comes from the current incarnation of this replica.
+import { covers, type VersionVector } from '../../mergeable/version-vector.ts'
 import type { Message } from './messages.ts'
 
-/** Another copy, as it has last said. */
-export interface Peer {
+/** The last reported status of another replica. */
+export interface PeerReplica {
   names: readonly string[]
-  seen: Seen
-  tidied: Seen | undefined
-  /** By its clock, in which life of it; and when that came, by this one's. */
+  seen: VersionVector
+  tidied: VersionVector | undefined
+  /**
+   * When the peer sent its status, by its own clock, and in which incarnation. `heardAt` is the arrival, by the local
+   * clock.
+   */
   at: number
   life: string | undefined
   heardAt: number
-  /** By this copy's clock: it has said what it has on its disk after that. */
+  /** A time by the local clock after which the peer is known to have reported its status. */
   answered: number
-  /** By this copy's clock: all that it had on its disk then is here. */
+  /** A time by the local clock: this replica has everything that the peer had on disk then. */
   asOf: number
   isFull: boolean
-  /** It was out of reach until now. */
+  /**
+   * True if the peer was unreachable until now, or a call is waiting, so missing changes are requested without delay.
+   */
   isBack: boolean
-  /** What it had, and is not here, since when. */
-  lack: { readonly seen: Seen; readonly since: number } | undefined
+  /** A version vector of the peer that this replica does not cover yet, and when that was first noticed. */
+  lack: { readonly seen: VersionVector; readonly since: number } | undefined
 }
 /** The replica that receives a `has`. */
 export interface Receiver {
   readonly life: string
-  readonly seen: Seen
+  readonly seen: VersionVector
   readonly now: number
 }
 
-/** A peer after its `has`; undefined if that was overtaken by a later one. */
-export function updated(
-  before: Peer | undefined,
+/** Returns a peer's record after its `has` message, or undefined if a later `has` has overtaken this one. */
+export function updatePeer(
+  before: PeerReplica | undefined,
   { names, seen, tidied, at, life, echo, of, urgent, isFull = false }: Extract<Message, { is: 'has' }>,
   here: Receiver,
-): Peer | undefined {
+): PeerReplica | undefined {
   if (life !== undefined && before?.life === life && !covers(seen, before.seen)) return undefined
   const { asOf = -Infinity, answered = -Infinity, lack } = before ?? {}
-  const peer: Peer = { names, seen, tidied, at, life, heardAt: here.now, answered, asOf, isFull, isBack: false, lack }
+  const peer: PeerReplica = { names, seen, tidied, at, life, heardAt: here.now, answered, asOf, isFull, isBack: false, lack }
   const isHere = covers(here.seen, seen)
-  // what it has heard of an earlier life was by another clock
+  // an echo from an earlier incarnation of this replica refers to another clock
   if (echo !== undefined && of === here.life) {
     peer.answered = Math.max(answered, echo)
     if (isHere) peer.asOf = Math.max(asOf, echo)
   }
-  // what it has had for longer than a message takes will not come by itself; nor what it had when it came into reach
+  // Changes must be requested if they stay missing for longer than a message takes, or if the peer had them when it
+  // became reachable.
   if (isHere) peer.lack = undefined
   else if (before === undefined || before.isBack || urgent === true) peer.lack = { seen, since: -Infinity }
   else if (lack === undefined || covers(here.seen, lack.seen)) peer.lack = { seen, since: here.now }

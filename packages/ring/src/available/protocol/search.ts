@@ -1,27 +1,27 @@
-// What a session has seen, and a copy lacks: whether it may still come.
+// Finds out whether changes that a session has seen, and this replica lacks, may still arrive.
 //
-// Invariant: it is lost only if nobody who may have a copy is out of reach, and all of them lack it twice, one after the
-// other. What one hands over to another between two answers is there the second time.
-import type { Seen } from '../../mergeable/seen.ts'
-import type { Copy } from './copy.ts'
+// Invariant: changes count as lost only if every node that may have a replica is reachable, and all of them lack the
+// changes in two successive rounds. The second round finds what was handed from one node to another during the first.
+import type { VersionVector } from '../../mergeable/version-vector.ts'
+import type { Replica } from './replica.ts'
 
-export class Search {
-  readonly #copy: Copy<object>
-  readonly #seen: Seen
+export class MissingChangeSearch {
+  readonly #replica: Replica<object>
+  readonly #seen: VersionVector
   #asked: number
   #isSecond = false
 
-  constructor(copy: Copy<object>, seen: Seen) {
-    this.#copy = copy
+  constructor(replica: Replica<object>, seen: VersionVector) {
+    this.#replica = replica
     this.#seen = seen
-    this.#asked = copy.inquire()
+    this.#asked = replica.requestStatuses()
   }
-  look(): 'here' | 'awaited' | 'lost' {
-    if (this.#copy.has(this.#seen)) return 'here'
-    if (!this.#copy.isNowhere(this.#seen, this.#asked)) return 'awaited'
+  poll(): 'here' | 'awaited' | 'lost' {
+    if (this.#replica.has(this.#seen)) return 'here'
+    if (!this.#replica.isMissingEverywhere(this.#seen, this.#asked)) return 'awaited'
     if (this.#isSecond) return 'lost'
     this.#isSecond = true
-    this.#asked = this.#copy.inquire()
+    this.#asked = this.#replica.requestStatuses()
     return 'awaited'
   }
 }

@@ -1,43 +1,44 @@
-// The states of a replica's keys, and their changes until these are recorded.
+// The states of a replica's keys, and their uncommitted changes.
 //
 //   any code changes a field ─▶ its key is dirty ─▶ commit ─▶ one change, which belongs to all open turns of the key
 //
-// Invariants: a commit happens only between two stretches of a program's code, so nothing is stored or sent of half a
-// stretch. A key has one state object for as long as anybody holds that, also after the key was forgotten.
-import type { Told } from '../../mergeable/field.ts'
+// Invariants:
+// - A commit happens only between two synchronous stretches of user code, so half a stretch is never stored or sent.
+// - A key keeps the same state object for as long as any code holds it, even after the key was forgotten.
+import type { CanDropTombstone } from '../../mergeable/field.ts'
 import {
   changesOf,
   isEmpty,
   lentValuesOf,
-  type Part,
+  type DeltaWire,
   type StateHost,
   sweep,
   type Writer,
-  writtenBy,
+  attachWriter,
 } from '../../mergeable/mergeable.ts'
 import type { Refused, ValueRules } from '../../mergeable/values.ts'
-import type { Place } from './place.ts'
-import type { Change, Turn } from './spread.ts'
+import type { ReplicaDeps } from './replica-deps.ts'
+import type { Change, Turn } from './replicator.ts'
 
 export class States<S extends object> implements StateHost {
   readonly rules: ValueRules | undefined
-  /** Keys that may have something to forget. */
+  /** Keys that may have tombstones to drop, or may be empty. */
   readonly untidy = new Set<string>()
-  readonly #place: Place<S>
+  readonly #deps: ReplicaDeps<S>
   readonly #writer: Writer
-  readonly #record: (key: string, part: Part) => Change
+  readonly #record: (key: string, part: DeltaWire) => Change
   readonly #all = new Map<string, S>()
-  /** Empty states that a program may still hold, and change. */
+  /** The states of forgotten keys, which user code may still hold and change. */
   readonly #forgotten = new Map<string, WeakRef<S>>()
   /** Keys with changes that are not recorded, or with working copies of values. */
   readonly #dirty = new Set<string>()
-  /** Turns that wait for something, by key: each stretch between two waits is a change of its own. */
+  /** The suspended turns of each key. Each stretch between two awaits is a separate change. */
   readonly #open = new Map<string, Set<Turn>>()
   #refusal: ((key: string) => Error) | undefined
 
-  constructor(place: Place<S>, writer: Writer, record: (key: string, part: Part) => Change) {
-    this.rules = place.values
-    this.#place = place
+  constructor(deps: ReplicaDeps<S>, writer: Writer, record: (key: string, part: DeltaWire) => Change) {
+    this.rules = deps.values
+    this.#deps = deps
     this.#writer = writer
     this.#record = record
   }
@@ -48,8 +49,8 @@ export class States<S extends object> implements StateHost {
     return this.#all.get(key) ?? this.#put(key, this.#forgotten.get(key)?.deref() ?? this.#make(key))
   }
   #make(key: string): S {
-    const state = this.#place.make()
-    writtenBy(state, this.#writer, this, key)
+    const state = this.#deps.make()
+    attachWriter(state, this.#writer, this, key)
     return state
   }
   #put(key: string, state: S): S {
@@ -63,7 +64,7 @@ export class States<S extends object> implements StateHost {
     if (this.#refusal !== undefined) throw this.#refusal(key)
     if (!this.#all.has(key)) this.#put(key, state as S)
     this.#dirty.add(key)
-    this.#place.hands.changing?.()
+    this.#deps.effects.changing?.()
   }
   refuse(refusal: (key: string) => Error): void {
     this.#refusal = refusal
@@ -73,17 +74,20 @@ export class States<S extends object> implements StateHost {
     this.#open.set(key, (this.#open.get(key) ?? new Set<Turn>()).add(turn))
     return turn
   }
-  /** A turn has ended, whether it was open or not. Returns why one of its changes could not be stored. */
+  /** Ends a turn, suspended or not, and commits. Returns the error if one of its changes could not be stored. */
   close(key: string, turn: Turn): Refused | undefined {
     const open = this.#open.get(key)
     if (open?.delete(turn) === true && open.size === 0) this.#open.delete(key)
     return this.commit(key, turn)
   }
-  /** Whether a turn of this key is open, or of any key. */
+  /** True if a turn of `key` is suspended; without `key`, a turn of any key. */
   isInUse(key?: string): boolean {
     return key === undefined ? this.#open.size > 0 : this.#open.has(key)
   }
-  /** Records what has changed since the last commit. Any open turn may have made it, or the one that has just `ended`. */
+  /**
+   * Records the key's changes since the last commit. They count for every suspended turn, and for the turn that
+   * `ended`.
+   */
   commit(key: string, ended?: Turn): Refused | undefined {
     if (!this.#dirty.has(key)) return undefined
     const state = this.#all.get(key)!
@@ -104,13 +108,13 @@ export class States<S extends object> implements StateHost {
     for (const key of this.#dirty) this.commit(key)
   }
 
-  /** Drops what is left of deletions that all have seen. Returns the keys of which nothing is left. */
-  sweep(told: Told): Set<string> {
+  /** Drops the tombstones that all owners have seen. Returns the keys that are empty. */
+  sweep(isDropped: CanDropTombstone): Set<string> {
     for (const [key, state] of this.#forgotten) if (state.deref() === undefined) this.#forgotten.delete(key)
     const empty = new Set<string>()
     for (const key of this.untidy) {
       const state = this.#all.get(key)
-      const isLeft = state !== undefined && sweep(state, told)
+      const isLeft = state !== undefined && sweep(state, isDropped)
       if (state !== undefined && isEmpty(state)) empty.add(key)
       else if (!isLeft) this.untidy.delete(key)
     }

@@ -1,93 +1,96 @@
-// What all copies of a node have on disk, in one message to each other node. What has not changed is not said again.
+// Summaries: the status of all replicas of a node, in one message to each other node. Only changed statuses are sent.
 //
-//   a beat ── the word of each copy ─▶ Summaries ── those that have changed since ─▶ Heard ── all words ─▶ each copy there
+//   each replica's status ─▶ SummarySender ── changed statuses ─▶ SummaryReceiver ── all statuses ─▶ each replica there
 //
-// Invariant: who has heard up to a number knows exactly what was said up to there. If a summary builds on more than
-// that, one was lost: nothing of it is taken, and whoever has sent it must begin again (`forget`).
-import type { Word } from './messages.ts'
+// Invariant: a receiver that has the summaries up to a number knows all statuses as of that number. If a summary builds
+// on a later number, one was lost: the receiver ignores it, and the sender must start again (`forget`).
+import type { ReplicaStatusWire } from './messages.ts'
 
 export interface Summary {
-  /** Of its sender, whose clock begins with it. */
+  /** The sender's incarnation, with which its clock restarts. */
   readonly life: string
-  /** ms by that clock. */
+  /** The time of sending, in ms by the sender's clock. */
   readonly at: number
-  /** The last `at` that has come from whoever gets it, and in which life. */
+  /** The last `at` that the sender got from the receiver. `of` is the receiver's incarnation at that time. */
   readonly echo: number | undefined
   readonly of: string | undefined
-  /** It says what has changed since that number; 0: these are all. */
+  /** The number of the summary that this one is a delta to; 0 if it is complete. */
   readonly after: number
   readonly number: number
-  /** By shard. */
-  readonly words: ReadonlyMap<number, Word>
+  /** The changed replica statuses, by shard. */
+  readonly words: ReadonlyMap<number, ReplicaStatusWire>
 }
-interface Said {
-  readonly word: Word
+interface StatusRecord {
+  readonly word: ReplicaStatusWire
   readonly text: string
-  /** The number that it was new in. */
+  /** The number of the summary in which this status first appeared. */
   readonly since: number
 }
 
-/** What a node says. */
-export class Summaries {
-  readonly #life: string
-  readonly #said = new Map<number, Said>()
+/** Builds the summaries that this node sends. */
+export class SummarySender {
+  readonly #incarnation: string
+  readonly #statuses = new Map<number, StatusRecord>()
   #number = 1
-  /** Up to which number each node was told. */
-  readonly #told = new Map<string, number>()
+  /** The number of the last summary sent to each node. */
+  readonly #lastSent = new Map<string, number>()
 
   constructor(life: string) {
-    this.#life = life
+    this.#incarnation = life
   }
-  /** What all copies say now, by shard. */
-  take(words: ReadonlyMap<number, Word>): void {
+  /** Records the current status of all replicas, by shard. */
+  take(words: ReadonlyMap<number, ReplicaStatusWire>): void {
     const next = this.#number + 1
     for (const [shard, word] of words) {
       const text = textOf(word)
-      if (this.#said.get(shard)?.text === text) continue
-      this.#said.set(shard, { word, text, since: next })
+      if (this.#statuses.get(shard)?.text === text) continue
+      this.#statuses.set(shard, { word, text, since: next })
       this.#number = next
     }
-    for (const shard of this.#said.keys()) {
+    for (const shard of this.#statuses.keys()) {
       if (words.has(shard)) continue
-      this.#said.delete(shard)
-      this.#told.clear()
+      this.#statuses.delete(shard)
+      this.#lastSent.clear()
       this.#number = next
     }
   }
-  /** `heard`: what has come from there. */
-  next(to: string, at: number, heard: Heard | undefined): Summary {
-    const after = this.#told.get(to) ?? 0
-    this.#told.set(to, this.#number)
-    const words = new Map([...this.#said].flatMap(([shard, { word, since }]) => (since > after ? [[shard, word]] : [])))
-    return { life: this.#life, at, echo: heard?.at, of: heard?.life, after, number: this.#number, words }
+  /** Returns the next summary for the node `to`. `heard` holds what was received from that node, for the clock echo. */
+  next(to: string, at: number, heard: SummaryReceiver | undefined): Summary {
+    const after = this.#lastSent.get(to) ?? 0
+    this.#lastSent.set(to, this.#number)
+    const words = new Map([...this.#statuses].flatMap(([shard, { word, since }]) => (since > after ? [[shard, word]] : [])))
+    return { life: this.#incarnation, at, echo: heard?.at, of: heard?.life, after, number: this.#number, words }
   }
-  /** That node knows nothing of what it was told. */
+  /** Makes the next summary to this node a complete one. */
   forget(to: string): void {
-    this.#told.delete(to)
+    this.#lastSent.delete(to)
   }
 }
 
-/** The same for two words that say the same. */
-function textOf({ names, seen, tidied, life, isFull }: Word): string {
+/** Returns a string that is equal for equal statuses. */
+function textOf({ names, seen, tidied, life, isFull }: ReplicaStatusWire): string {
   return JSON.stringify([names, [...seen], tidied && [...tidied], life, isFull])
 }
 
-/** What has come from a node. */
-export class Heard {
+/** Accumulates the summaries received from one node. */
+export class SummaryReceiver {
   life: string | undefined
   at: number | undefined
   #number = 0
-  #words = new Map<number, Word>()
+  #statuses = new Map<number, ReplicaStatusWire>()
 
-  /** What all copies there say, by shard; undefined if something in front of it was lost. */
-  take({ life, at, after, number, words }: Summary): ReadonlyMap<number, Word> | undefined {
+  /**
+   * Applies a summary, and returns the status of all the sender's replicas by shard. Returns undefined if an earlier
+   * summary was lost.
+   */
+  take({ life, at, after, number, words }: Summary): ReadonlyMap<number, ReplicaStatusWire> | undefined {
     const isKnown = life === this.life
-    if (isKnown && number < this.#number) return new Map() // it was overtaken
+    if (isKnown && number < this.#number) return new Map() // a later summary has overtaken this one
     if (after > 0 && (!isKnown || after > this.#number)) return undefined
-    this.#words = new Map([...(after > 0 ? this.#words : []), ...words])
+    this.#statuses = new Map([...(after > 0 ? this.#statuses : []), ...words])
     this.#number = number
     this.life = life
     this.at = at
-    return this.#words
+    return this.#statuses
   }
 }

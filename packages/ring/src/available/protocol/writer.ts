@@ -1,32 +1,34 @@
-// The name under which a replica numbers its changes, and the names that its earlier incarnations have used.
+// The writer name under which a replica numbers its changes, and the names that its earlier incarnations used.
 //
-// Invariants: one incarnation of one replica has a name at a time. A later one resumes it only if no owner knows more
-// of it than its disk does, and then skips GAP numbers: so no number comes twice. Only the latest gaps stay open, so a
-// version vector does not grow with each restart.
+// Invariants:
+// - Only one incarnation of one replica uses a name at a time.
+// - A later incarnation resumes a name only if no owner knows more changes under it than the local disk. It then skips
+//   RESTART_GAP numbers, so no number is used twice.
+// - Only the latest gaps stay open, so a version vector does not grow with each restart.
 import type { Writer } from '../../mergeable/mergeable.ts'
-import { hasSeen, type Seen, without } from '../../mergeable/seen.ts'
+import { hasSeen, type VersionVector, without } from '../../mergeable/version-vector.ts'
 
-/** Numbers: more than a replica uses between two backups of its disk. */
-const GAP = 2 ** 30
+/** How many change numbers a resumed name skips: more than a replica uses between two backups of its disk. */
+const RESTART_GAP = 2 ** 30
 /**
- * Gaps of one name that stay open. A gap shows what is missing after an older disk was put back: to a session, and to a
- * node that comes back with such changes.
+ * How many restart gaps of one name stay open. After a backup is restored, an open gap shows sessions and returning
+ * nodes which changes are missing.
  */
 const MAX_OPEN_GAPS = 8
 
 export class ReplicaWriter implements Writer {
   id: string
   readonly now: () => number
-  readonly seen: Seen = new Map()
-  /** Of what has not come yet: events that others have replaced. */
-  readonly over: Seen = new Map()
+  readonly seen: VersionVector = new Map()
+  /** Events that have not arrived yet, but are known to be superseded. */
+  readonly over: VersionVector = new Map()
   readonly #incarnation: string
   readonly #retired: (name: string) => void
   #last = 0
   /** Names of earlier incarnations, with their last numbers. */
   readonly #spare = new Map<string, number>()
 
-  /** `retired` stores that nobody may write under a name any more. */
+  /** `retired` is called to persist that a name must not be used again. */
   constructor(incarnation: string, now: () => number, retired: (name: string) => void) {
     this.id = this.#incarnation = incarnation
     this.now = now
@@ -35,16 +37,18 @@ export class ReplicaWriter implements Writer {
   next(): number {
     return ++this.#last
   }
-  /** All names that nobody else writes under, with their last numbers. */
+  /** All names that only this replica may write under, with their last numbers. */
   get names(): ReadonlyMap<string, number> {
     return new Map([...this.#spare, [this.id, this.#last]])
   }
 
-  /** The disk has this number of an earlier incarnation. Turns of two keys may be stored out of order. */
+  /**
+   * Records a change number of an earlier incarnation, read from disk. Turns of two keys may be stored out of order.
+   */
   restore(name: string, last: number): void {
     if (last > 0) this.#spare.set(name, Math.max(last, this.#spare.get(name) ?? 0))
   }
-  /** The disk says that this name is retired. */
+  /** Drops a name that the journal marks as retired. */
   forget(name: string): void {
     this.#spare.delete(name)
   }
@@ -60,13 +64,13 @@ export class ReplicaWriter implements Writer {
     return this.id === this.#incarnation && this.#spare.size > 0
   }
   /**
-   * Goes on under the name of an earlier incarnation, so that names do not pile up. Returns whether it does. One of
-   * which somebody knows more than the disk did is retired: that was an older disk, and sums would go on without what
-   * was added since. `others`: what the other replicas have seen.
+   * Resumes the name of an earlier incarnation, so that names do not accumulate, and returns whether it did. `others`
+   * are the peers' version vectors. A name under which a peer knows more changes than the disk is retired: the disk is
+   * a restored backup, and counters would continue without the later additions.
    */
-  resume(others: readonly Seen[]): boolean {
+  resume(others: readonly VersionVector[]): boolean {
     for (const [name, last] of this.#spare) {
-      // what others knew may have come from them already
+      // this replica may already have merged the later changes from its peers
       if ([this.seen, ...others].some(seen => (seen.get(name)?.at(-1) ?? 0) > last)) {
         this.#retire(name)
         continue
@@ -74,14 +78,16 @@ export class ReplicaWriter implements Writer {
       this.#spare.delete(name)
       if (this.#last > 0) this.#spare.set(this.id, this.#last)
       this.id = name
-      // whoever knew more may be gone as well: no number comes twice even so
-      this.#last = last + GAP
+      // a peer that knew later changes may be lost too: the gap still keeps numbers unique
+      this.#last = last + RESTART_GAP
       return true
     }
     return false
   }
-  /** The old gaps of its name of which nobody knows a number. They may count as seen. */
-  oldGaps(others: readonly Seen[]): Seen {
+  /**
+   * Returns the old restart gaps of the current name in which no replica knows a change. They may be marked as seen.
+   */
+  oldGaps(others: readonly VersionVector[]): VersionVector {
     const ranges = this.seen.get(this.id) ?? []
     const gaps: number[] = []
     for (let at = 1; at < ranges.length - 1 - 2 * MAX_OPEN_GAPS; at += 2) {
@@ -92,14 +98,14 @@ export class ReplicaWriter implements Writer {
   }
 }
 
-/** Whether a hole between two numbers that were seen is one that restarts have left, and nothing else. */
+/** True if the missing numbers from `first` to `last` consist only of restart gaps. */
 export function isGap(first: number, last: number): boolean {
-  return (last - first + 1) % GAP === 0
+  return (last - first + 1) % RESTART_GAP === 0
 }
 /** How many changes are in `all` and not in `seen`. */
-export function countMissing(seen: Seen, all: Seen): number {
+export function countMissing(seen: VersionVector, all: VersionVector): number {
   let count = 0
   for (const ranges of without(all, seen).values())
-    for (let at = 0; at < ranges.length; at += 2) count += (ranges[at + 1]! - ranges[at]! + 1) % GAP
+    for (let at = 0; at < ranges.length; at += 2) count += (ranges[at + 1]! - ranges[at]! + 1) % RESTART_GAP
   return count
 }

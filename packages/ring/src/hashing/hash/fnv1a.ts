@@ -12,7 +12,7 @@ export function fnv1a(bytes: Uint8Array, length: number, into: Digest): void {
   let lo = 0x84222325 | 0
   for (let i = 0; i < length; i++) {
     lo ^= bytes[i]!
-    const low = (lo & 0xffff) * PRIME // below 2^25, as what follows: integers throughout
+    const low = (lo & 0xffff) * PRIME // below 2^25, as is `high`, so the arithmetic stays in integers
     const high = (lo >>> 16) * PRIME + (low >>> 16)
     hi = (Math.imul(hi, PRIME) + (lo << 8) + (high >>> 16)) | 0
     lo = (high << 16) | (low & 0xffff)

@@ -11,12 +11,12 @@ import xxhash from 'xxhash-wasm'
 import { fnv1a } from './fnv1a.ts'
 import { checkedBytes, KeyBytes, type Key } from './key-bytes.ts'
 import { mix, murmur3, murmur3OfText, NOT_ASCII } from './murmur3.ts'
-import { RingError, shown } from '../ring-error.ts'
+import { RingError, formatValue } from '../ring-error.ts'
 
 /** `'murmur3'`, `'xxh64'`, `'md5'` or `'fnv1a64'`. */
 export type HashName = 'murmur3' | 'xxh64' | 'md5' | 'fnv1a64'
 
-/** 64 bits, as two signed halves. */
+/** A 64-bit hash value, as two signed 32-bit halves. */
 export interface Digest {
   hi: number
   lo: number
@@ -24,24 +24,24 @@ export interface Digest {
 
 export interface Hash {
   readonly name: HashName
-  /** The upper half of the digest, 0 to 2^32 - 1: all that most strategies look at. */
+  /** Returns the upper half of the digest, 0 to 2^32 - 1. Most strategies need no more. */
   position(key: Key): number
   digest(key: Key, into: Digest): void
 }
 
 const text = new KeyBytes()
-const whole: Digest = { hi: 0, lo: 0 }
-const { h64, h64Raw } = await xxhash() // compiles 3 kB; the one thing here that has to be waited for
+const scratchDigest: Digest = { hi: 0, lo: 0 }
+const { h64, h64Raw } = await xxhash() // compiles 3 kB of WebAssembly: the only asynchronous step in this module
 
-/** Longer texts are encoded: that costs the same for any of them, and then they are read four bytes at a time. */
-const LONG = 64
+/** Longer strings are encoded to UTF-8 first. Encoding has a fixed cost, but then four bytes are read at a time. */
+const MAX_DIRECT_CHARS = 64
 
 const murmurOf = (key: Key, seed: number): number => {
   if (typeof key !== 'string') {
     const bytes = checkedBytes(key)
     return murmur3(bytes, bytes.length, seed)
   }
-  const hash = key.length > LONG ? NOT_ASCII : murmur3OfText(key, seed)
+  const hash = key.length > MAX_DIRECT_CHARS ? NOT_ASCII : murmur3OfText(key, seed)
   if (hash !== NOT_ASCII) return hash
   const length = text.load(key)
   return murmur3(text.bytes, length, seed)
@@ -68,7 +68,7 @@ const xxh64: Hash = {
   },
 }
 
-/** All of MD5. Ketama reads it in its own way. */
+/** Returns the full MD5 digest of a key. Ketama reads it in its own byte order. */
 export function md5Of(key: Key): Buffer {
   return digestOf('md5', typeof key === 'string' ? key : checkedBytes(key), 'buffer')
 }
@@ -96,8 +96,8 @@ function fnvOf(key: Key, into: Digest): void {
 const fnv1a64: Hash = {
   name: 'fnv1a64',
   position(key) {
-    fnvOf(key, whole)
-    return mix(whole.hi ^ whole.lo) >>> 0
+    fnvOf(key, scratchDigest)
+    return mix(scratchDigest.hi ^ scratchDigest.lo) >>> 0
   },
   digest(key, into) {
     fnvOf(key, into)
@@ -111,5 +111,5 @@ const hashes: ReadonlyMap<string, Hash> = new Map([murmur, xxh64, md5, fnv1a64].
 export function hashNamed(name: string): Hash {
   const hash = hashes.get(name)
   if (hash) return hash
-  throw new RingError('bad-option', `there is no hash ${shown(name)}: use one of ${[...hashes.keys()].join(', ')}`)
+  throw new RingError('bad-option', `there is no hash ${formatValue(name)}: use one of ${[...hashes.keys()].join(', ')}`)
 }

@@ -1,25 +1,25 @@
-// Keys as bytes: a string is its UTF-8, so that programs in other languages hash the same; bytes are themselves.
+// Converts keys to bytes. A string is hashed as UTF-8, so that programs in other languages get the same hash. Short
+// ASCII strings, the usual keys, are copied by a loop, which is several times as fast as a call to the encoder.
 //
-// Invariant: short ASCII, which most keys are, is written by a loop, several times as fast as a call to the encoder.
-// What has been loaded is valid until the next load: whoever loads hashes at once, and nothing in between can run.
-import { RingError, shown } from '../ring-error.ts'
+// Invariant: the buffer is valid only until the next `load`, so callers hash it synchronously.
+import { RingError, formatValue } from '../ring-error.ts'
 
 /** A key of a ring: a string or bytes. */
 export type Key = string | Uint8Array
 
-/** From here on the encoder is faster than the loop. */
-const LONG = 48
+/** For longer strings, the encoder is faster than the loop. */
+const MAX_LOOP_CHARS = 48
 
 const encoder = new TextEncoder()
 
 export class KeyBytes {
-  /** At least as long as what was loaded last. */
+  /** The reused buffer. It starts with the bytes of the last loaded string. */
   bytes = new Uint8Array(256)
 
   /** Writes the UTF-8 of `text` into `bytes`, and returns its length. Unpaired surrogates become U+FFFD. */
   load(text: string): number {
     const { length } = text
-    if (length > LONG) return this.#encode(text)
+    if (length > MAX_LOOP_CHARS) return this.#encode(text)
     const { bytes } = this
     for (let i = 0; i < length; i++) {
       const code = text.charCodeAt(i)
@@ -35,8 +35,8 @@ export class KeyBytes {
   }
 }
 
-/** Refuses what is neither text nor bytes. */
+/** Returns a key that is not a string as bytes. Throws `bad-key` unless it is a Uint8Array. */
 export function checkedBytes(key: Key): Uint8Array {
   if (key instanceof Uint8Array) return key
-  throw new RingError('bad-key', `a key is a string or a Uint8Array, and ${shown(key)} is neither`)
+  throw new RingError('bad-key', `a key is a string or a Uint8Array, and ${formatValue(key)} is neither`)
 }

@@ -1,8 +1,8 @@
-// MurmurHash3_x86_32 (Austin Appleby, public domain), and its last step by itself, which mixes 32 bits.
+// MurmurHash3_x86_32 (Austin Appleby, public domain), and its finalizer, which mixes 32 bits.
 //
-// Both are sequences of 32-bit multiplications, shifts and exclusive ors, for which JavaScript has instructions: no
-// library does them faster, and a call into WebAssembly costs more than hashing a short key. Results are signed:
-// `>>> 0` for others.
+// Both consist of 32-bit multiplications, shifts and exclusive ors, which JavaScript does natively. No library is
+// faster, and a call into WebAssembly costs more than hashing a short key. Results are signed: apply `>>> 0` for
+// unsigned ones.
 
 /** The finalizer: a bijection of 32 bits in which each bit of the input changes each of the output half of the time. */
 export function mix(value: number): number {
@@ -25,50 +25,46 @@ const stir = (hash: number, word: number): number => {
 
 /** The hash of the first `length` bytes. */
 export function murmur3(bytes: Uint8Array, length: number, seed: number): number {
-  const whole = length & ~3
+  const alignedLength = length & ~3
   let h = seed
-  for (let i = 0; i < whole; i += 4)
+  for (let i = 0; i < alignedLength; i += 4)
     h = stir(h, bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24))
-  if (whole < length) {
-    let word = bytes[whole]!
-    if (whole + 1 < length) word |= bytes[whole + 1]! << 8
-    if (whole + 2 < length) word |= bytes[whole + 2]! << 16
+  if (alignedLength < length) {
+    let word = bytes[alignedLength]!
+    if (alignedLength + 1 < length) word |= bytes[alignedLength + 1]! << 8
+    if (alignedLength + 2 < length) word |= bytes[alignedLength + 2]! << 16
     h ^= scramble(word)
   }
   return mix(h ^ length)
 }
 
-/**
- * What `murmur3OfText` gives for a text whose characters are not all ASCII, and so not its bytes. No hash is that
- * large.
- */
+/** The result of `murmur3OfText` for a string with non-ASCII characters. No hash is that large. */
 export const NOT_ASCII = 2 ** 32
 
 /**
- * The same for a text, whose characters it reads as the bytes that they are in UTF-8: a quarter faster than writing
- * them.
+ * Hashes an ASCII string without copying it to bytes, which is a quarter faster. Returns NOT_ASCII for other strings.
  */
 export function murmur3OfText(text: string, seed: number): number {
   const { length } = text
-  const whole = length & ~3
+  const alignedLength = length & ~3
   let h = seed
-  let seen = 0
-  for (let i = 0; i < whole; i += 4) {
+  let allBits = 0
+  for (let i = 0; i < alignedLength; i += 4) {
     const a = text.charCodeAt(i)
     const b = text.charCodeAt(i + 1)
     const c = text.charCodeAt(i + 2)
     const d = text.charCodeAt(i + 3)
-    seen |= a | b | c | d
+    allBits |= a | b | c | d
     h = stir(h, a | (b << 8) | (c << 16) | (d << 24))
   }
-  if (whole < length) {
+  if (alignedLength < length) {
     let word = 0
-    for (let i = length - 1; i >= whole; i--) {
+    for (let i = length - 1; i >= alignedLength; i--) {
       const code = text.charCodeAt(i)
-      seen |= code
+      allBits |= code
       word = (word << 8) | code
     }
     h ^= scramble(word)
   }
-  return seen > 0x7f ? NOT_ASCII : mix(h ^ length)
+  return allBits > 0x7f ? NOT_ASCII : mix(h ^ length)
 }

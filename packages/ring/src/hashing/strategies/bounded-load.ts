@@ -1,30 +1,31 @@
-// Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2018): of m keys no node gets more than
-// ceil(c * m / n), by weight, and a key that its node has no room for goes to the next that it prefers.
+// Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2018). Of m keys, no node gets more than
+// ceil(c * m / n), weighted. A key whose node is full goes to the next node on its preference list.
 //
-// Invariants: no node is ever over its bound, or an error says that nobody could keep it; the outcome depends on the
-// set of keys and on the ring alone, not on the order of the keys: they choose in the order of their digests.
+// Invariants:
+// - No node exceeds its bound. If the bound is infeasible, the assignment throws.
+// - The result depends only on the set of keys and the ring, because keys are assigned in the order of their digests.
 import type { Digest, Hash } from '../hash/hash.ts'
 import type { Key } from '../hash/key-bytes.ts'
 import type { RingNode } from '../node.ts'
 import type { Placement } from './placement.ts'
-import { RingError, shown } from '../ring-error.ts'
+import { RingError, formatValue } from '../ring-error.ts'
 
-/** How many of so many keys each node may have: its part by weight, times the bound, rounded up. */
+/** Returns each node's capacity: its weighted share of the keys, times the bound, rounded up. */
 function bounds(nodes: readonly RingNode[], keys: number, bound: number): number[] {
   if (!(typeof bound === 'number' && bound > 0 && bound < Infinity))
-    throw new RingError('bad-option', `the bound is a number such as 1.25, not ${shown(bound)}`)
+    throw new RingError('bad-option', `the bound is a number such as 1.25, not ${formatValue(bound)}`)
   const total = nodes.reduce((sum, { weight }) => sum + weight, 0)
-  const most = nodes.map(({ weight }) => Math.ceil((bound * keys * weight) / total))
-  const room = most.reduce((sum, each) => sum + each, 0)
+  const capacities = nodes.map(({ weight }) => Math.ceil((bound * keys * weight) / total))
+  const room = capacities.reduce((sum, each) => sum + each, 0)
   if (room < keys) {
     const what = `${keys} keys do not fit a bound of ${bound} times the mean: the nodes may take ${room} together`
     throw new RingError('infeasible-bound', `${what}. Use a bound of 1 or more`)
   }
-  return most
+  return capacities
 }
 
-/** The node of each key, by number. Of a key that comes several times, each counts. */
-export function assigned(
+/** Returns the node index for each key. A duplicate key counts each time. */
+export function assignBounded(
   keys: readonly Key[],
   nodes: readonly RingNode[],
   { placement, hash, bound }: { placement: Placement; hash: Hash; bound: number },
@@ -42,7 +43,7 @@ export function assigned(
   return owners
 }
 
-/** Indices of keys in an order that their own list has no part in, unless two digests are the same. */
+/** Returns the indices of the keys, sorted by digest. The input order only breaks ties between equal digests. */
 function byDigest(keys: readonly Key[], hash: Hash): number[] {
   const his = new Uint32Array(keys.length)
   const los = new Uint32Array(keys.length)

@@ -1,23 +1,22 @@
-// Jump consistent hash (Lamping and Veach, 2014): nodes are numbered, and a key of 64 bits jumps from number to number,
-// each time as if the ring had just grown, until it would jump past the end. No memory at all, and the evenest of all
-// shares.
+// Jump consistent hash (Lamping and Veach, 2014). Nodes are numbered, and a 64-bit key jumps from number to number as
+// if the ring were growing, until it would pass the end. It needs no table, and gives the most even shares.
 //
-// The numbers are the order in which the nodes were given, which everybody must therefore give alike. A node that joins
-// gets the last number, and takes keys only for itself; one that leaves gives its number to the last, so that the keys
-// of both move. There are no weights. Who comes second for a key is a matter of rendezvous among the others.
+// Nodes are numbered in the given order, so all callers must use the same order. A joining node gets the last number,
+// and keys move only to it. A leaving node's number goes to the last node, so the keys of both move. There are no
+// weights. The rest of a key's preference list comes from rendezvous hashing.
 //
-// The generator is multiplied in halves of 32 bits, as JavaScript has no integers of 64 without an object for each.
+// The generator multiplies in 32-bit halves, because JavaScript's 64-bit integers are heap objects.
 import type { Digest, Hash } from '../hash/hash.ts'
 import type { Key } from '../hash/key-bytes.ts'
 import type { RingNode } from '../node.ts'
 import { Rendezvous } from './rendezvous.ts'
-import { RingError, shown } from '../ring-error.ts'
+import { RingError, formatValue } from '../ring-error.ts'
 
-// 2862933555777941757
+// The halves of the generator's multiplier, 2862933555777941757.
 const FACTOR_HI = 0x27bb2ee6
 const FACTOR_LO = 0x87b0b0fd
 
-/** The bucket of a key (hi, lo) among so many. */
+/** Returns the bucket of the 64-bit key (hi, lo), from 0 to `buckets` - 1. */
 export function jump(hi: number, lo: number, buckets: number): number {
   let bucket = -1
   for (let next = 0; next < buckets;) {
@@ -30,14 +29,14 @@ export function jump(hi: number, lo: number, buckets: number): number {
   return bucket
 }
 
-/** The upper 32 bits of a product of 64, from its four products of 32. */
+/** Returns the upper 32 bits of the 64-bit product a * b, computed from 16-bit halves. */
 function upper(a: number, b: number): number {
   const aHi = a >>> 16
   const aLo = a & 0xffff
   const bHi = b >>> 16
   const bLo = b & 0xffff
   const middle = aHi * bLo + ((aLo * bLo) >>> 16) // below 2^32
-  const other = aLo * bHi + (middle & 0xffff) // and so is this
+  const other = aLo * bHi + (middle & 0xffff) // also below 2^32
   return (Math.imul(aHi, bHi) + (middle >>> 16) + (other >>> 16)) | 0
 }
 
@@ -50,7 +49,7 @@ export class Jump {
   constructor(nodes: readonly RingNode[], hash: Hash) {
     const { id, weight } = nodes.find(node => node.weight !== nodes[0]!.weight) ?? nodes[0]!
     if (weight !== nodes[0]!.weight) {
-      const what = `node ${shown(id)} has the weight ${weight}, and node ${shown(nodes[0]!.id)} has ${nodes[0]!.weight}`
+      const what = `node ${formatValue(id)} has the weight ${weight}, and node ${formatValue(nodes[0]!.id)} has ${nodes[0]!.weight}`
       throw new RingError('bad-node', `${what}: jump knows no weights. Use another strategy, or give all the same`)
     }
     this.#hash = hash

@@ -1,10 +1,9 @@
-// Ketama, to the bit as libketama (Richard Jones, Last.fm, 2007) places keys, so that both find the same server.
+// Ketama, bit-compatible with libketama (Richard Jones, Last.fm, 2007), so that both find the same server for a key.
 //
-// A server of share p among n has floor(p * 40 * n) groups of four points, the four words (low byte first) of the MD5
-// of `id-group`. The share is a float there: with doubles, seven equal servers would have 39 groups instead of 40. As
-// shares depend on all weights, a server that joins with another weight than the mean also moves keys between the
-// others, and one that is very light beside them may have no point: it owns nothing then, and is last in every
-// preference list.
+// A server with share p among n servers has floor(p * 40 * n) groups of four points: the four little-endian words of
+// the MD5 of `id-group`. libketama computes the share as a float; with doubles, seven equal servers would have 39
+// groups instead of 40. Shares depend on all weights, so a joining server whose weight is not the mean also moves keys
+// between the others. A very light server may get no point. It then owns nothing, and is last in every preference list.
 import { md5Of } from '../hash/hash.ts'
 import type { Key } from '../hash/key-bytes.ts'
 import type { RingNode } from '../node.ts'
@@ -44,7 +43,7 @@ export class Ketama {
   }
 }
 
-/** Groups of points by weight, in the arithmetic of C: a float share, times a double, floored as a float. */
+/** Returns each node's number of point groups, in C's arithmetic: a float share, times a double, floored as a float. */
 export function groupsOf(weights: readonly number[]): number[] {
   const { fround, floor } = Math
   const total = fround(weights.reduce((sum, weight) => sum + weight, 0))

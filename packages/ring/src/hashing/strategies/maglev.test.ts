@@ -1,9 +1,9 @@
 // Maglev's table against the paper's example, and what its construction promises.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { fill, type Turns } from './maglev.ts'
+import { fill, type ProbeSequence } from './maglev.ts'
 
-const turns = (offset: number, skip: number, weight = 1): Turns => ({ offset, skip, weight })
+const turns = (offset: number, skip: number, weight = 1): ProbeSequence => ({ offset, skip, weight })
 
 test('the paper’s example (Eisenbud et al., 2016, table 1): three backends, seven places, and without the second', () => {
   const all = [turns(3, 4), turns(0, 2), turns(3, 1)]
@@ -19,7 +19,7 @@ test('shares of equal nodes differ by at most one place, and others are by weigh
     weight: fc.integer({ min: 1, max: 8 }),
   })
   const shares = fc.property(fc.array(node, { minLength: 1, maxLength: 20 }), nodes => {
-    const places = (all: readonly Turns[]) => {
+    const places = (all: readonly ProbeSequence[]) => {
       const counts = all.map(() => 0)
       for (const owner of fill(all, size)) counts[owner]!++
       return counts

@@ -1,10 +1,10 @@
-// Maglev (Eisenbud et al., NSDI 2016, section 3.4): a table with a prime number of places, which nodes take in turn,
-// each in an order of its own. A lookup is one read; shares are even to a place; a change moves a few keys more than it
-// must.
+// Maglev (Eisenbud et al., NSDI 2016, section 3.4): nodes take turns to claim the slots of a prime-sized table, each in
+// its own order. A lookup is one read, and shares are even to one slot. A change moves a few more keys than necessary.
 //
-// Node (hi, lo) asks for the places offset, offset + skip, …: offset = hi mod size, skip = lo mod (size - 1) + 1, both
-// read as unsigned. A lighter node sits out turns: it takes one each time its weights, added up, come to another whole
-// heaviest one. A key is at the place position mod size; who comes second for it is at the next place that another has.
+// The node with digest (hi, lo) probes the slots offset, offset + skip, …, where offset = hi mod size and skip = lo mod
+// (size - 1) + 1, both unsigned. A lighter node skips turns: it claims a slot whenever its accumulated weight reaches
+// the heaviest weight. A key's slot is its position mod size. Its next preferred node owns the next slot with another
+// owner.
 import type { Digest, Hash } from '../hash/hash.ts'
 import type { Key } from '../hash/key-bytes.ts'
 import type { RingNode } from '../node.ts'
@@ -12,8 +12,8 @@ import { eachOnce } from './points.ts'
 import { RingError } from '../ring-error.ts'
 import type { Spans } from './spans.ts'
 
-/** How a node goes through the table. */
-export interface Turns {
+/** A node's probe sequence through the table, and its weight. */
+export interface ProbeSequence {
   readonly offset: number
   readonly skip: number
   readonly weight: number
@@ -21,10 +21,10 @@ export interface Turns {
 
 const FREE = 0xffff
 
-/** The table: of each place, whose it is. */
-export function fill(all: readonly Turns[], size: number): Uint16Array {
+/** Builds the lookup table: the node index for each slot. */
+export function fill(all: readonly ProbeSequence[], size: number): Uint16Array {
   const table = new Uint16Array(size).fill(FREE)
-  const heaviest = all.reduce((most, { weight }) => Math.max(most, weight), 0)
+  const heaviest = all.reduce((max, { weight }) => Math.max(max, weight), 0)
   const next = Float64Array.from(all, ({ offset }) => offset)
   const credit = new Float64Array(all.length)
   for (let left = size; ;) {
@@ -32,10 +32,10 @@ export function fill(all: readonly Turns[], size: number): Uint16Array {
       credit[node]! += weight / heaviest
       if (credit[node]! < 1) continue
       credit[node]! -= 1
-      let place = next[node]!
-      while (table[place] !== FREE) place = (place + skip) % size
-      table[place] = node
-      next[node] = (place + skip) % size
+      let slot = next[node]!
+      while (table[slot] !== FREE) slot = (slot + skip) % size
+      table[slot] = node
+      next[node] = (slot + skip) % size
       if (--left === 0) return table
     }
   }
@@ -55,13 +55,13 @@ export class Maglev {
     this.#hash = hash
     this.#nodes = nodes.length
     const digest: Digest = { hi: 0, lo: 0 }
-    const turns = nodes.map(({ id, weight }): Turns => {
+    const turns = nodes.map(({ id, weight }): ProbeSequence => {
       hash.digest(id, digest)
       return { offset: (digest.hi >>> 0) % size, skip: ((digest.lo >>> 0) % (size - 1)) + 1, weight }
     })
     const table = fill(turns, size)
     this.#table = table
-    this.spans = { size, count: size, lastOf: place => place, ownerOf: place => table[place]! }
+    this.spans = { size, count: size, lastOf: slot => slot, ownerOf: slot => table[slot]! }
   }
 
   get bytes(): number {

@@ -1,7 +1,9 @@
-// What a strategy is: it places keys on nodes, which it knows by their number in the ring's list. And which there are.
+// The interface of a placement strategy, which maps keys to node indices, and the choice among the strategies.
 //
-// Invariants: a placement never changes; `owner` is the first that `prefer` gives; `prefer` gives each node once. Those
-// that keep places in a table show them as spans, and say where among them a key is; the others compute each answer.
+// Invariants:
+// - A placement is immutable.
+// - `prefer` yields each node once, and the first is the `owner`.
+// - Table-based strategies expose `spans` and `position`. The others compute each answer.
 import type { Hash, HashName } from '../hash/hash.ts'
 import { Jump } from './jump.ts'
 import type { Key } from '../hash/key-bytes.ts'
@@ -9,30 +11,30 @@ import { Ketama } from './ketama.ts'
 import { Maglev } from './maglev.ts'
 import type { RingNode } from '../node.ts'
 import { Rendezvous } from './rendezvous.ts'
-import { RingError, shown } from '../ring-error.ts'
+import { RingError, formatValue } from '../ring-error.ts'
 import type { Spans } from './spans.ts'
 import { VirtualNodes } from './virtual-nodes.ts'
 
 /** `'ring'`, `'ketama'`, `'rendezvous'`, `'jump'` or `'maglev'`. */
 export type Strategy = 'ring' | 'ketama' | 'rendezvous' | 'jump' | 'maglev'
 
-/** What a ring is made with, complete. */
+/** The options of a ring, with the defaults filled in. */
 export interface Settings {
   readonly strategy: Strategy
   readonly hash: HashName
-  /** Points of a node of weight 1; only of the strategy 'ring'. */
+  /** The number of points of a node of weight 1; only for the strategy 'ring'. */
   readonly virtualNodes?: number
-  /** Places in maglev's table. */
+  /** The number of slots in Maglev's table. */
   readonly tableSize?: number
 }
 
 export interface Placement {
   owner(key: Key): number
-  /** The nodes in the order in which the key prefers them, until `take` says that it is enough. */
+  /** Calls `take` with each node in the key's order of preference, until `take` returns true. */
   prefer(key: Key, take: (node: number) => boolean): void
-  /** Memory held beside the nodes themselves. */
+  /** The memory that the placement uses, not counting the nodes themselves. */
   readonly bytes: number
-  /** Where keys are, if in a table. */
+  /** The owners of all positions, if the strategy is table-based. */
   readonly spans?: Spans
   position?(key: Key): number
 }
@@ -52,6 +54,6 @@ export function placementOf(nodes: readonly RingNode[], hash: Hash, settings: Se
       return new Maglev(nodes, hash, settings.tableSize!)
     default:
       strategy satisfies never
-      throw new RingError('bad-option', `there is no strategy ${shown(strategy)}`)
+      throw new RingError('bad-option', `there is no strategy ${formatValue(strategy)}`)
   }
 }

@@ -1,25 +1,27 @@
-// Points on a circle of 2^32 positions, each of a node: a position belongs to the first point at it or behind it, and
-// behind the last one to the first. Both the default strategy and ketama are this, and differ in where the points are.
+// Nodes' points on a circle of 2^32 positions. A position belongs to the first point at or after it, wrapping around.
+// The default strategy and ketama both use this, and differ only in where they put the points.
 //
-// Invariants: points are sorted by position, then by node, so that the order in which nodes were given shows nowhere.
-// A table by the upper bits of a position says where to look, on average at one or two points, however many there are.
+// Invariants:
+// - Points are sorted by position, then by node, so the order in which nodes were given has no effect.
+// - An index by the upper bits of a position lets a lookup check one or two points on average, for any number of
+//   points.
 import { RingError } from '../ring-error.ts'
 import { CIRCLE, type Spans } from './spans.ts'
 
-/** 2^24 points are 200 MB. */
-const MOST = 2 ** 24
-/** Points are sorted by so many bits at a time, the lowest first. */
-const DIGIT = 11
+/** The limit on points in a ring: 2^24 points take 200 MB. */
+const MAX_POINTS = 2 ** 24
+/** The radix sort handles this many bits per pass, the lowest first. */
+const RADIX_BITS = 11
 
-/** Points while they are collected: nodes in the order of their numbers. */
+/** Collects points before they are sorted. Nodes must be added in the order of their indices. */
 export class PointList {
   #positions: Uint32Array
   #nodes: Uint16Array
   #length = 0
   constructor(count: number) {
-    if (count > MOST) {
+    if (count > MAX_POINTS) {
       const advice = 'a node has its weight times virtualNodes of them, so lower virtualNodes'
-      throw new RingError('bad-option', `the nodes' weights ask for ${count} points, more than ${MOST}: ${advice}`)
+      throw new RingError('bad-option', `the nodes' weights ask for ${count} points, more than ${MAX_POINTS}: ${advice}`)
     }
     this.#positions = new Uint32Array(count)
     this.#nodes = new Uint16Array(count)
@@ -30,23 +32,23 @@ export class PointList {
     this.#nodes[this.#length++] = node
   }
   sorted(): Points {
-    for (let shift = 0; shift < 32; shift += DIGIT) this.#sortBy(shift)
+    for (let shift = 0; shift < 32; shift += RADIX_BITS) this.#sortBy(shift)
     return new Points(this.#positions, this.#nodes)
   }
 
-  /** One round of a radix sort: by one digit, equal ones left in their order. Five times as fast as sorting pairs. */
+  /** One stable pass of the radix sort, by one digit. Five times as fast as sorting pairs. */
   #sortBy(shift: number): void {
-    const digits = 2 ** DIGIT
-    const places = new Uint32Array(digits + 1)
-    for (const position of this.#positions) places[((position >>> shift) & (digits - 1)) + 1]!++
-    for (let digit = 0; digit < digits; digit++) places[digit + 1]! += places[digit]!
+    const digits = 2 ** RADIX_BITS
+    const offsets = new Uint32Array(digits + 1)
+    for (const position of this.#positions) offsets[((position >>> shift) & (digits - 1)) + 1]!++
+    for (let digit = 0; digit < digits; digit++) offsets[digit + 1]! += offsets[digit]!
     const positions = new Uint32Array(this.#length)
     const nodes = new Uint16Array(this.#length)
     for (let i = 0; i < this.#length; i++) {
       const position = this.#positions[i]!
-      const place = places[(position >>> shift) & (digits - 1)]!++
-      positions[place] = position
-      nodes[place] = this.#nodes[i]!
+      const offset = offsets[(position >>> shift) & (digits - 1)]!++
+      positions[offset] = position
+      nodes[offset] = this.#nodes[i]!
     }
     this.#positions = positions
     this.#nodes = nodes
@@ -57,7 +59,9 @@ export class Points implements Spans {
   readonly size = CIRCLE
   readonly #positions: Uint32Array
   readonly #nodes: Uint16Array
-  /** By the upper bits of a position: the first point that is not before all positions with these bits. */
+  /**
+   * For each value of a position's upper bits: the index of the first point whose upper bits are at least that value.
+   */
   readonly #starts: Uint32Array
   readonly #shift: number
 
@@ -109,22 +113,25 @@ export class Points implements Spans {
   }
 }
 
-/** The nodes from that point on, each once, until `take` says that it is enough; those without a point come last. */
+/**
+ * Calls `take` with each node once, clockwise from the point `from`, until it returns true. Nodes without a point come
+ * last.
+ */
 export function walk(points: Points, from: number, nodes: number, take: (node: number) => boolean): void {
   const { length } = points
   eachOnce(nodes, length, step => points.nodeOf(from + step < length ? from + step : from + step - length), take)
 }
 
-/** The nodes at so many places, each once, and then those that are at none. */
+/** Calls `take` once for each node that `nodeAt` yields, then for the remaining nodes, until `take` returns true. */
 export function eachOnce(
   nodes: number,
-  places: number,
+  steps: number,
   nodeAt: (step: number) => number,
   take: (node: number) => boolean,
 ): void {
   const seen = new Uint8Array(nodes)
   let left = nodes
-  for (let step = 0; step < places && left > 0; step++) {
+  for (let step = 0; step < steps && left > 0; step++) {
     const node = nodeAt(step)
     if (seen[node] === 1) continue
     seen[node] = 1

@@ -1,11 +1,11 @@
 // Rendezvous hashing, or highest random weight (Thaler and Ravishankar, 1996): each node draws a number for the key,
-// and the highest wins. Nothing to build and nothing to keep; shares are exactly by weight; a lookup asks every node.
+// and the highest wins. It needs no table and its shares follow the weights exactly, but a lookup visits every node.
 //
-// Node (hi, lo) draws mix((position ^ hi) * 0x9e3779b1 + lo) for a key, 32 bits, as x. Between equal weights the
-// highest x wins. Between others it is the lowest -ln((x + 1/2) / 2^32) / weight (Schindelhauer and Schomaker, 2005).
-// Equal numbers go to the node whose id is first.
+// The node with digest (hi, lo) draws the 32 bits x = mix((position ^ hi) * 0x9e3779b1 + lo). Between equal weights the
+// highest x wins. Otherwise the lowest -ln((x + 1/2) / 2^32) / weight wins (Schindelhauer and Schomaker, 2005). A tie
+// goes to the node whose id sorts first.
 //
-// Invariant: nodes stand in groups of equal weight, so that a lookup takes one logarithm for each weight there is.
+// Invariant: nodes are grouped by weight, so that a lookup computes one logarithm for each distinct weight.
 import type { Digest, Hash } from '../hash/hash.ts'
 import type { Key } from '../hash/key-bytes.ts'
 import { mix } from '../hash/murmur3.ts'
@@ -18,11 +18,11 @@ const time = (drawn: number, weight: number): number => -Math.log((drawn + 0.5) 
 
 export class Rendezvous {
   readonly #hash: Hash
-  /** By place: nodes of one weight next to each other, in the order of their numbers. */
+  /** The node index in each slot, sorted by weight and then by index. */
   readonly #nodes: Uint16Array
   readonly #his: Int32Array
   readonly #los: Int32Array
-  /** Of each group, its weight and the place behind its last node. */
+  /** The weight of each group. `#ends` has the slot after each group's last node. */
   readonly #weights: number[] = []
   readonly #ends: number[] = []
 
@@ -33,13 +33,13 @@ export class Rendezvous {
     this.#his = new Int32Array(order.length)
     this.#los = new Int32Array(order.length)
     const digest: Digest = { hi: 0, lo: 0 }
-    for (const [place, node] of order.entries()) {
+    for (const [slot, node] of order.entries()) {
       const { id, weight } = nodes[node]!
       hash.digest(id, digest)
-      this.#his[place] = digest.hi
-      this.#los[place] = digest.lo
+      this.#his[slot] = digest.hi
+      this.#los[slot] = digest.lo
       if (this.#weights.at(-1) !== weight) this.#weights.push(weight)
-      this.#ends[this.#weights.length - 1] = place + 1
+      this.#ends[this.#weights.length - 1] = slot + 1
     }
   }
 
@@ -49,42 +49,42 @@ export class Rendezvous {
 
   owner(key: Key): number {
     const position = this.#hash.position(key)
-    let place = this.#best(position, 0, this.#ends[0]!)
-    if (this.#ends.length === 1) return this.#nodes[place]!
-    let soonest = this.#timeAt(position, place, 0)
+    let slot = this.#best(position, 0, this.#ends[0]!)
+    if (this.#ends.length === 1) return this.#nodes[slot]!
+    let soonest = this.#timeAt(position, slot, 0)
     for (let group = 1; group < this.#ends.length; group++) {
       const rival = this.#best(position, this.#ends[group - 1]!, this.#ends[group]!)
       const then = this.#timeAt(position, rival, group)
-      if (then > soonest || (then === soonest && this.#nodes[rival]! > this.#nodes[place]!)) continue
+      if (then > soonest || (then === soonest && this.#nodes[rival]! > this.#nodes[slot]!)) continue
       soonest = then
-      place = rival
+      slot = rival
     }
-    return this.#nodes[place]!
+    return this.#nodes[slot]!
   }
 
-  /** The place with the highest number, the first of equals. */
+  /** Returns the slot in the range with the highest draw; the first one on a tie. */
   #best(position: number, from: number, until: number): number {
     const his = this.#his
     const los = this.#los
     let best = from
     let highest = -1
-    for (let place = from; place < until; place++) {
-      const drawn = draw(position, his[place]!, los[place]!)
+    for (let slot = from; slot < until; slot++) {
+      const drawn = draw(position, his[slot]!, los[slot]!)
       if (drawn <= highest) continue
       highest = drawn
-      best = place
+      best = slot
     }
     return best
   }
-  #timeAt(position: number, place: number, group: number): number {
-    return time(draw(position, this.#his[place]!, this.#los[place]!), this.#weights[group]!)
+  #timeAt(position: number, slot: number, group: number): number {
+    return time(draw(position, this.#his[slot]!, this.#los[slot]!), this.#weights[group]!)
   }
 
   prefer(key: Key, take: (node: number) => boolean): void {
     const position = this.#hash.position(key)
-    const times = new Float64Array(this.#nodes.length) // by node, so that the first of equals is the lowest
-    for (let group = 0, place = 0; group < this.#ends.length; group++) {
-      for (; place < this.#ends[group]!; place++) times[this.#nodes[place]!] = this.#timeAt(position, place, group)
+    const times = new Float64Array(this.#nodes.length) // indexed by node, so that a tie goes to the lowest index
+    for (let group = 0, slot = 0; group < this.#ends.length; group++) {
+      for (; slot < this.#ends[group]!; slot++) times[this.#nodes[slot]!] = this.#timeAt(position, slot, group)
     }
     for (let left = times.length; left > 0; left--) {
       let soonest = 0

@@ -1,10 +1,10 @@
-// The space of positions as consecutive spans, each with one owner: what strategies with places in a table have in
-// common, and from which shares and plans are read exactly.
+// The position space as consecutive spans, each with one owner. All table-based strategies offer this view, from which
+// exact shares and plans are computed.
 //
-// Invariant: spans are in order and cover all positions from 0 to size - 1; a span may be empty (its last position that
-// of the one before).
+// Invariant: spans are sorted and cover all positions from 0 to size - 1. An empty span ends where the previous one
+// ends.
 
-/** Positions on a circle. */
+/** The number of positions on the hash circle. */
 export const CIRCLE = 2 ** 32
 
 export interface Spans {
@@ -12,11 +12,13 @@ export interface Spans {
   readonly count: number
   /** The last position of a span. */
   lastOf(span: number): number
-  /** The node that it belongs to. */
+  /** Returns the index of the node that owns a span. */
   ownerOf(span: number): number
 }
 
-/** Walks over two divisions of one space at once: each piece with its owners in both, empty ones left out. */
+/**
+ * Overlays two partitions of one space, and calls `visit` for each non-empty piece with its owner in each partition.
+ */
 export function eachPiece(
   a: Spans,
   b: Spans,

@@ -1,39 +1,40 @@
-// How far the changes of a copy have come: on whose disks each one is, and who waits for that.
+// Replicates a replica's own changes: tracks which disks have each change, and which callers wait for that.
 //
-// Invariants: nobody is told of a change before it is on this copy's disk. A caller is answered once `write` disks have
-// all that its turn has changed; where fewer can be reached, once all of those have it. A change that is not safe yet
-// goes along with the next one of its key: who gets that one need not ask for what is in front of it.
-import type { Part } from '../../mergeable/mergeable.ts'
-import { type Event, hasSeen, type Seen } from '../../mergeable/seen.ts'
+// Invariants:
+// - No change is sent before it is on this replica's disk.
+// - A caller gets its reply once `write` disks have all changes of its turn, or all reachable disks if these are fewer.
+// - A change that is not on enough disks yet is resent with the key's next change, so the receiver need not request it.
+import type { DeltaWire } from '../../mergeable/mergeable.ts'
+import { type Event, hasSeen, type VersionVector } from '../../mergeable/version-vector.ts'
 import type { Message } from './messages.ts'
 
-/** Hears how many disks have what was changed; 0 where nothing was. */
-export type Answered = (copies: number) => void
+/** A callback that receives the number of disks that have a turn's changes; 0 if the turn changed nothing. */
+export type OnDurable = (copies: number) => void
 type Send = (to: string, message: Message) => void
 
-/** What somebody can reach: itself, and others that may have a copy. */
+/** The reachable nodes that may have a replica of a shard, this node included. */
 export interface Reach {
-  /** In the order in which they are to have what changes. */
+  /** The nodes, in the order of the shard's preference list. */
   readonly nodes: readonly string[]
-  /** So many of the first ones are to have all of it. */
+  /** How many of the first `nodes` are owners, which receive every change. */
   readonly owners: number
-  /** Nobody who may have a copy is out of reach. */
+  /** True if every node that may have a replica is reachable. */
   readonly isWhole: boolean
 }
 export interface Change {
-  readonly part: Part
+  readonly part: DeltaWire
   readonly event: Event
-  /** The save that has it. */
+  /** The number of the local save that contains the change. */
   readonly save: number
   readonly on: Set<string>
-  readonly told: Set<string>
-  /** It has been on as many disks as could be reached then. */
+  readonly sentTo: Set<string>
+  /** True once the change has been on `write` disks, or on all that were reachable. */
   isSafe: boolean
 }
-/** What a turn has changed. */
+/** The changes that one turn has made. */
 export class Turn {
   #changes: Change[] = []
-  /** On so many disks is what is not in there any more. */
+  /** The lowest disk count among the changes that were dropped from `#changes`. */
   #copies = Infinity
 
   add(change: Change): void {
@@ -43,7 +44,7 @@ export class Turn {
     })
     this.#changes.push(change)
   }
-  /** Another turn that has changed the same so far. */
+  /** Returns a new turn that starts with the same changes. */
   fork(): Turn {
     const turn = new Turn()
     turn.#changes = [...this.#changes]
@@ -53,7 +54,7 @@ export class Turn {
   get changes(): readonly Change[] {
     return this.#changes
   }
-  /** So many disks have all of it; 0 where it has changed nothing. */
+  /** The number of disks that have all changes of the turn; 0 if it changed nothing. */
   get copies(): number {
     const copies = Math.min(this.#copies, ...this.#changes.map(({ on }) => on.size))
     return copies === Infinity ? 0 : copies
@@ -62,22 +63,22 @@ export class Turn {
 interface Waiting {
   readonly save: number
   readonly turn: Turn
-  readonly answer: Answered
+  readonly answer: OnDurable
 }
-/** Changes of a key that go along with the next one, at most. */
-const ALONG = 32
+/** At most this many pending changes of a key are resent with its next change. */
+const MAX_RESENT_CHANGES = 32
 
-export class Spread {
+export class Replicator {
   readonly #node: string
   readonly #write: number
   readonly #send: Send
   #reach: Reach
-  /** By key, in order. */
+  /** The changes that are not on enough disks yet, by key and in order. */
   readonly #unsafe = new Map<string, Change[]>()
   /** Keys with changes that are not on this disk yet. */
-  #fresh = new Set<string>()
+  #unsaved = new Set<string>()
   #waiting: Waiting[] = []
-  /** How many saves are on this disk. */
+  /** The number of saves completed on this node's disk. */
   #saves = 0
 
   constructor(node: string, write: number, reach: Reach, send: Send) {
@@ -96,34 +97,36 @@ export class Spread {
   unsafeOf(key: string): readonly Change[] {
     return this.#unsafe.get(key) ?? []
   }
-  /** On so many disks a change is as safe as it can be now. */
-  get #enough(): number {
+  /** The number of disks that a change needs now: `write`, or all reachable nodes if these are fewer. */
+  get #requiredDisks(): number {
     return Math.min(this.#write, this.#reach.nodes.length)
   }
 
-  add(key: string, part: Part, event: Event, save: number): Change {
-    const change: Change = { part, event, save, on: new Set(), told: new Set([this.#node]), isSafe: false }
+  add(key: string, part: DeltaWire, event: Event, save: number): Change {
+    const change: Change = { part, event, save, on: new Set(), sentTo: new Set([this.#node]), isSafe: false }
     const before = this.#unsafe.get(key)
     if (before === undefined) this.#unsafe.set(key, [change])
-    else if (before.push(change) > ALONG && before[0]!.on.size > 0) before.shift()
-    this.#fresh.add(key)
+    else if (before.push(change) > MAX_RESENT_CHANGES && before[0]!.on.size > 0) before.shift()
+    this.#unsaved.add(key)
     return change
   }
-  /** `save`: the one that has all that the caller has seen. */
-  wait(save: number, turn: Turn, answer: Answered): void {
+  /**
+   * Calls `answer` once the turn's changes are on enough disks, and the local save with the number `save` is complete.
+   */
+  wait(save: number, turn: Turn, answer: OnDurable): void {
     this.#waiting.push({ save, turn, answer })
   }
-  /** So many saves are on this disk: what is new there may be told. */
+  /** Records that `saves` local saves are complete, and sends the changes that they contain. */
   saved(saves: number): void {
     this.#saves = saves
-    const fresh = this.#fresh
-    this.#fresh = new Set()
+    const fresh = this.#unsaved
+    this.#unsaved = new Set()
     for (const key of fresh) {
       for (const { save, on } of this.#unsafe.get(key) ?? []) {
         if (save <= saves) on.add(this.#node)
-        else this.#fresh.add(key)
+        else this.#unsaved.add(key)
       }
-      this.#tell(key)
+      this.#sendChanges(key)
       this.#dropSafe(key)
     }
     this.#settle()
@@ -131,13 +134,13 @@ export class Spread {
   reaches(reach: Reach): void {
     this.#reach = reach
     for (const key of [...this.#unsafe.keys()]) {
-      this.#tell(key)
+      this.#sendChanges(key)
       this.#dropSafe(key)
     }
     this.#settle()
   }
-  /** Somebody has all of that on disk. */
-  heard(from: string, seen: Seen): void {
+  /** Records that the node `from` has all changes in `seen` on disk. */
+  heard(from: string, seen: VersionVector): void {
     const note = ({ on, event }: Change): void => void (!on.has(from) && hasSeen(seen, ...event) && on.add(from))
     for (const { turn } of this.#waiting) turn.changes.forEach(note)
     for (const [key, changes] of [...this.#unsafe]) {
@@ -148,23 +151,23 @@ export class Spread {
   }
   #dropSafe(key: string): void {
     const changes = this.#unsafe.get(key) ?? []
-    while (changes.length > 0 && changes[0]!.on.size >= this.#enough) changes.shift()!.isSafe = true
+    while (changes.length > 0 && changes[0]!.on.size >= this.#requiredDisks) changes.shift()!.isSafe = true
     if (changes.length === 0) this.#unsafe.delete(key)
   }
-  #tell(key: string): void {
+  #sendChanges(key: string): void {
     const changes = (this.#unsafe.get(key) ?? []).filter(({ on }) => on.has(this.#node))
     const last = changes.at(-1)
     if (last === undefined) return
     const { nodes, owners } = this.#reach
     for (const node of nodes.slice(0, Math.max(owners, this.#write))) {
-      if (last.told.has(node)) continue
-      for (const { told } of changes) told.add(node)
+      if (last.sentTo.has(node)) continue
+      for (const { sentTo: told } of changes) told.add(node)
       this.#send(node, { is: 'change', key, parts: changes.map(({ part }) => part), event: last.event })
     }
   }
   #settle(): void {
     const isDone = ({ save, turn }: Waiting): boolean =>
-      save <= this.#saves && turn.changes.every(({ isSafe, on }) => isSafe || on.size >= this.#enough)
+      save <= this.#saves && turn.changes.every(({ isSafe, on }) => isSafe || on.size >= this.#requiredDisks)
     if (!this.#waiting.some(isDone)) return
     const done = this.#waiting.filter(isDone)
     this.#waiting = this.#waiting.filter(one => !isDone(one))

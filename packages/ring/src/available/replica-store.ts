@@ -1,9 +1,10 @@
-// What the copies of a group have on a node's disk: a log for each, in one store, so that they share each sync. Without
-// a disk, nothing.
+// Stores a group's replicas on a node's disk: one log per shard, all in one store, so that they share each fsync. A
+// group without a disk stores nothing.
 //
-// Invariants: what is written has a number behind all that was ever there. Of a log with a part that cannot be read
-// what is in front of that counts, as if an older disk had been put back: the protocol can deal with that. The next
-// thing to be written then takes the place of all of it.
+// Invariants:
+// - Each record has a higher number than any record ever written to its log.
+// - Of a damaged log, only the records before the damage count. The protocol treats that like a restored backup. The
+//   next write then replaces the whole log with a snapshot.
 import type { Context } from '@troupe/actors'
 import {
   namedFolder,
@@ -12,27 +13,30 @@ import {
   sealedFrom,
   type Store,
   StoreError,
-  surroundings,
+  environmentOf,
   unseal,
 } from '@troupe/actors/hosting'
 import type { Entry, Saved, Snapshot } from './protocol/journal.ts'
 import type { MemberTable } from './protocol/members.ts'
 
 interface Log {
-  /** The next number. */
+  /** The number of the next record. */
   next: number
-  /** Bytes of the last snapshot, and of what has come since. */
-  whole: number
-  since: number
+  /** The size of the last snapshot, in bytes. */
+  snapshotBytes: number
+  bytesSinceSnapshot: number
 }
-/** Bytes that come behind a snapshot before there is another one, at least. */
-const LITTLE = 1 << 15
-/** Bytes of a file. A store keeps two or three files of dead records before it cleans up, and each group has a store. */
+/** At least this many bytes of records follow a snapshot before the next snapshot is written. */
+const MIN_LOG_BYTES = 1 << 15
+/**
+ * The size of a segment file. A store keeps two or three files of dead records before it compacts, and each group has a
+ * store.
+ */
 const SEGMENT_BYTES = 2 ** 21
 const MEMBERS = 'members'
 type By = Pick<Context, 'lookup'>
 
-export class CopyStore {
+export class ReplicaStore {
   readonly #by: By
   readonly #store: Store | undefined
   readonly #logs = new Map<string, Log>()
@@ -45,18 +49,18 @@ export class CopyStore {
     this.#failed = failed
     this.#folder = folder
   }
-  /** Of a node without a folder for its data there is no disk. `failed`: what is to happen when the disk has failed. */
-  static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<CopyStore> {
-    const { dataDir } = surroundings(by)
-    if (!isDurable || dataDir === undefined) return new CopyStore(by, undefined, failed)
+  /** Opens a group's store, which keeps nothing if the node has no `dataDir`. `failed` is called when a write fails. */
+  static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<ReplicaStore> {
+    const { dataDir } = environmentOf(by)
+    if (!isDurable || dataDir === undefined) return new ReplicaStore(by, undefined, failed)
     const folder = namedFolder(`${dataDir}/available`, group)
-    return new CopyStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed, folder)
+    return new ReplicaStore(by, await openStore(folder, { segment: SEGMENT_BYTES }), failed, folder)
   }
-  /** The shards that have something here. */
+  /** The shards that have a log in this store. */
   get shards(): number[] {
     return (this.#store?.replicas ?? []).flatMap(name => (name === MEMBERS ? [] : [Number(name)]))
   }
-  /** The files and bytes that could not be read since the last call. */
+  /** Returns the locations of the damage found since the last call, as file and bytes. */
   takeDamage(): string[] {
     return (this.#store?.takeDamage() ?? []).map(place => `${this.#folder}/${place}`)
   }
@@ -67,22 +71,22 @@ export class CopyStore {
     return this.#load(MEMBERS)?.snapshot as MemberTable | undefined
   }
   #load(name: string): { readonly snapshot: unknown; readonly entries: readonly Entry[] } | undefined {
-    const remains = this.#read(name)
-    if (remains === undefined) return undefined
-    const { first, votes } = remains
-    const snapshot = remains.snapshot as { readonly slot: number; readonly state: Uint8Array } | undefined
+    const stored = this.#read(name)
+    if (stored === undefined) return undefined
+    const { first, votes } = stored
+    const snapshot = stored.snapshot as { readonly slot: number; readonly state: Uint8Array } | undefined
     const lost = votes.indexOf(undefined)
-    // without the snapshot what follows upon it says too little
-    const isWhole = lost === -1 && (snapshot !== undefined || first === 1)
-    const there = snapshot === undefined && first > 1 ? [] : votes.slice(0, lost === -1 ? votes.length : lost)
+    // records are useless without the snapshot that precedes them
+    const isIntact = lost === -1 && (snapshot !== undefined || first === 1)
+    const readable = snapshot === undefined && first > 1 ? [] : votes.slice(0, lost === -1 ? votes.length : lost)
     this.#logs.set(name, {
       next: first + votes.length,
-      whole: snapshot?.state.length ?? 0,
-      since: isWhole ? (there as Uint8Array[]).reduce((sum, { length }) => sum + length, 0) : Infinity,
+      snapshotBytes: snapshot?.state.length ?? 0,
+      bytesSinceSnapshot: isIntact ? (readable as Uint8Array[]).reduce((sum, { length }) => sum + length, 0) : Infinity,
     })
     return {
       snapshot: snapshot && this.#unsealed(snapshot.state),
-      entries: there.flatMap(bytes => this.#unsealed(bytes as Uint8Array) as Entry[]),
+      entries: readable.flatMap(bytes => this.#unsealed(bytes as Uint8Array) as Entry[]),
     }
   }
   #read(name: string): ReturnType<Store['read']> {
@@ -98,17 +102,20 @@ export class CopyStore {
     return unseal(this.#by, sealedFrom(new Uint8Array(buffer as ArrayBuffer, byteOffset, length)))
   }
 
-  /** Calls back when that is on the disk. `whole`: gives what may be written in place of all. */
-  keep(shard: number, entries: readonly Entry[], whole: () => Snapshot, done: () => void): void {
+  /**
+   * Appends entries to a shard's log, and calls `done` when they are on disk. If the log has grown long, writes
+   * `takeSnapshot()` instead.
+   */
+  keep(shard: number, entries: readonly Entry[], takeSnapshot: () => Snapshot, done: () => void): void {
     const store = this.#store
     if (store === undefined) return done()
     const name = String(shard)
-    const log = this.#logs.get(name) ?? { next: 1, whole: 0, since: 0 }
+    const log = this.#logs.get(name) ?? { next: 1, snapshotBytes: 0, bytesSinceSnapshot: 0 }
     this.#logs.set(name, log)
     this.#write(() => {
-      if (log.since > Math.max(LITTLE, 2 * log.whole)) return this.#replace(name, whole())
+      if (log.bytesSinceSnapshot > Math.max(MIN_LOG_BYTES, 2 * log.snapshotBytes)) return this.#replace(name, takeSnapshot())
       const { bytes } = seal(this.#by, entries)
-      log.since += bytes.length
+      log.bytesSinceSnapshot += bytes.length
       store.write(name, [{ do: 'persist', record: { from: log.next, votes: [bytes], decided: log.next++ } }])
     }, done)
   }
@@ -118,11 +125,11 @@ export class CopyStore {
       () => {},
     )
   }
-  #replace(name: string, what: unknown): void {
-    const log = this.#logs.get(name) ?? { next: 1, whole: 0, since: 0 }
-    const state = seal(this.#by, what).bytes
+  #replace(name: string, value: unknown): void {
+    const log = this.#logs.get(name) ?? { next: 1, snapshotBytes: 0, bytesSinceSnapshot: 0 }
+    const state = seal(this.#by, value).bytes
     const slot = log.next
-    this.#logs.set(name, { next: slot + 1, whole: state.length, since: 0 })
+    this.#logs.set(name, { next: slot + 1, snapshotBytes: state.length, bytesSinceSnapshot: 0 })
     const snapshot = { slot, state }
     this.#store!.write(name, [{ do: 'snapshot', snapshot, first: slot + 1 }])
   }

@@ -1,0 +1,90 @@
+// Handoff: a stopping node sends the owners of its shards the changes that they lack. A node that was declared down
+// rejoins as a new node for this, and runs only the handoff task.
+//
+// Invariants:
+// - A handoff is complete when the owner replies that the data is on its disk.
+// - An owner that does not reply in time gets nothing. A durable node delivers the data after its next start.
+import { behavior, type Context, type Ref } from '@troupe/actors'
+import { detached, type Sealed, sites, unseal } from '@troupe/actors/hosting'
+import { type AnswerPart, inParts, type HandoffWire } from './protocol/messages.ts'
+import { covers, type VersionVector } from '../mergeable/version-vector.ts'
+import { HOST, hostName } from './settings.ts'
+
+/** The handoff data of one shard (`left`), and the nodes to send it to. The field names are fixed. */
+export interface ShardHandoffWire {
+  readonly shard: number
+  readonly owners: readonly string[]
+  readonly left: HandoffWire
+}
+/** The call by which a replica host receives handoff data. */
+export interface HandoffReceiver {
+  /**
+   * Merges one part of the handoff data, and replies with the version vector of what is then on the receiver's disk.
+   */
+  inherit(from: string, shard: number, part: HandoffWire & AnswerPart): VersionVector
+}
+
+/** How long to wait for the reply to one part of a handoff. */
+const REPLY_TIMEOUT_MS = 3_000
+const KEYS_PER_MESSAGE = 50
+/** A handoff may need several attempts, because a receiver that has lost its disk lacks more than was known. */
+const MAX_ATTEMPTS = 3
+
+/**
+ * Sends a shard's handoff data to one receiver. `remaining` returns what a receiver with the given version vector still
+ * lacks, or undefined if that is nothing or unknown.
+ */
+export async function sendHandoff(
+  receiver: Ref<HandoffReceiver>,
+  from: string,
+  { shard, left }: ShardHandoffWire,
+  remaining: (seen: VersionVector) => HandoffWire | undefined,
+): Promise<void> {
+  const { ask } = detached(receiver).with({ deadline: REPLY_TIMEOUT_MS })
+  for (let tries = 0, next: HandoffWire | undefined = left; next !== undefined && tries < MAX_ATTEMPTS; tries++) {
+    const { since } = next
+    const parts = inParts(`${from} ${tries}`, next, KEYS_PER_MESSAGE)
+    const answers = await Promise.all(parts.map(part => ask.inherit(from, shard, { ...part, since })))
+    next = remaining(answers.at(-1)!)
+  }
+}
+
+interface HandoffTaskWire {
+  readonly group: string
+  readonly from: string
+  readonly legacies: Sealed
+}
+/** The task that delivers the handoff data of a node that was declared down. */
+export const handoffTask = behavior(import.meta, {
+  name: 'executor of copies',
+  state: (task: HandoffTaskWire): HandoffTaskWire => task,
+  handlers: {
+    async give(ctx): Promise<void> {
+      const { group, from, legacies } = ctx.state
+      const hosts = await hostsOf(ctx, group)
+      const all = unseal(ctx, legacies) as readonly ShardHandoffWire[]
+      const transfers = all.flatMap(handoff =>
+        handoff.owners.flatMap(owner => {
+          const host = hosts.get(owner)
+          return host === undefined ? [] : [sendHandoff(host, from, handoff, seen => dataToResend(handoff, seen))]
+        }),
+      )
+      await Promise.allSettled(transfers)
+    },
+  },
+  options: { give: { deadline: Infinity } },
+})
+/**
+ * Returns the handoff data for another attempt, unless the receiver has it already or lacks the changes it builds on.
+ */
+function dataToResend({ left }: ShardHandoffWire, seen: VersionVector): HandoffWire | undefined {
+  return covers(seen, left.seen) || !covers(seen, left.since) ? undefined : left
+}
+async function hostsOf(ctx: Context, group: string): Promise<ReadonlyMap<string, Ref<HandoffReceiver>>> {
+  const found = sites(ctx).map(async site => {
+    const { id, name, self } = site
+    const host = self ? undefined : await ctx.lookup({ name: HOST } as never, hostName(id, group))
+    return host === undefined ? [] : [[name, host] as const]
+  })
+  return new Map((await Promise.all(found)).flat())
+}

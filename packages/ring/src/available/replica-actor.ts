@@ -1,0 +1,180 @@
+// The actor of a key on one replica. It wraps the user's behavior, so that each turn works on the replica's state.
+//
+//   message ─▶ turn, on the replica's state ─▶ its changes go to other disks ─▶ reply
+//
+// Invariants:
+// - The state is the replica's own object, so this actor stays on the replica's thread.
+// - A reply leaves once the turn's changes are on `write` disks, and what it read is on this node's disk. This holds
+//   for returned, deferred and forwarded replies.
+// - A turn makes one change for each stretch between two awaits. Remote changes may be merged while it waits.
+import { after, type Behavior, type Context, InvalidCall, Refusal, refusal, select } from '@troupe/actors'
+import { composed, deadLetter, interceptReply, remainingTime, pinToNode, stateOfParent } from '@troupe/actors/hosting'
+import type { Replica } from './protocol/replica.ts'
+import { MissingChangeSearch } from './protocol/search.ts'
+import type { UntypedRef } from '../sharding/keyed-actor.ts'
+import type { VersionVector } from '../mergeable/version-vector.ts'
+import { type Envelopes, type HandlerRules, type Invocation, SESSION, STATED } from './envelope.ts'
+import { KeyTurn, type ReplyFormat, tooFewCopiesError, type TurnHost } from './key-turn.ts'
+import { isTooLong, seenIn, tokenOf } from './session-token.ts'
+
+/** What a key's actor needs from the replica host, which is its parent. */
+export interface ReplicaActorHost extends TurnHost {
+  readonly envelopes: Envelopes
+  /** How many replicas are consulted for newer changes before a handler runs. */
+  readonly read: number
+  shardOf(key: string): number
+  /** Returns how many reachable nodes can store a change of this key now. */
+  withinReach(key: string): number
+}
+type Handler = (ctx: Context, ...args: unknown[]) => unknown
+interface BehaviorDefinition {
+  readonly handlers: Readonly<Record<string, Handler>>
+  readonly options?: Readonly<Record<string, HandlerRules>>
+  readonly started?: (ctx: Context, why: string) => unknown
+  readonly stopping?: (ctx: Context, why: string) => unknown
+  readonly mailbox?: object
+  readonly supervision?: object
+}
+
+/** This side of the network lacks changes that the session has seen. `lost`: no node has them any more. */
+export const Behind = refusal<{ lost: boolean }>('behind')
+
+/** How long a call waits for changes that other replicas have. */
+const CATCH_UP_TIMEOUT_MS = 1_000
+/** How often a waiting session call checks whether its changes have arrived. */
+const SESSION_POLL_MS = 10
+/** How often a call checks whether the other replicas have answered, for `read` and for milestones. */
+const PEER_POLL_MS = 1
+/** How long a call waits for the other owners to receive a milestone that its token is about to name. */
+const MILESTONE_WAIT_MS = 300
+
+export const replicaActor = composed<undefined, Behavior<[], unknown, Record<string, Handler>>>(
+  import.meta,
+  'copied',
+  inner => {
+    const { handlers, options, started, stopping, mailbox, supervision } = inner as unknown as BehaviorDefinition
+    const call = (ctx: Context, method: string, args: readonly unknown[], format: ReplyFormat): unknown => {
+      const handler = Object.hasOwn(handlers, method) ? handlers[method] : undefined
+      if (handler === undefined) throw new InvalidCall(`${ctx.self.id} has no method '${method}'`)
+      const run = (): unknown => {
+        const host = hostOf(ctx)!
+        if (options?.[method]?.readonly !== true) checkReach(ctx, host, method)
+        const turn = new KeyTurn(ctx, host, format)
+        interceptReply(ctx, turn)
+        return turn.run(() => handler(ctx, ...args))
+      }
+      return hostOf(ctx)!.read > 1 ? waitForReadQuorum(ctx).then(run) : run()
+    }
+    const builtIn: Record<string, Handler> = {
+      [STATED]: (ctx, method, ...args) =>
+        call(ctx, method as string, args, (value, copies, { age }) => ({ value, age, copies })),
+      [SESSION]: (ctx, token, method, ...args) =>
+        runInSession(ctx, token, [method, ...args], format => call(ctx, method as string, args, format)),
+    }
+    const wrappedHandlers = Object.keys(handlers).map((method): [string, Handler] => [
+      method,
+      (ctx, ...args) => {
+        const builtInCall = hostOf(ctx)!.envelopes.unwrap(method, args)
+        return builtInCall === undefined ? call(ctx, method, args, plainReply) : builtIn[builtInCall[0]]!(ctx, ...builtInCall[1])
+      },
+    ])
+    return {
+      state: () => undefined,
+      // the state belongs to the replica, so the actor has nothing to carry along
+      snapshot: () => undefined,
+      restore: () => undefined,
+      upgrade: () => undefined,
+      started(ctx, why) {
+        pinToNode(ctx)
+        if (hostOf(ctx) === undefined) return ctx.stop() // the host spawns another actor for the key
+        if (started !== undefined) return runHook(ctx, () => started(ctx, why))
+      },
+      ...(stopping && {
+        stopping(ctx: Context, why: string) {
+          if (hostOf(ctx) !== undefined) return runHook(ctx, () => stopping(ctx, why))
+        },
+      }),
+      handlers: { ...Object.fromEntries(wrappedHandlers), ...builtIn },
+      ...(options && { options }),
+      ...(mailbox && { mailbox }),
+      ...(supervision && { supervision }),
+    }
+  },
+)
+
+function hostOf(ctx: Context): ReplicaActorHost | undefined {
+  return (stateOfParent(ctx) as { group?: ReplicaActorHost } | undefined)?.group
+}
+
+const plainReply: ReplyFormat = value => value
+
+function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void {
+  if (host.least === 1) return // this node is always in reach
+  const reachable = host.withinReach(ctx.key ?? '')
+  if (reachable >= host.least) return
+  const refused = tooFewCopiesError(ctx.self.id, reachable, host.least, 'no')
+  if (remainingTime(ctx) === Infinity) deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
+  throw refused
+}
+/** Runs a lifecycle hook as a turn. It ignores `least`, or else the actor could not start for a `readonly` call. */
+function runHook(ctx: Context, run: () => unknown): void | Promise<void> {
+  return new KeyTurn(ctx, hostOf(ctx)!, plainReply).run(run) as void | Promise<void>
+}
+
+/** Runs a call in the session of `token`. `call` holds the method and its arguments, and `run` executes it. */
+function runInSession(
+  ctx: Context,
+  token: unknown,
+  call: readonly unknown[],
+  run: (format: ReplyFormat) => unknown,
+): unknown {
+  const host = hostOf(ctx)!
+  const key = ctx.key ?? ''
+  const [shard, replica] = [host.shardOf(key), host.copyOf(key)]
+  if (isTooLong(token)) throw behindError(ctx.self.id, true, 'more than a token can hold: begin a new one')
+  const seen = seenIn(token, shard)
+  if (!replica.has(seen)) return retryWhenCaughtUp(ctx, replica, seen, host.envelopes.wrap(SESSION, SESSION, [token, ...call]))
+  const format: ReplyFormat = (value, _, { sessionEvents }) => ({ value, seen: tokenOf(shard, sessionEvents) })
+  return replica.shortenTokens(key) ? waitForMilestone(replica).then(() => run(format)) : run(format)
+}
+/** Repeats a call once this replica has everything that the session has seen. Other turns run meanwhile. */
+function retryWhenCaughtUp(ctx: Context, replica: Replica<object>, seen: VersionVector, [method, args]: Invocation): unknown {
+  const reply = ctx.later<unknown>()
+  const retry = (ctx.self as unknown as UntypedRef).with({ deadline: remainingTime(ctx), caller: ctx.caller }).ask
+  waitForChanges(ctx.self.id, replica, seen)
+    .then(() => retry[method]!(...args))
+    .then(
+      value => reply.resolve(value),
+      (error: Error) => reply.reject(error),
+    )
+  return reply
+}
+/**
+ * Waits briefly until the reachable owners have the latest milestone. Otherwise a node that lacks only the milestone
+ * could reject the session.
+ */
+async function waitForMilestone(replica: Replica<object>): Promise<void> {
+  for (let waited = 0; !replica.isMilestoneSpread && waited < MILESTONE_WAIT_MS; waited += PEER_POLL_MS)
+    await select({ later: after(PEER_POLL_MS) })
+}
+/**
+ * Catches up with `read` replicas before a handler runs. The wait is bounded, as a silent replica may be unreachable.
+ */
+async function waitForReadQuorum(ctx: Context): Promise<void> {
+  const host = hostOf(ctx)!
+  const replica = host.copyOf(ctx.key ?? '')
+  const asked = replica.requestStatuses()
+  for (let waited = 0; !replica.isUpTo(asked, host.read) && waited < CATCH_UP_TIMEOUT_MS; waited += PEER_POLL_MS)
+    await select({ later: after(PEER_POLL_MS) })
+}
+async function waitForChanges(id: string, replica: Replica<object>, seen: VersionVector): Promise<void> {
+  const search = new MissingChangeSearch(replica, seen)
+  for (let waited = 0, found = search.poll(); found !== 'here'; waited += SESSION_POLL_MS, found = search.poll()) {
+    if (found === 'lost') throw behindError(id, true, 'on no disk any more: begin a new one')
+    if (waited >= CATCH_UP_TIMEOUT_MS) throw behindError(id, false, 'on the other side of a split network: try again later')
+    await select({ later: after(SESSION_POLL_MS) })
+  }
+}
+function behindError(id: string, lost: boolean, what: string): Refusal {
+  return new Refusal(Behind.code, { lost }, { message: `${id}: what this session has seen is ${what}`, ran: 'no' })
+}

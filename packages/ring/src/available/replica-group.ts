@@ -1,0 +1,568 @@
+// One node's part of an available group: its replicas of shards, and its connections to the hosts on other nodes.
+//
+// Invariants:
+// - The owners of a shard follow from the member table, which all nodes exchange.
+// - A node that has left the cluster stays a member for MEMBER_TIMEOUT_MS, as it may return with its disk.
+// - A message that cannot be sent counts as lost. It never fails a save, which all keys of a shard share.
+import {
+  after,
+  type AnyBehavior,
+  type Context,
+  InvalidCall,
+  NotSendable,
+  type Ref,
+  select,
+  settled,
+  TurnEnded,
+} from '@troupe/actors'
+import {
+  behaviorNamed,
+  clock,
+  isGone,
+  detached,
+  type LastingScope,
+  lastingScope,
+  seal,
+  type Sealed,
+  type Site,
+  sites,
+  slotOf,
+} from '@troupe/actors/hosting'
+import { Replica } from './protocol/replica.ts'
+import { Members, type MemberTable } from './protocol/members.ts'
+import { type AnswerPart, type HandoffWire, type Message, emptyStatus, type CatchUpAnswerWire } from './protocol/messages.ts'
+import type { Reach } from './protocol/replicator.ts'
+import { SummaryReceiver, SummarySender, type Summary } from './protocol/summary.ts'
+import { countMissing } from './protocol/writer.ts'
+import { common, type VersionVector } from '../mergeable/version-vector.ts'
+import type { ValueRules } from '../mergeable/values.ts'
+import { AnswerStream } from './answer-stream.ts'
+import type { ReplicaActorHost } from './replica-actor.ts'
+import { ReplicaStore } from './replica-store.ts'
+import { Envelopes, type HandlerRules } from './envelope.ts'
+import { KeyActors } from './key-actors.ts'
+import { sendHandoff, type HandoffReceiver, type ShardHandoffWire } from './handoff.ts'
+import { LayeredState } from './layered-state.ts'
+import { type RoutedCalls, Router, type RouterHost } from './router.ts'
+import { type AvailableSettings, HOST, hostName } from './settings.ts'
+import { nameOfKey, valueRules } from './value-rules.ts'
+
+/** The calls between the replica hosts of two nodes. The handler names are fixed. */
+export interface HostCalls extends HandoffReceiver, RoutedCalls {
+  /**
+   * The handshake: carries the sender's node and member table. The receiver answers once, after the status of all its
+   * replicas. `hearsAll` is true if the sender accepts summaries.
+   */
+  meet(id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll: boolean): void
+  hear(from: string, shard: number, message: Message): void
+  /** Delivers a summary: the status of all replicas of a node in one message. */
+  hearAll(from: string, summary: Summary): void
+}
+export type GroupContext = Context<unknown, 'ended' | 'changed' | 'merged' | 'broken'>
+
+interface PeerHost {
+  /** The id of the node's current incarnation. */
+  readonly id: string
+  readonly ref: Ref<HostCalls>
+  /** True once the peer has answered this host's handshake. */
+  hasAnswered: boolean
+  /** True if the peer accepts summaries. False until its handshake arrives. */
+  readonly hearsAll: boolean
+}
+/** The status of one node in an available group. */
+export interface Owner {
+  /** The name of the node. */
+  readonly node: string
+  /** How many shards the node owns. */
+  readonly shards: number
+  /** How many changes of its shards the node lacks, as far as this node knows. */
+  readonly behind: number
+  /** The time in ms since the node last reported; Infinity if it never has. */
+  readonly silent: number
+}
+
+/** The node name of a process that is in no cluster. */
+const STANDALONE_NODE = '(alone)'
+/** How long a node stays a member of the group after it has left the cluster. */
+const MEMBER_TIMEOUT_MS = 600_000
+/** How long a starting host waits for the handshakes of the other hosts. */
+const HANDSHAKE_TIMEOUT_MS = 3_000
+/** The time within which a message normally arrives. */
+const MESSAGE_DELAY_MS = 200
+/** How long a stopping host waits for the others to store the changes that only it has. */
+const HANDOFF_TIMEOUT_MS = 3_000
+const KEYS_PER_MESSAGE = 50
+/** The default of the option `standIn`: how much a node stores for shards that it does not own. */
+const DEFAULT_STAND_IN_BYTES = 2 ** 30
+/** The first release whose hosts accept a catch-up answer in parts of a limited size. */
+const STREAMED_ANSWERS = 9
+
+export class ReplicaGroup implements ReplicaActorHost {
+  readonly settings: AvailableSettings
+  readonly node: string
+  readonly actors: KeyActors
+  readonly router: Router
+  readonly envelopes: Envelopes
+  readonly #ctx: GroupContext
+  /** Replaces the context for work that may run while the host stops, when its context is no longer valid. */
+  readonly #scope: LastingScope
+  readonly #values: ValueRules
+  readonly states: LayeredState
+  readonly #store: ReplicaStore
+  readonly #members: Members
+  readonly #replicas = new Map<number, Replica<object>>()
+  /** For each shard that this node does not own: the bytes stored since its replica was created here. */
+  readonly #standInBytes = new Map<number, number>()
+  /** The replicas with uncommitted changes, which code outside any turn may have made. */
+  readonly #changing = new Set<Replica<object>>()
+  readonly #peers = new Map<string, PeerHost>()
+  readonly #summarySender: SummarySender
+  readonly #summaryReceivers = new Map<string, SummaryReceiver>()
+  #sites: readonly Site[] = []
+  /** When each absent member was first missed, in ms by `clock`. */
+  readonly #absentSince = new Map<string, number>()
+  /** The stream of catch-up answers to each node. `to` is the id of that node's host. */
+  readonly #streams = new Map<string, { readonly to: string; readonly stream: AnswerStream }>()
+  /** When a part of a multi-part answer last arrived from each node. */
+  readonly #transfers = new Map<string, number>()
+  #merged = new Set<string>()
+  readonly #startedAt: number
+  readonly #incarnation: string
+  #replicasCreated = 0
+  #hasTooFewNodes = false
+  #isExpelled = false
+  #isClosed = false
+
+  static async open(ctx: GroupContext, settings: AvailableSettings): Promise<ReplicaGroup> {
+    const inner = await behaviorNamed(ctx, settings.behavior)
+    const states = new LayeredState(settings.group, inner, settings.init)
+    const self = ctx.self as unknown as Ref<{ broken(why: string): void }>
+    const broken = (error: Error): void => self.tell.broken(error.message)
+    const store = await ReplicaStore.open(lastingScope(ctx), settings.group, settings.isDurable, broken)
+    return new ReplicaGroup(ctx, settings, inner, states, store)
+  }
+  private constructor(
+    ctx: GroupContext,
+    settings: AvailableSettings,
+    inner: AnyBehavior,
+    states: LayeredState,
+    store: ReplicaStore,
+  ) {
+    this.#ctx = ctx
+    this.settings = settings
+    this.#scope = lastingScope(ctx)
+    this.states = states
+    this.#store = store
+    this.#members = new Members(settings.copies, store.loadMembers())
+    this.#reportDamage()
+    this.#incarnation = Math.floor(ctx.random() * 2 ** 40).toString(36)
+    this.#summarySender = new SummarySender(this.#incarnation)
+    this.#startedAt = clock(ctx)
+    this.#sites = sites(ctx, 'changed')
+    const { name, zone } = this.#sites[0]!
+    this.node = nameOf(name)
+    this.actors = new KeyActors(ctx, this.#scope, inner, settings)
+    this.#values = valueRules(this.#scope, settings.group, key => this.actors.refOf(key))
+    this.envelopes = new Envelopes(`~${ctx.random()}`, (inner as { options?: Record<string, HandlerRules> }).options)
+    const host: RouterHost = {
+      envelopes: this.envelopes,
+      node: this.node,
+      settings,
+      reach: shard => this.#reach(shard),
+      copyOf: shard => this.#replicas.get(shard),
+      hostAt: node => this.#peerAt(node)?.ref,
+      isLeaving: node => this.#sites.some(({ name, state }) => state === 'leaving' && nameOf(name) === node),
+    }
+    this.router = new Router(this.#scope, host, inner, this.actors)
+    this.#members.set(this.node, true, zone)
+    this.#saveMembers()
+    for (const shard of store.shards) this.#ensureReplica(shard)
+    for (let shard = 0; shard < settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
+  }
+
+  // ── shutdown ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * Closes all replicas. If `isForGood`, the node or the group stops here, so changes are handed off first. Otherwise a
+   * restarted host continues from the disk.
+   */
+  async close(isForGood: boolean): Promise<void> {
+    this.#isClosed = true
+    this.actors.close()
+    for (const { stream } of this.#streams.values()) stream.close()
+    for (const replica of this.#replicas.values()) this.#closeReplica(replica)
+    if (isForGood && !this.#isExpelled) await this.#handOver()
+    await this.#store.close()
+  }
+  #closeReplica(replica: Replica<object>): void {
+    replica.flush()
+    replica.close(key => {
+      const why = 'this node has given up the copy that the state belongs to; change ctx.state in a handler'
+      return new TurnEnded(`${nameOfKey(this.settings.group, key)}: ${why}`)
+    })
+  }
+  async #handOver(): Promise<void> {
+    const recipients = new Set(this.#sites.map(({ name }) => nameOf(name)))
+    const given = this.#collectHandoffs(name => recipients.has(name) && this.#peerAt(name) !== undefined).flatMap(handoff => {
+      const replica = this.#replicas.get(handoff.shard)!
+      return handoff.owners.map(owner => sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)))
+    })
+    await select({ given: settled(Promise.allSettled(given)), later: after(HANDOFF_TIMEOUT_MS) })
+  }
+  /**
+   * Stops all turns after the cluster has declared this node down. Returns the handoff data that other nodes lack, if
+   * any.
+   */
+  async leave(): Promise<Sealed | undefined> {
+    this.#isExpelled = true
+    await this.actors.stopAll()
+    for (const replica of this.#replicas.values()) this.#closeReplica(replica)
+    const handoffs = this.#collectHandoffs(() => true)
+    return handoffs.length === 0 ? undefined : seal(this.#scope, handoffs)
+  }
+  get isOver(): boolean {
+    return this.#isExpelled
+  }
+  get life(): string {
+    return this.#incarnation
+  }
+  /**
+   * Collects for each shard the changes that its recipients are not known to have. The recipients are the eligible
+   * owners, or else the first eligible node on the preference list.
+   */
+  #collectHandoffs(isEligible: (name: string) => boolean): ShardHandoffWire[] {
+    return [...this.#replicas].flatMap(([shard, replica]) => {
+      const [first, ...others] = this.#members.listOf(shard).filter(name => name !== this.node && isEligible(name))
+      if (first === undefined) return []
+      const owners = [first, ...others.filter(name => this.#members.ownersOf(shard).includes(name))]
+      const left = replica.handoffFor(common(owners.map(owner => replica.peerStatus(owner)?.seen ?? new Map())))
+      return left === undefined ? [] : [{ shard, owners, left }]
+    })
+  }
+  inherit(from: string, shard: number, part: HandoffWire & AnswerPart, kept: (seen: VersionVector) => void): void {
+    this.#ensureReplica(shard).inherit(from, part, kept)
+  }
+  #saveMembers(): void {
+    this.#store.keepMembers(this.#members.table)
+  }
+
+  // ── replicas ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  get least(): number {
+    return this.settings.least
+  }
+  get read(): number {
+    return this.settings.read ?? 1
+  }
+  shardOf(key: string): number {
+    return slotOf(key, this.settings.shards)
+  }
+  copyOf(key: string): Replica<object> {
+    return this.#ensureReplica(this.shardOf(key))
+  }
+  withinReach(key: string): number {
+    return this.#reach(this.shardOf(key)).nodes.length
+  }
+  #owns(shard: number): boolean {
+    return this.#members.ownersOf(shard).includes(this.node)
+  }
+  #ensureReplica(shard: number): Replica<object> {
+    const known = this.#replicas.get(shard)
+    if (known !== undefined) return known
+    const scope = this.#scope
+    const { merged, write } = this.settings
+    const replica = new Replica<object>({
+      make: () => this.states.make(),
+      node: this.node,
+      life: `${this.node}.${this.#incarnation}${(++this.#replicasCreated).toString(36)}`,
+      owners: this.#members.ownersOf(shard),
+      reach: this.#reach(shard),
+      write,
+      effects: {
+        changing: () => this.#flushSoon(replica),
+        send: (to, message) => this.#send(to, shard, message),
+        stream: (to, round, answer, content) => this.#stream(to, shard, round, answer, content),
+        keep: (entries, whole) => {
+          if (!this.#owns(shard)) this.#standInBytes.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
+          this.#store.keep(shard, entries, whole, () => replica.onSaved())
+        },
+        ...(merged !== undefined && { merged: (keys: readonly string[]) => this.#tellMerged(keys) }),
+      },
+      now: () => clock(scope),
+      time: () => scope.now(),
+      chunk: KEYS_PER_MESSAGE,
+      messageDelayMs: MESSAGE_DELAY_MS,
+      transferAt: from => this.#transfers.get(from) ?? -Infinity,
+      values: this.#values,
+      saved: this.#store.load(shard),
+      isFull: () => this.#isFull,
+    })
+    this.#replicas.set(shard, replica)
+    this.#reportDamage()
+    return replica
+  }
+  #reportDamage(): void {
+    for (const place of this.#store.takeDamage())
+      this.#scope.log.warn(`${place}: the disk has not returned what was written there: check the disk`)
+  }
+  /**
+   * Commits changes made by callbacks, or by handlers that outlive their turn, in a microtask. A turn commits its own.
+   */
+  #flushSoon(replica: Replica<object>): void {
+    if (this.#changing.size === 0) queueMicrotask(() => this.#flush())
+    this.#changing.add(replica)
+  }
+  #flush(): void {
+    try {
+      for (const replica of this.#changing) replica.flush()
+    } finally {
+      this.#changing.clear()
+    }
+  }
+  #send(to: string, shard: number, message: Message): void {
+    try {
+      this.#peerAt(to)?.ref.tell.hear(this.node, shard, message)
+    } catch (error) {
+      // a change that is too large for one message reaches the other node in a catch-up answer
+      if (message.is !== 'change') this.#reportUnsent(to, shard, error)
+    }
+  }
+  #stream(to: string, shard: number, round: string, answer: string, content: CatchUpAnswerWire): boolean {
+    const peer = this.#peerAt(to)
+    if (peer === undefined || this.#releaseOf(to) < STREAMED_ANSWERS || this.#isClosed) return false
+    if (this.#streams.get(to)?.to !== peer.ref.id) {
+      this.#streams.get(to)?.stream.close()
+      const { ask } = detached(peer.ref).with({ deadline: Infinity })
+      const stream = new AnswerStream({
+        send: (shard, message) => ask.hear(this.node, shard, message),
+        sizeOf: value => seal(this.#scope, value).bytes.length,
+        failed: (shard, error) => this.#reportUnsent(to, shard, error),
+      })
+      this.#streams.set(to, { to: peer.ref.id, stream })
+    }
+    this.#streams.get(to)!.stream.add(shard, round, answer, content)
+    return true
+  }
+  /** Logs a message that could not be serialized. Other failures mean that the node is lost, or are reported there. */
+  #reportUnsent(to: string, shard: number, error: unknown): void {
+    if (error instanceof NotSendable)
+      this.#scope.log.error(
+        `${this.settings.group}: node '${to}' cannot be sent what it lacks of shard ${shard}`,
+        error,
+      )
+  }
+
+  #standInFor(shard: number): number {
+    return this.#standInBytes.get(shard) ?? 0
+  }
+  /** True once this node has reached its `standIn` limit, and accepts no more changes on behalf of other nodes. */
+  get #isFull(): boolean {
+    let bytes = 0
+    for (const one of this.#standInBytes.values()) bytes += one
+    return bytes >= (this.settings.standIn ?? DEFAULT_STAND_IN_BYTES)
+  }
+
+  // ── membership ─────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Returns the host on the named node, or undefined if it is unreachable. */
+  #peerAt(name: string): PeerHost | undefined {
+    const peer = this.#peers.get(name)
+    const site = this.#sites.find(one => nameOf(one.name) === name)
+    const isReachable =
+      peer !== undefined && site?.id === peer.id && site.state !== 'suspect' && !isGone(this.#scope, peer.ref)
+    return isReachable ? peer : undefined
+  }
+  /** Returns the protocol release of a node, or 0 if it is unknown. */
+  #releaseOf(name: string): number {
+    return this.#sites.find(one => nameOf(one.name) === name)?.release ?? 0
+  }
+  #reach(shard: number): Reach {
+    const isReachable = (name: string): boolean => name === this.node || this.#peerAt(name) !== undefined
+    const owners = this.#members.ownersOf(shard)
+    const reachableOwners = owners.filter(isReachable)
+    const others = this.#members.listOf(shard).slice(owners.length).filter(isReachable)
+    return { nodes: [...reachableOwners, ...others], owners: reachableOwners.length, isWhole: this.#members.names.every(isReachable) }
+  }
+  /** Updates replicas and routes after nodes have joined, left or become unreachable. */
+  changed(): void {
+    this.#sites = sites(this.#scope)
+    for (const [shard, replica] of this.#replicas) replica.reaches(this.#members.ownersOf(shard), this.#reach(shard))
+    for (let shard = 0; shard < this.settings.shards; shard++) if (this.#owns(shard)) this.#ensureReplica(shard)
+    this.router.changed()
+    this.#warn()
+  }
+  #warn(): void {
+    const { write, group } = this.settings
+    const wanted = Math.min(write, this.#members.names.length)
+    const isFew = [...this.#replicas.keys()].some(shard => this.#reach(shard).nodes.length < wanted)
+    if (isFew === this.#hasTooFewNodes) return
+    this.#hasTooFewNodes = isFew
+    if (isFew)
+      this.#scope.log.warn(`${group}: fewer than ${wanted} nodes can be reached: changes are kept by those that can`)
+    else this.#scope.log.info(`${group}: enough nodes can be reached again`)
+  }
+  /** Looks up the hosts on nodes that have no known host yet, and starts the handshake with them. */
+  async seek(): Promise<void> {
+    const unknown = this.#sites.filter(
+      ({ self, state, id, name }) => !self && state !== 'suspect' && this.#peers.get(nameOf(name))?.id !== id,
+    )
+    await Promise.all(
+      unknown.map(async ({ id, name }) => {
+        const found = await this.#ctx
+          .lookup({ name: HOST } as never, hostName(id, this.settings.group))
+          .catch(() => undefined)
+        if (found === undefined || this.#peers.get(nameOf(name))?.id === id) return
+        const ref = found as unknown as Ref<HostCalls>
+        this.#peers.set(nameOf(name), { id, ref, hasAnswered: false, hearsAll: false })
+        this.#sendHandshake(ref, false)
+      }),
+    )
+  }
+  #sendHandshake(ref: Ref<HostCalls>, isAnswer: boolean): void {
+    ref.tell.meet(this.#sites[0]!.id, this.node, this.#members.table, isAnswer, true)
+  }
+  meet(ref: Ref<HostCalls>, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll = false): void {
+    const known = this.#peers.get(name)
+    this.#peers.set(name, { id, ref, hasAnswered: isAnswer || (known?.id === id && known.hasAnswered), hearsAll })
+    this.#mergeMembers(members)
+    this.changed()
+    if (isAnswer) return
+    this.#summarySender.forget(name)
+    this.#announce([name])
+    this.#sendHandshake(ref, true)
+  }
+  /** True once all reachable nodes have answered the handshake, or the wait for them has timed out. */
+  get isReady(): boolean {
+    if (clock(this.#scope) - this.#startedAt > HANDSHAKE_TIMEOUT_MS) return true
+    return this.#sites.every(
+      ({ self, state, name }) => self || state === 'suspect' || this.#peers.get(nameOf(name))?.hasAnswered === true,
+    )
+  }
+  #mergeMembers(members: MemberTable): void {
+    let isNew = this.#members.merge(members)
+    // a running node is a member, even if the others have removed it meanwhile
+    isNew = this.#members.set(this.node, true, this.#sites[0]!.zone) || isNew
+    if (isNew) this.#saveMembers()
+  }
+  hear(from: string, shard: number, message: Message): void {
+    if (message.is === 'news' && message.of > 1) this.#transfers.set(from, clock(this.#scope))
+    // a node that does not own the shard creates a replica only to store a change for others
+    const replica = this.#owns(shard) || message.is === 'change' ? this.#ensureReplica(shard) : this.#replicas.get(shard)
+    if (replica !== undefined) replica.receive(from, message)
+    else if (message.is === 'has' && message.asks === true)
+      this.#peerAt(from)?.ref.tell.hear(this.node, shard, emptyStatus(message))
+    if (message.is === 'has') this.router.heard(shard)
+  }
+  hearAll(from: string, summary: Summary): void {
+    const heard = this.#summaryReceivers.get(from) ?? new SummaryReceiver()
+    this.#summaryReceivers.set(from, heard)
+    const statuses = heard.take(summary)
+    if (statuses === undefined) {
+      const peer = this.#peerAt(from)
+      // a summary was lost: the handshake makes the peer send a full one
+      if (peer !== undefined) this.#sendHandshake(peer.ref, false)
+      return
+    }
+    const { at, of } = summary
+    // all replicas on this node share one clock
+    const echo = of === this.#incarnation ? summary.echo : undefined
+    for (const [shard, status] of statuses)
+      this.hear(from, shard, { is: 'has', ...status, at, echo, of: this.#replicas.get(shard)?.life })
+  }
+  /** Sends these nodes the status of every replica on this node. */
+  #announce(names: readonly string[]): void {
+    const peers = names.flatMap(name => {
+      const peer = this.#peerAt(name)
+      return peer === undefined ? [] : [{ name, ...peer }]
+    })
+    const byShard = peers.flatMap(({ name, hearsAll }) => (hearsAll ? [] : [name]))
+    for (const replica of this.#replicas.values()) replica.announce(byShard)
+    this.#summarySender.take(new Map([...this.#replicas].map(([shard, replica]) => [shard, replica.status])))
+    const now = clock(this.#scope)
+    for (const { name, ref, hearsAll } of peers)
+      if (hearsAll) ref.tell.hearAll(this.node, this.#summarySender.next(name, now, this.#summaryReceivers.get(name)))
+  }
+
+  // ── periodic work ──────────────────────────────────────────────────────────────────────────────────────────────
+
+  async beat(round: number): Promise<void> {
+    this.#removeAbsentMembers()
+    this.#announce(this.#members.names)
+    for (const [shard, replica] of this.#replicas) {
+      if (round % 10 === 0) replica.tidy()
+      if (!replica.isOver) continue
+      this.#closeReplica(replica)
+      this.#replicas.delete(shard)
+      this.#standInBytes.delete(shard)
+      this.#store.forget(shard)
+    }
+    this.actors.endIdle()
+    await this.seek()
+  }
+  #removeAbsentMembers(): void {
+    const now = clock(this.#scope)
+    const here = new Set(this.#sites.map(({ name }) => nameOf(name)))
+    for (const name of this.#members.names) {
+      if (here.has(name)) this.#absentSince.delete(name)
+      else if (!this.#absentSince.has(name)) this.#absentSince.set(name, now)
+      else if (now - this.#absentSince.get(name)! > MEMBER_TIMEOUT_MS) this.#removeMember(name)
+    }
+  }
+  #removeMember(name: string): void {
+    this.#absentSince.delete(name)
+    this.#summaryReceivers.delete(name)
+    this.#transfers.delete(name)
+    this.#streams.get(name)?.stream.close()
+    this.#streams.delete(name)
+    if (!this.#members.set(name, false)) return
+    this.#saveMembers()
+    for (const { ref } of this.#peers.values()) this.#sendHandshake(ref, true)
+    this.changed()
+  }
+  /** Removes a node that will not come back from the members. Throws InvalidCall if it is unknown or running. */
+  replace(name: string): void {
+    if (!this.#members.names.includes(name))
+      throw new InvalidCall(
+        `${this.settings.group}: there is no node '${name}'; there are ${this.#members.names.join(', ')}`,
+      )
+    if (name === this.node || this.#peerAt(name) !== undefined)
+      throw new InvalidCall(`${this.settings.group}: node '${name}' is running: only one that is gone can be replaced`)
+    this.#removeMember(name)
+  }
+  owners(): Owner[] {
+    return this.#members.names.map(node => {
+      const ownedShards = Array.from({ length: this.settings.shards }, (_, shard) => shard).filter(shard =>
+        this.#members.ownersOf(shard).includes(node),
+      )
+      let behind = 0
+      let heardAt = node === this.node ? Infinity : -Infinity
+      for (const shard of ownedShards) {
+        const replica = this.#replicas.get(shard)
+        const heard = replica?.peerStatus(node)
+        heardAt = Math.max(heardAt, heard?.heardAt ?? -Infinity)
+        if (replica !== undefined && node !== this.node) behind += countMissing(heard?.seen ?? new Map(), replica.seen)
+      }
+      return {
+        node,
+        shards: ownedShards.length,
+        behind,
+        silent: heardAt === Infinity ? 0 : Math.round(clock(this.#scope) - heardAt),
+      }
+    })
+  }
+
+  // ── the handler `merged` ───────────────────────────────────────────────────────────────────────────────────────
+
+  #tellMerged(keys: readonly string[]): void {
+    if (keys.length === 0 || this.#isExpelled) return
+    if (this.#merged.size === 0) (this.#ctx.self as unknown as Ref<{ merged(): void }>).tell.merged()
+    for (const key of keys) this.#merged.add(key)
+  }
+  merged(): void {
+    const keys = this.#merged
+    this.#merged = new Set()
+    for (const key of keys) this.actors.send(key, actor => actor.tell[this.settings.merged!]!())
+  }
+}
+
+const nameOf = (name: string): string => (name === '' ? STANDALONE_NODE : name)

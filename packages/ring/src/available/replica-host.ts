@@ -1,0 +1,133 @@
+// The replica host: the actor that holds an available group's replicas on one node. Other nodes find it by name, and it
+// forwards messages to the actors of keys.
+//
+// Invariants:
+// - No other node takes its keys away, so it keeps serving them when this node is cut off.
+// - The host never moves. If its thread is lost or its disk fails, it restarts from what is on the disk.
+import { after, behavior, type Context, type Later, type Ref, select } from '@troupe/actors'
+import { expendable, keepChildrenAvailable, pinToNode, type Sealed } from '@troupe/actors/hosting'
+import type { MemberTable } from './protocol/members.ts'
+import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
+import type { Summary } from './protocol/summary.ts'
+import type { VersionVector } from '../mergeable/version-vector.ts'
+import { ReplicaGroup, type GroupContext, type HostCalls, type Owner } from './replica-group.ts'
+import { type AvailableSettings, describeDifference, HOST } from './settings.ts'
+
+interface State {
+  readonly settings: AvailableSettings
+  group: ReplicaGroup | undefined
+  rounds: number
+}
+type Ctx = Context<State>
+
+/** The interval at which a host sends its replicas' status and does its periodic work. */
+const HEARTBEAT_INTERVAL_MS = 1_000
+/** How often a waiting call checks whether the host is ready. */
+const READY_POLL_MS = 5
+/** The pseudo-method behind `ownersOf(…).inspect()`. */
+export const OWNERS = '~owners'
+/** The pseudo-method behind `ownersOf(…).replace(node)`. */
+export const REPLACE = '~replace'
+/** Thrown when a write to the disk has failed. It restarts the host. */
+class DiskFailed extends Error {}
+/** The size of the host's mailbox. It is large because a node that was away receives much data at once. */
+const MAILBOX_BYTES = 1 << 30
+
+export const replicaHost = behavior(import.meta, {
+  name: HOST,
+  state: (settings: AvailableSettings): State => ({ settings, group: undefined, rounds: 0 }),
+  async started(ctx) {
+    pinToNode(ctx)
+    keepChildrenAvailable(ctx)
+    ctx.state.group = await ReplicaGroup.open(ctx as unknown as GroupContext, ctx.state.settings)
+    ctx.every(HEARTBEAT_INTERVAL_MS, 'beat')
+    await ctx.state.group.seek()
+  },
+  async stopping(ctx, why) {
+    await ctx.state.group?.close(why === 'stopped')
+  },
+  handlers: {
+    /**
+     * Replies with undefined when the host is ready, or with a description of how its settings differ from `wanted`.
+     */
+    async opened(ctx, wanted: AvailableSettings): Promise<string | undefined> {
+      const other = describeDifference(ctx.state.settings, wanted)
+      if (other === undefined) await waitUntilReady(ctx)
+      return other
+    },
+    route: (ctx, key: string, method: string, ...args: unknown[]) => route(ctx, 0, key, method, args),
+    run: (ctx, hops: number, key: string, method: string, ...args: unknown[]) => route(ctx, hops, key, method, args),
+    stopKey: (ctx, key: string, drain: boolean) => ctx.state.group!.actors.stop(key, drain),
+    /** Receives the handshake of another host. `hearsAll` is true if that host accepts summaries. */
+    meet(ctx, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll?: boolean): void {
+      ctx.state.group!.meet(ctx.sender as unknown as Ref<HostCalls>, id, name, members, isAnswer, hearsAll)
+    },
+    inherit(ctx, from: string, shard: number, part: HandoffWire & AnswerPart): Later<VersionVector> {
+      const reply = ctx.later<VersionVector>()
+      ctx.state.group!.inherit(from, shard, part, seen => reply.resolve(seen))
+      return reply
+    },
+    /** Called after the cluster has declared this node down. Returns the handoff data that other nodes lack, if any. */
+    async leave(ctx): Promise<{ from: string; legacies: Sealed } | undefined> {
+      const { group } = ctx.state
+      const legacies = await group!.leave()
+      return legacies && { from: group!.life, legacies }
+    },
+    hear: (ctx, from: string, shard: number, message: Message): void => ctx.state.group!.hear(from, shard, message),
+    hearAll: (ctx, from: string, summary: Summary): void => ctx.state.group!.hearAll(from, summary),
+    changed: (ctx): void => ctx.state.group!.changed(),
+    beat: (ctx): Promise<void> => ctx.state.group!.beat(++ctx.state.rounds),
+    ended: (ctx, key: string, id: string): void => ctx.state.group!.actors.ended(key, id),
+    merged: (ctx): void => ctx.state.group!.merged(),
+    /**
+     * Restarts the host after a disk failure. Everything that it has reported to other nodes is already on the disk.
+     */
+    broken(_, why: string): never {
+      throw new DiskFailed(why)
+    },
+  },
+  options: {
+    opened: { interleave: true, deadline: Infinity },
+    stopKey: { interleave: true, deadline: Infinity },
+    meet: { interleave: true },
+    inherit: { interleave: true },
+    leave: { interleave: true, deadline: Infinity },
+    hear: { interleave: true },
+    hearAll: { interleave: true },
+    changed: { interleave: true },
+    beat: { interleave: true, deadline: Infinity },
+    ended: { interleave: true },
+    merged: { interleave: true },
+  },
+  mailbox: { bytes: MAILBOX_BYTES },
+  supervision: { onFault: error => (error instanceof DiskFailed ? 'restart' : 'resume') },
+})
+// the protocol recovers from the loss of these messages
+expendable(HOST, ['hear', 'hearAll', 'meet'])
+
+function route(
+  ctx: Ctx,
+  hops: number,
+  key: string,
+  method: string,
+  args: readonly unknown[],
+): void | Later<unknown> | readonly Owner[] | Promise<unknown> {
+  const group = ctx.state.group!
+  if (group.isOver) return ctx.later() // the call waits until the closing system rejects it
+  if (!group.isReady) return waitUntilReady(ctx).then(() => route(ctx, hops, key, method, args))
+  if (method === OWNERS) return group.owners()
+  if (method === REPLACE) return replace(ctx, group, args[0] as string)
+  return group.router.route(ctx, hops, key, method, args)
+}
+function replace(ctx: Ctx, group: ReplicaGroup, node: string): Later<unknown> {
+  const reply = ctx.later<unknown>()
+  try {
+    reply.resolve(group.replace(node))
+  } catch (error) {
+    reply.reject(error as Error) // a thrown error would count as a fault of the host
+  }
+  return reply
+}
+async function waitUntilReady({ state }: Ctx): Promise<void> {
+  while (!state.group!.isReady) await select({ later: after(READY_POLL_MS) })
+}
