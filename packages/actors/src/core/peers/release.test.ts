@@ -1,12 +1,16 @@
-// Who updates a cluster looks up in docs/upgrading.md which releases work together.
+// Operators look up in docs/upgrading.md which releases form a cluster.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { RELEASE } from './release.ts'
 
-test('docs/upgrading.md lists all releases', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../../../../docs/upgrading.md'), 'utf8')
-  const rows = Array.from(page.matchAll(/^\| (\d+) \| .* \| 1 to (\d+) \|/gm), ([, ...numbers]) => numbers.map(Number))
-  const { number } = RELEASE
-  expect(rows).toEqual(Array.from({ length: number }, (_, before) => [before + 1, number]))
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '../../../../..', path), 'utf8')
+
+test('docs/upgrading.md lists this release, and the oldest one that it works with', () => {
+  const { version } = JSON.parse(read('packages/actors/package.json')) as { version: string }
+  const { number, oldest } = RELEASE
+  const [, oldestVersion, oldestCommit] = /^(\S+) \(commit (\w+)\)$/.exec(oldest.version)!
+  const page = read('docs/upgrading.md')
+  expect(page).toContain(`| ${version} | | ${number} | releases ${oldest.number} and ${number} |`)
+  expect(page).toContain(`| ${oldestVersion} | ${oldestCommit} | ${oldest.number} | releases 1 to ${number} |`)
 })
