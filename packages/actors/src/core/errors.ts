@@ -1,14 +1,14 @@
-// Every error that Troupe raises. Few classes, each with a stable `code`; the message says what happened, to what, and
-// what to do. `ran` tells whether the handler ran, which is whether a retry is safe.
+// The errors that Troupe raises. Each class has a stable `code`. The message states what happened and what to do. `ran`
+// states whether the handler ran, and so whether a retry is safe.
 //
-// An error crosses threads as plain data (`packError`/`unpackError`) and comes out as the same class with the same
-// fields, so `instanceof` and `code` work wherever the asker stands. What a user's handler threw travels as `cause`.
+// An error crosses threads as plain data (`packError`, `unpackError`), and keeps its class and fields, so `instanceof`
+// and `code` work on any thread. The value that a handler threw becomes `cause`.
 import { type ActorId, type ErrorAbout, type Ran, Refusal, TroupeError } from '../client/refusal.ts'
 
 export { refusal, Refusal, TroupeError } from '../client/refusal.ts'
 export type { ActorId, ErrorAbout, Ran, RefusalKind } from '../client/refusal.ts'
 
-/** The base of an error class with a fixed code. */
+/** Creates the base class of an error with a fixed code. */
 function coded(code: string): new (message: string, about?: ErrorAbout) => TroupeError {
   return class extends TroupeError {
     constructor(message: string, about?: ErrorAbout) {
@@ -25,7 +25,7 @@ export class Aborted extends coded('aborted') {}
 export class ActorStopped extends coded('stopped') {}
 /** The handler threw anything but a Refusal. `cause` is what it threw. */
 export class ActorFault extends coded('fault') {}
-/** The mailbox, or the way to it, is at its limit. Wait for `ref.ready()`, or send less. */
+/** The mailbox, or the queue towards it, is at its limit. Wait for `ref.ready()`, or send less. */
 export class MailboxFull extends coded('mailbox-full') {}
 /** The behavior has no handler of that name. */
 export class UnknownMethod extends coded('unknown-method') {}
@@ -40,13 +40,15 @@ export class ThreadLost extends coded('thread-lost') {}
 /** The node of the actor, goroutine or channel is down or has left. */
 export class NodeLost extends coded('node-lost') {}
 /**
- * The actor was on its way to a node that cannot be reached, so nobody knows yet where it is. Until then it handles
- * nothing.
+ * The actor was moving to a node that cannot be reached, so its location is not known yet. Until it is, the actor
+ * handles no messages.
  */
 export class MoveInDoubt extends coded('move-in-doubt') {}
-/** This process could not join its cluster, or nobody can say yet whether a name is free. The message says why. */
+/**
+ * This process could not join its cluster, or it is not known yet whether a name is free. The message gives the reason.
+ */
 export class NodeRefused extends coded('node-refused') {}
-/** The actor could not start. `cause` says why. */
+/** The actor could not start. `cause` gives the reason. */
 export class SpawnFailed extends coded('spawn-failed') {}
 /** The thread or node cannot load the behavior, or does not define it. */
 export class BehaviorUnavailable extends coded('behavior-unavailable') {}
@@ -55,9 +57,10 @@ export class NameTaken extends coded('name-taken') {}
 /** The actor has not moved, and continues where it was. */
 export class MoveFailed extends TroupeError {
   /**
-   * `'state'`: it cannot travel. `'too-large'`: its packed state. `'behavior'`: it cannot be loaded there. `'gone'`:
-   * the target has ended, or takes no actors. `'late'`: the deadline has passed. `'pinned'`: it is a goroutine, or is
-   * being stopped. `'fault'`: its `stopping` threw. `'upgrade'`: the newer version there does not take its state.
+   * The reason. `'state'`: the state is not sendable. `'too-large'`: the packed state exceeds the limit. `'behavior'`:
+   * the target cannot load the behavior. `'gone'`: the target has ended, or accepts no actors. `'late'`: the deadline
+   * has passed. `'pinned'`: the actor is a goroutine, or is being stopped. `'fault'`: its `stopping` hook threw.
+   * `'upgrade'`: the target's newer version does not accept the state.
    */
   readonly why: 'state' | 'too-large' | 'behavior' | 'gone' | 'late' | 'pinned' | 'fault' | 'upgrade'
   constructor(why: MoveFailed['why'], message: string, about?: ErrorAbout) {
@@ -65,11 +68,11 @@ export class MoveFailed extends TroupeError {
     this.why = why
   }
 }
-/** The state of an actor with `checkpoint` cannot be kept. The message says which part of it cannot travel. */
+/** The state of an actor with `checkpoint` cannot be saved. The message names the part that is not sendable. */
 export class CheckpointFailed extends coded('checkpoint-failed') {}
 /**
- * New code could not be brought to all threads. `cause` says why. Each actor continues with the old or the new code,
- * and another upgrade can finish the work.
+ * New code could not be loaded on all threads. `cause` gives the reason. Each actor continues with the old or the new
+ * code, and another upgrade can finish the work.
  */
 export class UpgradeFailed extends coded('upgrade-failed') {}
 /** The system is closed or closing. */
@@ -78,23 +81,24 @@ export class SystemClosed extends coded('system-closed') {}
 export interface CutOff {
   /** The id of the actor. */
   readonly actor: ActorId
-  /** The name of its behavior. */
+  /** The name of the actor's behavior. */
   readonly behavior: string
-  /** Its key, if it is the actor of one. */
+  /** The actor's key, if it has one. */
   readonly key: string | undefined
-  /** The thread that it ran on. */
+  /** The thread that the actor ran on. */
   readonly thread: number
   /**
-   * `'running'`: its `stopping` hook had not ended. `'waiting'`: the hook had not begun. `'expired'`: the hook threw, as
-   * an ask of it got no reply in time. `'unhandled'`: the actor had not handled what the hooks of others had sent it.
+   * What was cut off. `'running'`: the actor's `stopping` hook had not ended. `'waiting'`: the hook had not started.
+   * `'expired'`: the hook threw because one of its asks timed out. `'unhandled'`: the actor had not handled the
+   * messages from other actors' hooks.
    */
   readonly why: 'running' | 'waiting' | 'expired' | 'unhandled'
 }
-/** The system is closed, but some `stopping` hooks could not finish. What they were to save may be lost. */
+/** The system is closed, but some `stopping` hooks could not finish. Data that they were saving may be lost. */
 export class CloseIncomplete extends TroupeError {
   /** The actors that were cut off, each as `{ actor, behavior, key, thread, why }`. */
   readonly actors: readonly CutOff[]
-  /** How many more were on threads that were blocked or lost, and could not name them. */
+  /** The number of further actors that were cut off on blocked or lost threads, and so cannot be listed. */
   readonly unnamed: number
   constructor(message: string, actors: readonly CutOff[] = [], unnamed = 0) {
     super('close-incomplete', message)
@@ -107,13 +111,13 @@ export class ChannelClosed extends coded('channel-closed') {}
 /** The call can never work: an option is wrong, or a thread does not exist. */
 export class InvalidCall extends coded('invalid-call') {}
 
-/** Whether what was waited for has gone with its thread, or its node. */
+/** True if the error reports a lost thread or node. */
 export function isLoss(error: unknown): error is TroupeError {
   return error instanceof ThreadLost || error instanceof NodeLost
 }
 
-const all = [Expired, Aborted, ActorStopped, ActorFault, MailboxFull, UnknownMethod, AskCycle, TurnEnded, TurnExpired]
-const more = [
+const ASK_ERRORS = [Expired, Aborted, ActorStopped, ActorFault, MailboxFull, UnknownMethod, AskCycle, TurnEnded, TurnExpired]
+const OTHER_ERRORS = [
   CheckpointFailed,
   UpgradeFailed,
   ThreadLost,
@@ -127,14 +131,16 @@ const more = [
   ChannelClosed,
   InvalidCall,
 ]
-/** By code. Each says its own once it is made, so this waits for the first error that comes from elsewhere. */
-let classes: Map<string, (typeof all)[number] | (typeof more)[number]> | undefined
+/**
+ * The error classes by code. Only an instance reveals its code, so the map is built when the first error is unpacked.
+ */
+let classes: Map<string, (typeof ASK_ERRORS)[number] | (typeof OTHER_ERRORS)[number]> | undefined
 
-/** A value cannot travel in a message. */
+/** A value cannot be sent in a message. */
 export class NotSendable extends TroupeError {
-  /** Where it is in the value that was sent, such as `.items[3].fn`. */
+  /** The path to the offending part of the value, such as `.items[3].fn`. */
   readonly path: string
-  /** What is there, in words, such as `a function`. */
+  /** A description of the offending part, such as `a function`. */
   readonly what: string
   constructor(path: string, what: string, about: ErrorAbout & { root?: string } = {}) {
     super(
@@ -147,7 +153,7 @@ export class NotSendable extends TroupeError {
   }
 }
 
-/** An error as data that msgpack has; `data` and `cause` are whatever the caller's codec can carry. */
+/** An error as plain data for msgpack. `data` and `cause` may be any sendable values. */
 export interface PackedError {
   kind: 'troupe' | 'refusal' | 'not-sendable' | 'move-failed' | 'error'
   code: string
@@ -157,14 +163,14 @@ export interface PackedError {
   ran: Ran
   data?: unknown
   cause?: unknown
-  /** Where it came from; left out of refusals, which are replies of a kind, and common. */
+  /** The original stack trace. It is omitted for refusals, which are frequent and act as ordinary replies. */
   stack?: string
 }
 
 export function packError(error: unknown): PackedError {
   if (error instanceof TroupeError) {
     const { code, message, actor, method, ran, cause } = error
-    // another node refuses what is no text, and a program may have put anything there
+    // Other nodes accept only strings here, and user code may have assigned anything.
     const packed: PackedError = { kind: 'troupe', code: String(code), message: String(message), actor, method, ran }
     if (error instanceof Refusal) {
       packed.kind = 'refusal'
@@ -185,29 +191,29 @@ export function packError(error: unknown): PackedError {
 
 export function unpackError(packed: PackedError): unknown {
   if (packed.kind === 'error') return packed.cause
-  const error = rebuilt(packed)
-  // where it was unpacked tells nobody anything
+  const error = rebuildError(packed)
+  // A stack trace of the unpacking would be useless.
   error.stack = packed.stack ?? `${error.name}: ${error.message}`
   return error
 }
 
-function rebuilt(packed: PackedError): TroupeError {
+function rebuildError(packed: PackedError): TroupeError {
   const { kind, code, message, method, ran, data, cause } = packed
   const about = { actor: packed.actor as ActorId, method, ran, cause }
   if (kind === 'refusal') return new Refusal(code, data, { ...about, message })
   if (kind === 'move-failed') return new MoveFailed(data as MoveFailed['why'], message, about)
   if (kind === 'not-sendable') {
-    // it may be another node's, which says what it likes
+    // The data may come from another node, so do not trust its shape.
     const [path, what] = Array.isArray(data) ? (data as unknown[]) : []
     return Object.assign(new NotSendable(String(path), String(what), about), { message })
   }
-  classes ??= new Map([...all, ...more].map(one => [new one('').code, one]))
+  classes ??= new Map([...ASK_ERRORS, ...OTHER_ERRORS].map(ErrorClass => [new ErrorClass('').code, ErrorClass]))
   const Class = classes.get(code)
   return Class ? new Class(message, about) : new TroupeError(code, message, about)
 }
 
-/** What a caller passed, for an error. */
-export function inWords(value: unknown): string {
+/** Describes an invalid argument for an error message. */
+export function describeValue(value: unknown): string {
   switch (typeof value) {
     case 'function':
       return `the function ${value.name || 'without a name'}`
@@ -228,8 +234,8 @@ function withoutLogin(text: string): string {
   return text.includes('://') && end > start ? `${text.slice(0, start)}***${text.slice(end)}` : text
 }
 
-/** What an error says, whatever it is. */
-export function words(error: unknown): string {
+/** Returns the message of any thrown value. Never throws. */
+export function messageOf(error: unknown): string {
   try {
     return error instanceof Error ? error.message : String(error)
   } catch {

@@ -1,15 +1,16 @@
-// What one thread's core needs from the world around it. `runtime/threads` gives it on real threads, `testing/` on a
-// virtual clock with simulated threads; core itself touches no clock, no randomness, no I/O.
+// The interface between a thread's core and its environment. The core itself uses no clock, randomness or I/O.
+// `runtime/threads` implements it on real threads, and `testing/` on simulated threads with a virtual clock.
 //
-// Invariants every platform keeps: frames posted to one thread arrive there in the order posted, system frames possibly
-// ahead of user frames; `wake` leads to one later `Scheduler.run`; `wakeAt` to one later `Timers.advance`.
+// Invariants:
+// - Frames posted to one thread arrive in order, except that system frames may overtake user frames.
+// - `wake` causes one later `Scheduler.run`, and `wakeAt` one later `Timers.advance`.
 
-/** Threads of other nodes have numbers from here on, to 65,535. */
-export const FIRST_FAR = 4096
-/** Bytes that another node takes at once, in a message or as an actor that moves. */
-export const MOST_AT_ONCE = 64 * 1024 * 1024
+/** Threads of other nodes have ids from this value up to 65,535. */
+export const FIRST_REMOTE_THREAD = 4096
+/** The maximum size of a message, or of a moving actor, that another node accepts. */
+export const MAX_REMOTE_FRAME_BYTES = 64 * 1024 * 1024
 
-/** An actor, by the numbers that name it in frames and vaults. core/actors/address.ts says what they mean. */
+/** The numbers that identify an actor in frames and vaults. core/actors/address.ts explains them. */
 export interface ActorNumbers {
   readonly home: number
   readonly birth: number
@@ -17,171 +18,164 @@ export interface ActorNumbers {
   readonly protocol: { readonly number: number }
 }
 
-/** Which node a process is, and where it has numbered the threads of others. */
+/** The identity of this process as a cluster node, with the table that assigns ids to remote threads. */
 export interface NodeIdentity {
-  /** `name~incarnation` */
+  /** The node's id, in the form `name~incarnation`. */
   readonly id: string
   readonly places: Symbols
   readonly zone?: string | undefined
-  /** Where it keeps what outlasts its process. */
+  /** The directory for data that outlives the process. */
   readonly dataDir?: string | undefined
   readonly cluster?: string | undefined
-  /** Where a server carries the cluster: what that room has been told of it (core/peers/node-settings.ts). */
+  /** The transport's options, if a message server carries the cluster's traffic (core/peers/node-settings.ts). */
   readonly over?: { readonly options: unknown } | undefined
 }
 
 /**
- * What every part of a thread may need. core/thread/platform.ts has also what single rooms ask for: code, and threads
- * for `run`.
+ * The platform services that any part of a thread may use. core/thread/platform.ts adds code loading and the thread
+ * pool for `run`.
  */
 export interface Platform {
   readonly thread: number
-  /** Which node of a cluster the process is; undefined where it is none. */
+  /** The node identity of this process; undefined outside of a cluster. */
   readonly node?: NodeIdentity | undefined
-  /**
-   * Whether this node holds the leases of a majority, so that no other one can have been told that it is down; where
-   * nothing is said it always does.
-   */
+  /** True if this node holds leases from a majority, so no other node can consider it down. Always true if absent. */
   readonly leased?: (() => boolean) | undefined
   /**
-   * On thread 0: whether another node keeps the names by now. It is known here before this thread is told, and before
-   * any other node.
+   * On thread 0: true if another node has taken over the name registry. It turns true before this thread or any other
+   * node is notified.
    */
   readonly isReplaced?: (() => boolean) | undefined
-  /** How many threads the system has at a time, thread 0 included. Their numbers go on, as each is one life. */
+  /** The number of concurrent threads in the system, including thread 0. A replacement thread gets a new, higher id. */
   readonly threads: number
-  /** How many numbers there have been: all below, of threads that live, are about to or are gone. */
-  readonly lives: number
-  /** Those that were gone when this thread began. */
+  /** The number of thread ids allocated so far, including those of starting and ended threads. */
+  readonly threadIdCount: number
+  /** The ids of the threads that had already ended when this thread started. */
   readonly past?: ReadonlySet<number>
-  /** Milliseconds on a clock that only goes forward and is common to all threads; with a fraction. */
+  /** The time in fractional ms on a monotonic clock that all threads share. */
   now(): number
-  /**
-   * The same, after a look whether the machine has slept: what a lease is compared with. `now` does where nothing is
-   * said.
-   */
+  /** Like `now`, but first checks whether the machine was suspended. Leases use it. Defaults to `now`. */
   awake?(): number
-  /** Milliseconds since 1970, for people. */
+  /** The wall-clock time in ms since 1970. */
   wall(): number
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number
   wake(): void
   wakeAt(at: number): void
   /**
-   * Sends `frame[0, length)`, which may be reused at once. A user frame is refused (false) when the way is at its
-   * limit; a system frame never is. It is shown to the other thread with what else is sent in this slice, or microtask;
-   * `alone` shows it at once, which is cheaper where code outside of any slice sends it and expects no answer. A user
-   * frame that is `kept` waits its turn like any other, and is not refused.
+   * Sends `frame[0, length)`. The buffer may be reused at once. Returns false if a user frame is refused because the
+   * queue is full. System frames and `mustDeliver` frames are never refused; the latter stay in order with user frames.
+   * Frames are published together at the end of the slice or microtask. `alone` publishes at once, which is cheaper for
+   * a one-way frame sent outside of a slice.
    */
-  post(to: number, frame: Uint8Array, length: number, system: boolean, alone?: boolean, kept?: boolean): boolean
-  /**
-   * The thread that takes the next actor: the least loaded. One that is gone, if all are and one of them is `awaited`.
-   */
-  place(): number
-  /** An actor has started on a thread that `place` has given for it. */
+  post(to: number, frame: Uint8Array, length: number, system: boolean, alone?: boolean, mustDeliver?: boolean): boolean
+  /** Returns the least loaded thread, for a new actor. If all are lost, returns one whose replacement is expected. */
+  chooseThread(): number
+  /** Reports that an actor has started on the thread that the platform chose for it. */
   taken?(thread: number): void
   /**
-   * The thread that is meant by the number of one that may be gone: the last to take its place, or about to. -1: there
-   * has been no thread of that number.
+   * Resolves a thread id to the thread itself, or to its latest or starting replacement. Returns -1 for an unknown id.
    */
   current(thread: number): number
-  /** Whether somebody is still to take the place of a thread that is gone. */
+  /** True if the thread has ended and its replacement is still expected. */
   awaited(thread: number): boolean
-  /** A thread of another node is lost: what waits for it here comes back (`takeover.returned`). */
-  forsake?(thread: number): void
+  /** Abandons a lost remote thread. The frames queued for it are handed back through `takeover.returned`. */
+  abandonThread?(thread: number): void
   /**
-   * Sends a word to a thread of a node that is gone: it comes back (`losses.bounced`) behind all that was sent there.
-   * Where other nodes alone know that it is gone, the hub is told so with it.
+   * Sends a marker to a thread of a lost node. The marker returns to this thread after all earlier frames for that
+   * thread. If only other nodes know of the loss, the marker also informs the hub.
    */
   bounce?(thread: number, ticket: number): void
-  /** How many frames this thread has sent to one of another node. */
+  /** Returns the number of frames that this thread has sent to a remote thread. */
   sentTo?(thread: number): number
-  /** Threads of other nodes may take user frames again. */
+  /** Signals that remote threads may have room for user frames again. */
   room?(): void
-  /** Where a thread of another node can connect to this one, and its key for that; undefined where it cannot. */
+  /** Returns the addresses and key with which a remote thread can connect directly to this one, if it can. */
   path?(from: number): Promise<PathAnswer | undefined>
-  /** Threads of other nodes that this one sends to by connections of its own, and by what: `unix`. */
+  /** Lists the remote threads that this thread has a direct connection to, each with its scheme, such as `unix`. */
   paths?(): Iterable<readonly [thread: number, scheme: string]>
-  /** Whether frames of this thread's wait for room on their way; none do where nothing is said. */
+  /** True if outgoing frames of this thread are waiting for room. False if absent. */
   stalled?(): boolean
-  /** Actors on this thread have become more or fewer by `change`. */
+  /** Reports that the number of actors on this thread has changed by `change`. */
   hosts(change: number): void
-  /** Shows other threads how many actors of this one have a `stopping` hook that has not ended. */
+  /** Publishes to other threads how many actors of this thread have an unfinished `stopping` hook. */
   publishHooks?(count: number): void
-  /** ms of work that this thread has done, whoever's it was; waiting and spinning are none. */
+  /** Returns the total ms of work that this thread has done, excluding waiting and spinning. */
   busy(): number
-  /** How full this thread's heap is, from 0 to 1. */
+  /** Returns the used fraction of this thread's heap, from 0 to 1. */
   heap(): number
-  /** ms that a turn costs besides what the clock says of it; 0.0002 where nothing is said. */
+  /** The overhead of a turn in ms, added to its measured time; 0.0002 by default. */
   readonly turnTime?: number
   emit(event: string, data: unknown): void
-  /** Of a simulated thread: the time and names of code beside its actors, which has the machine's own otherwise. */
+  /** On a simulated thread: the virtual clock and id source for code outside of actors. */
   readonly simulated?: SimulatedTime
-  /** What is sent from here reaches nobody: a test looks at it. */
+  /** Set for a test probe. Outgoing messages are recorded instead of delivered. */
   readonly isProbe?: true
-  /** Resolves when timers, sockets and other threads' frames have had their turn. */
-  rest(): Promise<void>
-  /** Whether they have been waiting for long. */
+  /** Yields to the event loop. Resolves after timers, sockets and other threads' frames have been served. */
+  yieldToEventLoop(): Promise<void>
+  /** True if the event loop has been kept waiting for too long. */
   overdue(): boolean
-  /** Operations on channels between two questions whether they have; 64 where nothing is said. */
+  /** The number of channel operations between two checks of `overdue`; 64 by default. */
   readonly pace?: number
-  /** Calls once nobody on this thread refers to the object any more; it may never call. */
-  watch(object: object, gone: () => void): void
-  /** Words that tell others which turn this thread is in (core/turns/current-turn.ts). */
+  /** Calls the callback after the object has been garbage-collected. The call may never happen. */
+  watch(object: object, onCollected: () => void): void
+  /** Shared memory in which this thread publishes its current turn (core/turns/current-turn.ts). */
   readonly turnWords?: Int32Array | undefined
   /**
-   * Words that all threads share, for selects that wait on several (core/channels/claims.ts); which part of them is
-   * this thread's.
+   * Memory shared by all threads, for selects that wait on several threads (core/channels/claims.ts). The next field is
+   * the index of this thread's section.
    */
   readonly claims: Int32Array
   readonly seat: number
-  /** Method names and protocols, numbered alike on all threads. */
+  /** The tables of method names and protocols. All threads number them identically. */
   readonly methods: Symbols
   readonly protocols: Symbols
   readonly codec: FrameCodec
-  /** Undefined on thread 0: what it has ends with the process. */
+  /** This thread's vault. Thread 0 has none, because the process ends with it. */
   readonly vault: Vault | undefined
-  /** What a lost thread has left in its vault, as it was at some moment; each call reads anew. */
+  /** Reads the records in a lost thread's vault. Each call reads a new point-in-time view. */
   vaultOf(thread: number): Iterable<VaultRecord>
-  /** Forgets that: from then on another thread may write there. */
+  /** Clears a lost thread's vault, so that another thread may write to it. */
   emptyVault(thread: number): void
 }
 
-/** Where a thread can be reached by others; the key is good for one connection. */
+/** The addresses at which a thread accepts direct connections, and a key that is valid for one connection. */
 export type PathAnswer = readonly [address: string, key: string, ...otherAddresses: string[]]
 
 /** The clock, timers and ids of a simulation, for code that measures time by itself. */
 export interface SimulatedTime {
-  /** ms, from whenever. */
+  /** Returns the simulated time in ms, from an arbitrary origin. */
   now(): number
-  /** Calls `run` in so many ms; what it gives prevents that. */
+  /** Calls `run` after `ms`. Returns a function that cancels the call. */
   after(ms: number, run: () => void): () => void
-  /** Resolves in so many ms. Whoever called it is known to wait for that. */
+  /** Resolves after `ms`. The simulation records that the caller is waiting. */
   sleep(ms: number): Promise<void>
-  /** A text that no other call has given in this simulation, and the same for the same seed. */
+  /** Returns a string that is unique in this simulation, and reproducible for a given seed. */
   id(): string
 }
 
-/** Memory that a thread alone writes, and that others read once it is lost, whatever it was doing then. */
+/**
+ * Shared memory that only one thread writes. Other threads can read it after that thread is lost, even in mid-write.
+ */
 export interface Vault {
   /**
-   * Keeps `bytes[start, end)` as a record, in place of an earlier one (0: none), and gives its handle, which may be
-   * another one now. 0 where there is no room: then the earlier one stays as it was.
+   * Stores `bytes[start, end)`, replacing the record with the handle `record` (0 for none). Returns the new handle,
+   * which may differ. Returns 0 if there is no room, and then leaves the old record unchanged.
    */
   put(record: number, kind: RecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number
   drop(record: number): void
 }
 
 /**
- * source: where a behavior is found, for many births. birth: what it takes to spawn an actor again. state: its
- * checkpoint.
+ * The kind of a vault record. `source`: where a behavior is loaded from, shared by many actors. `birth`: the data
+ * needed to spawn an actor again. `state`: an actor's checkpoint.
  */
 export type RecordKind = 'source' | 'birth' | 'state'
 
 export interface VaultRecord {
   readonly kind: RecordKind
   readonly handle: number
-  /** The actor's address. */
+  /** The home thread. With the next three fields, it forms the actor's address. */
   readonly home: number
   readonly birth: number
   readonly serial: number
@@ -189,53 +183,59 @@ export interface VaultRecord {
   readonly bytes: Uint8Array
 }
 
-/** An append-only table of texts, common to all threads: equal texts have equal numbers. */
+/** An append-only string table that all threads share. Equal strings have equal numbers. */
 export interface Symbols {
-  /** How many there are by now. */
+  /** The current number of strings in the table. */
   readonly length: number
   intern(text: string): number
   text(id: number): string
 }
 
-/** Where a value stands as msgpack. */
+/** The byte range of a value that is encoded as msgpack. */
 export interface Packed {
   bytes: Uint8Array
   start: number
   end: number
-  /** For another node: how many sealed values are within each other in it, at most. */
+  /** In the wire encoding: an upper bound on the nesting depth of the sealed values inside. */
   sealed?: number
 }
 
 export interface FrameCodec {
-  /** The value as msgpack; valid until the next call. Throws NotSendable. */
+  /** Encodes a value as msgpack. The result is valid until the next call. Throws NotSendable. */
   pack(value: unknown): Packed
-  /** The same for other nodes; in a node only. */
+  /** Like `pack`, but in the wire encoding for other nodes. Available only in a cluster node. */
   packWire(value: unknown): Packed
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown
-  /** Names the first thing in a value that `pack` has taken, but that would arrive changed, such as a getter. */
+  /** Describes the first part of a value that `pack` accepts but would change, such as a getter. */
   findLoss(value: unknown): string | undefined
-  /** Of the value decoded last: an estimate of its memory, and how many instances of classes it holds. */
+  /** The estimated memory size of the last decoded value, and the number of class instances in it. */
   readonly decoded: { readonly bytes: number; readonly kinds: number }
-  /** Writes an object of short primitives whose shape recurs; gives the end, or -1 for any other object. */
+  /**
+   * Writes a flat record: an object of small primitives with a recurring shape. Returns the end offset, or -1 for any
+   * other object.
+   */
   writeFlat(value: object, target: Uint8Array, at: number): number
-  /** Writes such an object and gives the end, or else packs it. Either way it reads the object once, and first. */
+  /**
+   * Writes a flat record and returns its end offset, or else packs the object. It reads the object once, before
+   * writing.
+   */
   packInto(value: object, target: Uint8Array, at: number): number | Packed
   readFlat(bytes: Uint8Array, at: number): unknown
 }
 
-/** Limits that a system sets for all its actors; a behavior or a call may set its own. */
+/** The system-wide limits for actors. A behavior or a call may override them. */
 export interface Limits {
-  /** ms an ask waits for its reply */
+  /** The ms that an ask waits for its reply. */
   askDeadline: number
-  /** ms a turn may take */
+  /** The ms that a turn may take. */
   turnLimit: number
-  /** messages in a mailbox */
+  /** The maximum number of messages in a mailbox. */
   capacity: number
-  /** bytes in a mailbox */
+  /** The maximum number of bytes in a mailbox. */
   bytes: number
-  /** bytes that an actor's packed state may have when it moves, or in a checkpoint */
+  /** The maximum bytes of an actor's packed state, in a move or a checkpoint. */
   snapshot: number
-  /** bytes of a thread's vault */
+  /** The size of a thread's vault in bytes. */
   vault: number
 }
 export const defaultLimits: Limits = {

@@ -1,10 +1,11 @@
-// Deadlines and timers of one thread: a hashed timing wheel (Varghese & Lauck, SOSP 1987, scheme 6) of 4,096 slots of
-// 1 ms. Setting and clearing are O(1) and allocate nothing: whatever has a due time (an ask, a turn, a user's timer)
-// is itself a node of its slot's list.
+// The deadlines and timers of one thread: a hashed timing wheel (Varghese & Lauck, SOSP 1987, scheme 6) with 4,096
+// slots of 1 ms. Setting and clearing take O(1) and allocate nothing, because each ask, turn or timer is a list node.
 //
-// Invariants: a node is in at most one list, that of slot ceil(due) mod 4096; a slot's bit is set exactly when its list
-// is not empty; no node fires before its due time, and those due together fire in order of due time, then of setting.
-// A node due in a later round stays in its slot, at the cost of one look a round (4 s).
+// Invariants:
+// - A node is in at most one list, that of slot ceil(due) mod 4096.
+// - A slot's bit is set exactly when its list is not empty.
+// - No node fires early. Nodes that are due together fire in order of due time, then of insertion.
+// - A node that is due in a later revolution stays in its slot, and costs one check per revolution (4 s).
 import type { Platform } from './platform.ts'
 
 const SLOTS = 4096
@@ -16,12 +17,12 @@ export abstract class TimerNode {
   due = 0
   previous: TimerNode | undefined = undefined
   next: TimerNode | undefined = undefined
-  /** The slot it is in; negative when not set. */
+  /** The wheel slot that holds this node; negative if the timer is not set. */
   slot = UNSET
   abstract fire(): void
 }
 
-/** Something to do once a time has come. */
+/** A timer that calls a function. */
 export class Alarm extends TimerNode {
   readonly #action: () => void
   constructor(action: () => void) {
@@ -38,7 +39,7 @@ export class Timers {
   readonly #first: (TimerNode | undefined)[] = new Array<TimerNode | undefined>(SLOTS).fill(undefined)
   readonly #last: (TimerNode | undefined)[] = new Array<TimerNode | undefined>(SLOTS).fill(undefined)
   readonly #bits = new Int32Array(SLOTS / 32)
-  /** Every tick up to and including this one has been looked at. */
+  /** The last tick that has been processed. */
   #tick: number
   #armed = Infinity
   size = 0
@@ -80,7 +81,7 @@ export class Timers {
     this.size--
   }
 
-  /** Fires all that is due, then asks the platform for the next look. */
+  /** Fires all timers that are due, then asks the platform to wake the thread for the next one. */
   advance(): void {
     const tick = Math.floor(this.#platform.now())
     this.#armed = Infinity
@@ -92,7 +93,7 @@ export class Timers {
         node.slot = FIRING
       }
       for (const node of due) {
-        // one that fired before it may have cleared this one, or set it anew
+        // A timer that fired earlier in this loop may have cleared or reset this one.
         if (node.slot !== FIRING) continue
         node.slot = UNSET
         node.fire()
@@ -112,7 +113,7 @@ export class Timers {
     for (let at = Math.max(this.#tick + 1, tick - MASK); at <= tick; at++) {
       const slot = at & MASK
       if (this.#bits[slot >> 5] === 0) {
-        at += 31 - (at & 31) // the whole word of slots is empty
+        at += 31 - (at & 31) // All 32 slots of this word are empty.
         continue
       }
       for (let node = this.#first[slot]; node !== undefined; node = node.next) {
@@ -123,7 +124,7 @@ export class Timers {
     return due
   }
 
-  /** The first tick from now on whose slot is not empty; Infinity when nothing is set. */
+  /** Returns the next tick whose slot is not empty, or Infinity if no timer is set. */
   #nextTick(): number {
     if (this.size === 0) return Infinity
     for (let at = this.#tick + 1; at <= this.#tick + SLOTS;) {

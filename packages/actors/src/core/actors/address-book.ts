@@ -1,55 +1,55 @@
-// Of actors that have moved: the one address that counts on this thread.
+// The canonical Address object, on this thread, of each actor that has moved.
 //
-// Invariant: an address is here while the actor lives here though it was spawned elsewhere, or has a route here.
+// Invariant: the table holds an address while its actor has a route here, or runs here but was spawned elsewhere.
 import type { Address } from './address.ts'
 import { Serials } from './serials.ts'
 import type { ActorThread } from './thread.ts'
 
-const PLACES = 65_536
+const MAX_THREAD_IDS = 65_536
 
 export class MovedAddresses {
   protected readonly core: ActorThread
-  /** By home and birth, then serial. */
+  /** The canonical addresses, by home and birth thread, then by serial. */
   readonly #table = new Map<number, Serials<Address>>()
-  /** Addresses in the table. */
+  /** The number of addresses in the table. */
   size = 0
-  #asked: Address | undefined = undefined
-  #found: Address | undefined = undefined
+  #lastQueried: Address | undefined = undefined
+  #lastResult: Address | undefined = undefined
 
   constructor(core: ActorThread) {
     this.core = core
   }
 
   find(home: number, birth: number, serial: number): Address | undefined {
-    return this.#table.get(home * PLACES + birth)?.get(serial)
+    return this.#table.get(home * MAX_THREAD_IDS + birth)?.get(serial)
   }
-  /** The address that counts, for any address of an actor. */
+  /** Returns the canonical address for any address of the same actor. */
   of(address: Address): Address {
     if (this.size === 0 || address.route !== undefined) return address
-    if (this.#asked === address) return this.#found!
+    if (this.#lastQueried === address) return this.#lastResult!
     const found = this.find(address.home, address.birth, address.serial) ?? address
-    this.#asked = address
-    return (this.#found = found)
+    this.#lastQueried = address
+    return (this.#lastResult = found)
   }
-  /** From here on this is the one that counts. */
-  keep(address: Address): void {
+  /** Makes `address` the canonical address of its actor, unless the actor has one already. */
+  addCanonical(address: Address): void {
     const { home, birth, serial } = address
-    const key = home * PLACES + birth
+    const key = home * MAX_THREAD_IDS + birth
     let serials = this.#table.get(key)
     if (serials === undefined) this.#table.set(key, (serials = new Serials()))
     if (serials.get(serial) !== undefined) return
     serials.add(serial, address)
     this.size++
-    this.#asked = undefined
+    this.#lastQueried = undefined
   }
-  /** Neither lives here nor has a route. */
-  protected letGo({ home, birth, serial }: Address): void {
+  /** Removes the address of an actor that neither runs on this thread nor has a route here. */
+  protected removeCanonical({ home, birth, serial }: Address): void {
     if (this.size === 0) return
-    if (this.#table.get(home * PLACES + birth)?.delete(serial) !== true) return
+    if (this.#table.get(home * MAX_THREAD_IDS + birth)?.delete(serial) !== true) return
     this.size--
-    this.#asked = undefined
+    this.#lastQueried = undefined
   }
-  /** Those that live here, and were spawned elsewhere. */
+  /** Yields the addresses of the actors that run on this thread but were spawned on another. */
   *residents(): Iterable<Address> {
     for (const serials of this.#table.values()) {
       for (const address of serials.values()) {
@@ -58,30 +58,27 @@ export class MovedAddresses {
     }
   }
 
-  /** Whether it has ended, as this thread would know. */
-  isGone(any: Address): boolean {
-    const { route, cell, local } = this.of(any)
+  /** True if this thread is responsible for the actor and knows that it has stopped. */
+  isGone(address: Address): boolean {
+    const { route, cell, local } = this.of(address)
     return route === undefined && cell === undefined && local && !this.core.takeover.isReviving
   }
-  /**
-   * Whether nobody can be asked who always knows where it is: the thread that it was spawned on is lost, and has no
-   * heir, or none yet.
-   */
+  /** True if the actor's home thread, which always knows its location, is lost and has no replacement yet. */
   isOrphan({ home }: Address): boolean {
     const { peers } = this.core
-    return peers.someLost && (peers.isOpen(peers.standIn(home)) || peers.isForsaken(home))
+    return peers.someLost && (peers.awaitsReplacement(peers.lastReplacement(home)) || peers.hasNoReplacement(home))
   }
-  /** Where the actor is, as far as this thread knows. */
-  placeOf(any: Address): number {
-    const { route, cell, home } = this.of(any)
+  /** Returns the id of the thread that hosts the actor, as far as this thread knows. */
+  threadIdOf(address: Address): number {
+    const { route, cell, home } = this.of(address)
     if (cell !== undefined) return this.core.platform.thread
-    if (route === undefined) return this.core.peers.standIn(home)
-    return route.resident ? route.self : this.core.peers.standIn(route.place)
+    if (route === undefined) return this.core.peers.lastReplacement(home)
+    return route.resident ? route.self : this.core.peers.lastReplacement(route.threadId)
   }
-  /** The thread that an actor was lost with: not the one that stands in for that now. */
-  lostWith(any: Address): number {
-    const { route, home } = this.of(any)
-    const place = this.placeOf(any)
-    return [place, route?.place ?? home, home].find(thread => this.core.peers.hasLost(thread)) ?? place
+  /** Returns the id of the lost thread that hosted the actor, rather than the id of its replacement. */
+  lostThreadOf(address: Address): number {
+    const { route, home } = this.of(address)
+    const place = this.threadIdOf(address)
+    return [place, route?.threadId ?? home, home].find(thread => this.core.peers.hasLost(thread)) ?? place
   }
 }

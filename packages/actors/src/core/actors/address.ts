@@ -1,41 +1,43 @@
-// Who an actor is, and where: the part of a ref that does not depend on who holds it. Plain numbers, so that an address
-// goes into a frame as three words. A number names a thread: one of this process below FIRST_FAR, above that one of
-// another node, as this process has numbered it (core/peers/places.ts).
+// An actor's identity and location: the part of a ref that does not depend on its holder. It fits into three words of a
+// frame. Thread ids below FIRST_REMOTE_THREAD belong to this process, and higher ones to other nodes.
 //
-// Invariants: (birth, home, serial) is never used twice in a system: `birth` is the thread that spawned the actor,
-// which numbers its spawns onto `home` from 1. It stays the same wherever the actor moves. `cell` is set while the
-// actor is hosted by this thread's core and what is sent to it here may go straight there. Of an actor that has moved,
-// and that this thread knows of, there is one address that counts (core/moving/routes.ts), with its `route`. Its
-// protocol is the newest that has been heard of: an upgrade gives an actor another one.
+// Invariants:
+// - (birth, home, serial) is unique in a system, and does not change when the actor moves.
+// - `cell` is set while this thread hosts the actor and may deliver local messages straight to its mailbox.
+// - A moved actor that this thread knows has one canonical address, which holds its `route` (core/moving/routes.ts).
+// - `protocol` is the newest one that this thread has seen for the actor. An upgrade changes it.
 import type { ActorId } from '../errors.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import type { ActorThread } from './thread.ts'
 
-/** What this thread knows of an actor that has moved (core/moving/live-route.ts). */
-export interface Whereabouts {
-  /** This thread; where the actor is, as far as is known here; whether that is this one. */
+/** This thread's knowledge of where a moved actor runs (core/moving/live-route.ts). */
+export interface ActorLocation {
+  /** The id of this thread. The next two fields are the actor's last known thread, and whether the two are equal. */
   readonly self: number
-  readonly place: number
+  readonly threadId: number
   readonly resident: boolean
-  /** The actor, while it is live here, or about to be; and while it takes messages in. */
+  /** The actor, while it runs on this thread or is about to. The next field is set while it accepts messages. */
   readonly cell: LiveActor | undefined
-  readonly taker: LiveActor | undefined
-  /** Where a message of this thread's goes: to a thread, to this one, or below 0: nowhere yet. */
+  readonly receivingCell: LiveActor | undefined
+  /** Returns the id of the thread to send the next message to. A negative result means that the message must wait. */
   send(): number
-  /** How often the actor has moved, as far as is known here; and when that way was chosen. */
+  /** The actor's number of moves, as far as this thread knows. `stamp` is the epoch at which the route was chosen. */
   readonly epoch: number
   readonly stamp: number
 }
 
 export class Address {
   protocol: Protocol
-  /** The thread that it was spawned on. */
+  /**
+   * The thread on which the actor was spawned. `birth` is the thread that requested the spawn, and `serial` counts the
+   * spawns from `birth` onto `home`, starting at 1.
+   */
   readonly home: number
   readonly birth: number
   readonly serial: number
   cell: LiveActor | undefined = undefined
-  route: Whereabouts | undefined = undefined
+  route: ActorLocation | undefined = undefined
 
   constructor(protocol: Protocol, home: number, birth: number, serial: number) {
     this.protocol = protocol
@@ -44,12 +46,12 @@ export class Address {
     this.serial = serial
   }
 
-  /** The actor may run newer code by now. */
+  /** Adopts `protocol` if it is newer than the known one, because the actor may have been upgraded. */
   learn(protocol: Protocol): void {
-    if (protocol.follows(this.protocol)) this.protocol = protocol
+    if (protocol.isNewerThan(this.protocol)) this.protocol = protocol
   }
 
-  /** The thread that it is known by: its protocol was made there. */
+  /** The core of the thread that holds this address object. */
   get core(): ActorThread {
     return this.protocol.core as ActorThread
   }
@@ -63,14 +65,14 @@ export class Address {
   }
 
   /**
-   * Whether this thread answers for it, as it was spawned here, or on one that this has inherited from: only that can
-   * say that it is gone.
+   * True if this thread is the actor's home, or has taken over from its home. Only that thread can conclude that the
+   * actor has stopped.
    */
   get local(): boolean {
     const { platform, peers } = this.core
     return this.home === platform.thread || peers.answersFor(this.home)
   }
-  /** The actor, where it is live on this thread. */
+  /** The running actor, if this thread hosts it. */
   get present(): LiveActor | undefined {
     if (this.cell !== undefined) return this.cell
     const { route } = this

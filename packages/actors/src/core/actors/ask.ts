@@ -1,11 +1,10 @@
-// An ask from the asker's side, and the same ask as the asked actor sees it.
+// An ask as its sender sees it (Ask), and as the receiving actor sees it (Asker).
 //
-// Invariants: an Ask settles once, by whichever comes first of reply, failure, deadline, abort and the asker's end;
-// what comes later finds `settled`, and only `onLateReply` sees it.
-// It has a number in the thread's table only while something outside this thread's
-// heap (a frame, a late reply) may refer to it; a late reply may refer to it for ever, so the numbers count up and come
-// again only after 2^31 others. The chain lists who waits for whom, innermost first; entries name (actor, turn), so an
-// ended turn is no cycle.
+// Invariants:
+// - An Ask settles once: by reply, failure, deadline, abort or the asker's end. Only `onLateReply` sees a later reply.
+// - An Ask has a number in the thread's table only while a frame or a deferred reply may refer to it.
+// - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
+// - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
 import { Aborted, Expired, type Ran, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
@@ -27,43 +26,43 @@ export class Chain {
   }
 }
 
-/** Who has sent a message: the ask that waits for the reply, or who told. */
+/** The origin of a message: the pending ask, or the sender's address for a tell. */
 export type From = Asker | Address | undefined
 
-/** Where the reply to a message goes: an Ask of this thread, or one of another (RemoteAsk). */
+/** The destination of a reply: an Ask of this thread, or a RemoteAsk of another thread. */
 export interface Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
-  /** When the asker stops waiting, by the platform's clock. */
+  /** The ask's deadline, in ms of the platform's clock. */
   readonly until: number
   readonly settled: boolean
   begin(): void
-  /** Its message has been forwarded: it waits for that actor now. */
-  goesTo(to: Address): void
-  /** Replies in the name of a handler; a value that cannot travel fails the ask. */
+  /** Records that the message was forwarded, so the ask now waits for the actor `to`. */
+  retarget(to: Address): void
+  /** Sends a handler's reply. A value that is not sendable fails the ask. */
   reply(value: unknown, from: Address, method: string): void
   fail(error: TroupeError): void
-  /** The ask as data, for a reply that is given later: the thread that waits and the ask's number there. */
+  /** Identifies the ask for a deferred reply: the asking thread, and the ask's number on that thread. */
   handle(): { thread: number; number: number }
 }
 
-/** What an ask knows of the ref of a key (keyed-ref.ts). */
+/** The fields of a keyed ref (keyed-ref.ts) that an ask needs for its error messages. */
 export interface KeyedTarget {
   readonly id: string
   readonly userKey: string | undefined
 }
 
-/** What few asks have. It is apart, as each field of an Ask costs every ask time. */
-class Hooks {
+/** Rarely used fields of an Ask. They are in a separate object because each field of Ask slows down every ask. */
+class AskHooks {
   unfollow: (() => void) | undefined = undefined
   onLateReply: ((value: unknown) => void) | undefined = undefined
-  /** The ask's number while a late reply is expected. */
+  /** The ask's number while it listens for a reply that arrives after the deadline or abort; otherwise -1. */
   lateNumber = -1
 }
 
 export class Ask extends TimerNode implements Asker {
   readonly core: ActorThread
-  /** Whom it waits for: whoever was asked, or got the message from there. */
+  /** The actor whose reply is awaited: the original receiver, or the actor that the message was forwarded to. */
   target: Address
   readonly method: string
   readonly sender: Address | undefined
@@ -71,13 +70,13 @@ export class Ask extends TimerNode implements Asker {
   until = 0
   number = -1
   settled = false
-  /** Whether the handler has begun, where this thread can know it. */
+  /** Whether the handler has started, as far as this thread can know. */
   ran: Ran = 'no'
-  /** The ref of a group through which it was asked. */
+  /** The keyed ref through which the ask was sent, if any. */
   via: KeyedTarget | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: unknown) => void
-  #hooks: Hooks | undefined = undefined
+  #hooks: AskHooks | undefined = undefined
 
   constructor(
     core: ActorThread,
@@ -101,7 +100,7 @@ export class Ask extends TimerNode implements Asker {
     })
   }
 
-  /** Fails with Aborted as soon as the signal is aborted. */
+  /** Makes the ask fail with Aborted as soon as `signal` is aborted. */
   follow(signal: AbortSignal): void {
     const abort = (): void => {
       const about = { actor: this.target.id, method: this.method, ran: this.ran, cause: signal.reason }
@@ -109,12 +108,12 @@ export class Ask extends TimerNode implements Asker {
     }
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
-    ;(this.#hooks ??= new Hooks()).unfollow = () => signal.removeEventListener('abort', abort)
+    ;(this.#hooks ??= new AskHooks()).unfollow = () => signal.removeEventListener('abort', abort)
   }
 
-  /** `listener` gets a reply that comes after the deadline or the abort. */
+  /** Registers a listener for a reply that arrives after the deadline or the abort. */
   onLateReply(listener: (value: unknown) => void): void {
-    ;(this.#hooks ??= new Hooks()).onLateReply = listener
+    ;(this.#hooks ??= new AskHooks()).onLateReply = listener
   }
   get #lateNumber(): number {
     return this.#hooks?.lateNumber ?? -1
@@ -124,7 +123,7 @@ export class Ask extends TimerNode implements Asker {
     this.ran = 'unknown'
   }
 
-  goesTo(to: Address): void {
+  retarget(to: Address): void {
     this.target = to
   }
 
@@ -133,7 +132,7 @@ export class Ask extends TimerNode implements Asker {
     return { thread: this.core.platform.thread, number: this.settled ? this.#lateNumber : this.number }
   }
 
-  /** The value must already belong to the asker. */
+  /** Resolves the ask. `value` must already be the asker's copy. */
   settle(value: unknown): void {
     if (this.settled) return this.#late(value)
     this.#close()
@@ -167,20 +166,20 @@ export class Ask extends TimerNode implements Asker {
   }
 
   fire(): void {
-    const waited = Math.round(this.until - this.begun)
-    const whom = this.sender === undefined ? '' : ` to ${this.sender.id}`
+    const waited = Math.round(this.until - this.startedAt)
+    const senderText = this.sender === undefined ? '' : ` to ${this.sender.id}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
-    const text = `${this.target.id}.${this.method}: no reply${whom} within ${waited} ms; ${hint}`
+    const text = `${this.target.id}.${this.method}: no reply${senderText} within ${waited} ms; ${hint}`
     this.#giveUp(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
   }
-  /** Fails although a reply may still come. */
+  /** Fails the ask although a reply may still arrive, and keeps listening if `onLateReply` is set. */
   #giveUp(error: TroupeError): void {
     if (this.settled) return
     const number = this.#hooks?.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number
     this.fail(error)
     if (number >= 0) this.core.asks.expectLate((this.#hooks!.lateNumber = number), this)
   }
-  begun = 0
+  startedAt = 0
 
   #close(): void {
     this.settled = true
@@ -191,27 +190,27 @@ export class Ask extends TimerNode implements Asker {
   }
 }
 
-const FEWEST_SLOTS = 64
-const LAST_NUMBER = 2 ** 31 - 1
+const MIN_SLOTS = 64
+const MAX_ASK_NUMBER = 2 ** 31 - 1
 const MAX_LATE_ASKS = 10_000
 
 /**
- * The asks of a thread that have a number. An ask's slot is the low bits of its number; a number whose slot is taken,
- * by an ask that waits for long, is passed over. At most half of the slots are taken, so that few are.
+ * The table of a thread's numbered asks. The low bits of a number select its slot. A number is skipped if a
+ * long-running ask occupies its slot. The table is at most half full, so skips are rare.
  */
 export class Asks {
-  #slots: (Ask | undefined)[] = new Array<Ask | undefined>(FEWEST_SLOTS).fill(undefined)
-  #mask = FEWEST_SLOTS - 1
+  #slots: (Ask | undefined)[] = new Array<Ask | undefined>(MIN_SLOTS).fill(undefined)
+  #mask = MIN_SLOTS - 1
   #last = -1
-  /** Asks that have given up and want to see a late reply, the oldest first. Nothing waits for them. */
+  /** Asks that timed out or were aborted but still listen for a reply, oldest first. They do not count as pending. */
   readonly #late = new Map<number, Ask>()
-  /** How many are waiting for another thread. */
+  /** The number of pending asks in the table. */
   size = 0
 
-  /** Gives an ask its number. */
+  /** Stores the ask, and returns its new number. */
   add(ask: Ask): number {
     if (this.size * 2 > this.#mask) this.#grow()
-    do this.#last = (this.#last + 1) & LAST_NUMBER
+    do this.#last = (this.#last + 1) & MAX_ASK_NUMBER
     while (this.#slots[this.#last & this.#mask] !== undefined)
     this.#slots[this.#last & this.#mask] = ask
     this.size++
@@ -227,7 +226,7 @@ export class Asks {
     this.#late.set(number, ask)
     if (this.#late.size > MAX_LATE_ASKS) this.#late.delete(this.#late.keys().next().value!)
   }
-  /** The ask that a reply has come for, also if the reply is late. */
+  /** Finds the ask that a reply belongs to, even if that ask has timed out and only listens for late replies. */
   forReply(number: number): Ask | undefined {
     const ask = this.find(number) ?? this.#late.get(number)
     if (ask?.settled === true) this.#late.delete(number)
@@ -240,7 +239,7 @@ export class Asks {
     this.size--
   }
 
-  /** Those that wait for an actor. */
+  /** Returns the pending asks whose target is the given actor. */
   to(address: Address): Ask[] {
     return [...this].filter(ask => ask.target.equals(address))
   }

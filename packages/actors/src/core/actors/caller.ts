@@ -1,54 +1,51 @@
-// Who calls: somebody outside of the system, such as whoever is signed in to a page. It is data of one message.
+// The caller of a message: an identity from outside the system, such as a signed-in user.
 //
-// Invariants: a message with a caller is a call of a method of its own, `~as say` in place of `say`, whose first
-// argument the caller is. So it goes wherever messages go (threads, nodes, routers, logs), and costs those without one
-// nothing. A node of an earlier release has no such method, and says so. What an actor asks in its turn is asked by
-// nobody, unless it hands the caller on.
+// Invariants:
+// - A message with a caller invokes the method `~as say` instead of `say`, with the caller as its first argument. So
+//   the caller passes through threads, nodes, routers and logs, and messages without one pay nothing.
+// - An ask that an actor makes during its turn has no caller, unless the actor passes the caller on.
 import { calledAs } from '../behaviors/built-in.ts'
-import { InvalidCall, inWords, Refusal } from '../errors.ts'
+import { InvalidCall, describeValue, Refusal } from '../errors.ts'
 import type { ActorRef } from './ref.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 
-/** Somebody outside of the system. A kind of identity makes it, as in `user({ name: 'ann' })`. */
+/** A caller from outside the system. An identity kind creates it, as in `user({ name: 'ann' })`. */
 export interface Identity {
-  /** The name of the kind. */
+  /** The name of the identity kind. */
   readonly '~identity': string
-  /** Who it is: what the kind was given. */
+  /** The data that identifies the caller, as passed to the identity kind. */
   readonly who: unknown
 }
 
-/**
- * In whose name an answer is asked for that is to be shared by several callers: a handler that looks at who calls is
- * refused.
- */
+/** The placeholder caller of an ask whose reply several callers will share. A handler that reads it gets a Refusal. */
 export const ANYBODY: Identity = { '~identity': '~anybody', who: undefined }
-const LOOKED = '~looked'
-/** Whether a handler has looked at who calls, and so has no answer for everybody. */
-export const hasLooked = (error: unknown): boolean => error instanceof Refusal && error.code === LOOKED
+const CALLER_READ_CODE = '~looked'
+/** True if `error` shows that a handler read the placeholder caller, so its reply cannot be shared. */
+export const hasReadCaller = (error: unknown): boolean => error instanceof Refusal && error.code === CALLER_READ_CODE
 
-/** What a handler sees of it. */
-export function seen(caller: unknown): Identity | undefined {
+/** Returns the value of `ctx.caller`. Throws a Refusal for the placeholder caller of a shared reply. */
+export function readCaller(caller: unknown): Identity | undefined {
   const identity = caller as Identity | undefined
-  if (identity?.['~identity'] === ANYBODY['~identity']) throw new Refusal(LOOKED)
+  if (identity?.['~identity'] === ANYBODY['~identity']) throw new Refusal(CALLER_READ_CODE)
   return identity
 }
 
 export function checkCaller(caller: unknown): void {
   if (typeof (caller as Identity | null)?.['~identity'] === 'string') return
   throw new InvalidCall(
-    `with({ caller }): ${inWords(caller)} is not a caller; pass ctx.caller, or what a kind of identity makes`,
+    `with({ caller }): ${describeValue(caller)} is not a caller; pass ctx.caller, or what a kind of identity makes`,
   )
 }
 
-/** What the methods of a ref send through. */
-export type Sends = Pick<ActorRef, 'sendTell' | 'sendAsk' | 'tellUnknown' | 'askUnknown'>
+/** The methods that `ref.tell` and `ref.ask` call to send a message. */
+export type MessageSender = Pick<ActorRef, 'sendTell' | 'sendAsk' | 'tellUnknown' | 'askUnknown'>
 
-/** The same as `ref`, or in the name of its caller. */
-export function speaker(ref: ActorRef): Sends {
+/** Returns `ref` itself, or a wrapper that adds the ref's caller to each message. */
+export function senderFor(ref: ActorRef): MessageSender {
   const caller = ref.limits?.caller
-  return caller === undefined ? ref : new Speaker(ref, caller)
+  return caller === undefined ? ref : new CallerSender(ref, caller)
 }
-class Speaker implements Sends {
+class CallerSender implements MessageSender {
   readonly #ref: ActorRef
   readonly #caller: Identity
   constructor(ref: ActorRef, caller: Identity) {
@@ -56,10 +53,10 @@ class Speaker implements Sends {
     this.#caller = caller
   }
   sendTell(method: number, shape: number, argument: unknown): void {
-    this.tellUnknown(this.#ref.nameOf(method), listed(shape, argument))
+    this.tellUnknown(this.#ref.nameOf(method), argumentList(shape, argument))
   }
   sendAsk(_method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
-    return this.askUnknown(name, listed(shape, argument))
+    return this.askUnknown(name, argumentList(shape, argument))
   }
   tellUnknown(name: string, args: readonly unknown[]): void {
     this.#ref.tellUnknown(calledAs(name), [this.#caller, ...args])
@@ -69,7 +66,7 @@ class Speaker implements Sends {
   }
 }
 
-/** The arguments of a message as a list. */
-export function listed(shape: number, argument: unknown): readonly unknown[] {
+/** Returns the arguments of a message as an array, whatever their shape. */
+export function argumentList(shape: number, argument: unknown): readonly unknown[] {
   return shape === MANY_ARGUMENTS ? (argument as unknown[]) : shape === 0 ? [] : [argument]
 }

@@ -1,65 +1,64 @@
-// Messages that could not be delivered, published at the end of the slice.
+// Collects undeliverable messages, and publishes them at the end of the scheduler's time slice.
 //
-// Invariants: every dead letter is counted; those with the same actor, key, method and reason are one event with their
-// count, so that a sender in an endless loop costs a number, not memory. Beyond MOST different ones in a slice, the
-// rest are counted by reason alone. What a package's actors say to each other, and say again where it is lost, is no
-// dead letter once its receiver has ended: users read of those to find out which of their own messages are lost.
-import { handlerIn, isRepeated } from '../behaviors/built-in.ts'
+// Invariants:
+// - Dead letters with the same actor, key, method and reason become one event with a count, so memory stays bounded.
+// - Beyond MAX_DISTINCT_LETTERS in a slice, further dead letters are counted by reason only.
+// - Internal messages that a package retries are not reported once their receiver has stopped. Users read dead letters
+//   to find their own lost messages.
+import { handlerIn, isRetriedFeedMethod } from '../behaviors/built-in.ts'
 import type { ActorId } from '../errors.ts'
 import type { Platform } from '../platform.ts'
 
 /**
- * stopped: the actor has ended. expired: its asker had stopped waiting. full: its mailbox, or the way there, was at its
- * limit. overflow: a channel has
- * dropped it, as it was told to. unknown: it has no such method. unreadable: its arguments could not be decoded, or
- * said to the node that its actor has moved to. lost: its thread or node has ended, or its group could not take it.
+ * Why a message was not delivered. `stopped`: the actor has ended. `expired`: the asker had stopped waiting. `full`:
+ * the mailbox, or the queue towards it, was at its limit. `overflow`: a channel dropped it by its overflow policy.
+ * `unknown`: the actor has no such method. `unreadable`: the arguments could not be decoded, or not be encoded for the
+ * node that the actor has moved to. `lost`: the actor's thread or node has ended, or its group could not accept the
+ * message.
  */
 export type DeadReason = 'stopped' | 'expired' | 'full' | 'overflow' | 'unknown' | 'unreadable' | 'lost'
 
-/**
- * What can happen to a message that an actor was to get. `doubt`: the actor was to move to a node that cannot be
- * reached; only asks end so.
- */
+/** Why a message did not reach its actor. `doubt` applies only to asks: the actor was moving to an unreachable node. */
 export type Undelivered = Exclude<DeadReason, 'overflow'> | 'doubt'
 
 /** Messages that could not be delivered. */
 export interface DeadLetter {
   readonly to: ActorId
-  /** The key that they were for, if they were sent to the actor of one. */
+  /** The key that the messages were addressed to, if they were sent through a keyed ref. */
   readonly key?: string
   readonly method: string
   readonly reason: DeadReason
-  /** If a group has given a tell up: why, in words. It describes the first of those that are counted together. */
+  /** Why a group gave up on a tell, if it did. The text describes the first of the messages counted here. */
   readonly detail?: string
-  /** If a group has given a tell up: `'unknown'` if it may have been applied, or may still be. */
+  /** Set if a group gave up on a tell: `'unknown'` if the tell may have been applied, or may still be. */
   readonly ran?: 'no' | 'unknown'
-  /** How many alike. */
+  /** The number of similar messages that this event stands for. */
   count: number
 }
 
-/** What a group says of a tell that it gives up. */
-export type GivenUp = Required<Pick<DeadLetter, 'detail' | 'ran'>>
+/** The details that a group reports when it gives up on a tell. */
+export type GiveUpDetails = Required<Pick<DeadLetter, 'detail' | 'ran'>>
 
-/** Why a message has found no room, and what to write instead. A plain loop of tells is the usual cause. */
+/** The error text for a full mailbox, with advice. A plain loop of tells is the usual cause. */
 export const MAILBOX_FULL =
   'its mailbox, or the way to it, is full; wait for ref.ready(), or send less. ' +
   'In a loop of tells, write: if (i % 1000 === 0) await ref.ready(). For a larger mailbox, set mailbox.capacity'
 
-const MOST = 1_000
+const MAX_DISTINCT_LETTERS = 1_000
 
-/** By the name of a behavior, or of what composed it: part of its definition, like its handlers. */
+/** The methods whose messages may be lost, by the name of a behavior or of its wrapper. */
 const expendables = new Map<string, ReadonlySet<string>>()
 
 /**
- * At module level: these messages to a behavior, or to all that a composed one makes, may be lost once their actor has
- * ended. Nobody misses them, so they are no dead letters then. For what actors of a package say to each other, and
- * repeat where it matters.
+ * Declares that messages for `methods` are not reported as dead letters once their actor has stopped or is lost.
+ * `behavior` names a behavior or a wrapper. Use it for a package's internal messages that are retried when needed. Call
+ * it at module level.
  */
 export function expendable(behavior: string, methods: readonly string[]): void {
   expendables.set(behavior, new Set(methods))
 }
-function isMissed({ to, method, reason }: DeadLetter): boolean {
-  if (isRepeated(method)) return false
+function isReported({ to, method, reason }: DeadLetter): boolean {
+  if (isRetriedFeedMethod(method)) return false
   if (reason !== 'stopped' && reason !== 'lost') return true
   const name = to.slice(0, to.lastIndexOf('#'))
   const outer = name.endsWith(')') ? name.slice(0, name.indexOf('(')) : name
@@ -74,12 +73,12 @@ export class DeadLetters {
     this.#platform = platform
   }
 
-  add(to: ActorId, sent: string, reason: DeadReason, givenUp?: GivenUp, key?: string): void {
+  add(to: ActorId, sent: string, reason: DeadReason, givenUp?: GiveUpDetails, key?: string): void {
     const method = handlerIn(sent)
     const kind = `${to} ${method} ${reason} ${givenUp?.ran} ${key}`
     const known = this.#letters.get(kind)
     if (known !== undefined) known.count++
-    else if (this.#letters.size >= MOST) this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
+    else if (this.#letters.size >= MAX_DISTINCT_LETTERS) this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
     else this.#addTo(kind, { to, ...(key !== undefined && { key }), method, reason, ...givenUp, count: 1 })
   }
 
@@ -92,7 +91,7 @@ export class DeadLetters {
 
   publish(): void {
     if (this.#letters.size === 0) return
-    const letters = [...this.#letters.values()].filter(isMissed)
+    const letters = [...this.#letters.values()].filter(isReported)
     this.#letters.clear()
     for (const letter of letters) this.#platform.emit('deadLetter', letter)
   }

@@ -1,8 +1,9 @@
-// Makes the errors that users see out of what happened. What a handler threw is the user's own object, which may hold
-// anything, so it is copied, or put into words where it cannot travel.
+// Builds the errors that users see. A handler may throw any object, so the thrown value is copied, or reduced to its
+// message if it is not sendable.
 //
-// Invariants: an error that reaches a user names the actor, the method and whether the handler ran; making one never
-// throws.
+// Invariants:
+// - An error that reaches a user names the actor, the method, and whether the handler ran.
+// - Building an error never throws.
 import type { Address } from './address.ts'
 import type { Chain } from './ask.ts'
 import { MAILBOX_FULL, type Undelivered } from './dead-letters.ts'
@@ -21,14 +22,16 @@ import {
   SystemClosed,
   TroupeError,
   UnknownMethod,
-  words,
+  messageOf,
 } from '../errors.ts'
 import type { ActorThread } from './thread.ts'
 
 type ErrorMaker = new (message: string, about?: ErrorAbout) => TroupeError
 
-/** So many refusals in so many ms have a stack. To take one costs more than a call, which a flood must not. */
-const [TRACED, TRACED_IN] = [100, 100]
+/** How many errors of rejected calls get a stack trace per window. A trace costs more than the call itself. */
+const MAX_TRACED_ERRORS = 100
+/** The length of the window in which MAX_TRACED_ERRORS applies. */
+const TRACE_WINDOW_MS = 100
 
 export class Failures {
   readonly #core: ActorThread
@@ -38,25 +41,25 @@ export class Failures {
     this.#core = core
   }
 
-  /** An error that can go anywhere: a copy, or its words. */
+  /** Returns a sendable copy of `error`, or a plain Error with its message if it is not sendable. */
   portable(error: unknown): unknown {
     try {
       return this.#core.copyFor(error, this.#core)
     } catch {
-      return new Error(words(error))
+      return new Error(messageOf(error))
     }
   }
-  /** The same, as an error of ours. */
-  own(error: unknown): TroupeError {
+  /** Returns a sendable copy of `error` as a TroupeError. Any other error is wrapped in an ActorFault. */
+  toTroupeError(error: unknown): TroupeError {
     const portable = this.portable(error)
     if (portable instanceof TroupeError) return portable
-    return new ActorFault(words(error), { ran: 'unknown', cause: portable })
+    return new ActorFault(messageOf(error), { ran: 'unknown', cause: portable })
   }
 
-  make(Made: ErrorMaker, what: string, cause: unknown, { id }: Address, method: string, ran: Ran): TroupeError {
-    return new Made(`${what}: ${words(cause)}`, { actor: id, method, ran, cause: this.portable(cause) })
+  make(ErrorClass: ErrorMaker, what: string, cause: unknown, { id }: Address, method: string, ran: Ran): TroupeError {
+    return new ErrorClass(`${what}: ${messageOf(cause)}`, { actor: id, method, ran, cause: this.portable(cause) })
   }
-  /** A handler threw something that is no Refusal. */
+  /** Builds the ActorFault for a handler that threw something other than a Refusal. */
   fault(error: unknown, address: Address, method: string): TroupeError {
     if (error instanceof ActorFault && error.actor === address.id) return error
     return this.make(
@@ -69,11 +72,11 @@ export class Failures {
     )
   }
   /**
-   * A handler threw a Refusal: the first actor it passes through is its actor. It may say of a call that it has not
-   * passed on that this did not run.
+   * Builds the asker's copy of a Refusal that a handler threw, and attributes it to the first actor that it passes
+   * through. The Refusal keeps its `ran`, so a router can report that a call did not run.
    */
   refusal(error: Refusal, { id }: Address, method: string): TroupeError {
-    if (error.actor !== '') return this.own(error)
+    if (error.actor !== '') return this.toTroupeError(error)
     const { code, message, ran, cause } = error
     const about = {
       message,
@@ -84,18 +87,18 @@ export class Failures {
     }
     try {
       const data = this.#core.copyFor(error.data, this.#core)
-      return ran === 'no' ? this.#cheaply(() => new Refusal(code, data, about)) : new Refusal(code, data, about)
+      return ran === 'no' ? this.#makeThrottled(() => new Refusal(code, data, about)) : new Refusal(code, data, about)
     } catch (failure) {
       return this.unsendable(failure, `the data of Refusal('${code}')`, id, method, ran)
     }
   }
-  /** The error of a call that was turned away, of which there may be very many. */
-  #cheaply(make: () => TroupeError): TroupeError {
+  /** Builds the error of a rejected call, without a stack trace if there is a flood of such errors. */
+  #makeThrottled(make: () => TroupeError): TroupeError {
     const now = this.#core.platform.now()
-    if (now >= this.#tracedUntil) [this.#traced, this.#tracedUntil] = [0, now + TRACED_IN]
-    if (this.#traced++ < TRACED) return make()
+    if (now >= this.#tracedUntil) [this.#traced, this.#tracedUntil] = [0, now + TRACE_WINDOW_MS]
+    if (this.#traced++ < MAX_TRACED_ERRORS) return make()
     const frames: unknown = Reflect.get(Error, 'stackTraceLimit')
-    Reflect.set(Error, 'stackTraceLimit', 0) // does not throw where intrinsics are frozen
+    Reflect.set(Error, 'stackTraceLimit', 0) // Unlike an assignment, this does not throw if intrinsics are frozen.
     try {
       return make()
     } finally {
@@ -105,9 +108,9 @@ export class Failures {
   unsendable(error: unknown, root: string, actor: Address['id'], method: string, ran: Ran): TroupeError {
     if (error instanceof NotSendable) return new NotSendable(error.path, error.what, { root, actor, method, ran })
     if (error instanceof TroupeError) return error
-    return new ActorFault(`${root}: ${words(error)}`, { actor, method, ran })
+    return new ActorFault(`${root}: ${messageOf(error)}`, { actor, method, ran })
   }
-  /** An actor has ended for a reason while this message of it waited. */
+  /** Builds the error for a message that was still queued when its actor stopped because of `error`. */
   ended(address: Address, method: string, error: unknown): TroupeError {
     return this.make(
       ActorStopped,
@@ -118,7 +121,7 @@ export class Failures {
       'no',
     )
   }
-  /** What an asker is told of a message that became a dead letter. */
+  /** Builds the error that an asker receives when its message becomes a dead letter. */
   undelivered(to: Address, method: string, reason: Undelivered, ran: Ran = 'no'): TroupeError {
     const { id } = to
     const about = { actor: id, method, ran }
@@ -132,7 +135,7 @@ export class Failures {
         )
       case 'full': {
         const text = `${id}.${method}: ${MAILBOX_FULL}`
-        return this.#cheaply(() => new MailboxFull(text, about))
+        return this.#makeThrottled(() => new MailboxFull(text, about))
       }
       case 'unknown':
         return this.unknownMethod(to, method)
@@ -142,17 +145,17 @@ export class Failures {
           root: `${id}.${method}: arguments`,
         })
       case 'doubt': {
-        const text = `${id}.${method}: it was moving to ${this.#core.places.words(this.#core.routes.placeOf(to))}, which cannot be reached, so it is not known yet where the actor is; ask again later`
+        const text = `${id}.${method}: it was moving to ${this.#core.places.describe(this.#core.routes.threadIdOf(to))}, which cannot be reached, so it is not known yet where the actor is; ask again later`
         return new MoveInDoubt(text, about)
       }
       case 'lost':
         if (this.#core.closing) return new SystemClosed(`${id}.${method}: the system is closed`, about)
-        return this.#core.nodes.lossOf(this.#core.routes.lostWith(to), what => `${id}.${method}: ${what}`, about)
+        return this.#core.nodes.lossOf(this.#core.routes.lostThreadOf(to), what => `${id}.${method}: ${what}`, about)
       default:
         return assertNever(reason)
     }
   }
-  /** What came back for an ask cannot be made again here. */
+  /** Builds the error for a reply that cannot be decoded on this thread. */
   unreadable({ id }: Address, method: string, error: unknown): TroupeError {
     const root = `${id}.${method}: the reply`
     const about = { root, actor: id, method, ran: 'unknown' as const, cause: this.portable(error) }
@@ -162,7 +165,7 @@ export class Failures {
     const known = [...protocol.methods.keys()].join(', ') || 'none'
     return new UnknownMethod(`${id} has no method '${method}'; it has: ${known}`, { actor: id, method })
   }
-  /** The chain, innermost first, comes back to an actor that is in it. */
+  /** Builds the AskCycle error for an ask whose target is already in the call chain (innermost entry first). */
   cycle(address: Address, method: string, chain: Chain): TroupeError {
     const steps = [`${address.id}.${method}`]
     for (let entry: Chain | undefined = chain; entry !== undefined; entry = entry.outer) {

@@ -1,12 +1,12 @@
-// A ref to one of a host's own keys, where that host has the actor of another group's key: what `stale()` and
-// `replicas()` make of `accounts.at('ann')`.
+// A ref to an internal key of a host that runs the actor of another group's key. `stale()` and `replicas()` make such a
+// ref from `accounts.at('ann')`.
 //
-// Invariant: its messages take the path of the outer key, so the host is opened if it has not been yet.
-import { listed } from './caller.ts'
+// Invariant: its messages follow the route of the outer key, so they open the host if it is not open yet.
+import { argumentList } from './caller.ts'
 import { RoutedRef } from './keyed-ref.ts'
 import type { LiveActor } from './live-actor.ts'
 
-/** In place of a method, for the gateway of the outer key: (the host's key, method, ...args). */
+/** The pseudo-method that the outer key's proxy receives, with the arguments (host key, method, ...args). */
 export const HOST_KEY = '~host key'
 
 export class HostKeyRef extends RoutedRef {
@@ -21,10 +21,10 @@ export class HostKeyRef extends RoutedRef {
     return new HostKeyRef(super.bound(owner, limits), this.#hostKey)
   }
   override sendTell(method: number, shape: number, argument: unknown): void {
-    this.tellUnknown(this.nameOf(method), listed(shape, argument))
+    this.tellUnknown(this.nameOf(method), argumentList(shape, argument))
   }
   override sendAsk(method: number, _name: string, shape: number, argument: unknown): Promise<unknown> {
-    return this.askUnknown(this.nameOf(method), listed(shape, argument))
+    return this.askUnknown(this.nameOf(method), argumentList(shape, argument))
   }
   override tellUnknown(name: string, args: readonly unknown[]): void {
     super.tellUnknown(HOST_KEY, [this.#hostKey, name, ...args])

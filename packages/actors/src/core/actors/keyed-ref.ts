@@ -1,13 +1,14 @@
-// A ref of a group: it leads to the actor of a key, wherever the group has that. And all keys of a group as one value.
+// RoutedRef addresses the actor of one key in a group, wherever it runs. KeyedRefs stands for all keys of a group.
 //
-// Invariants: both are plain data, made without a message, and hold no address: only the group's name and the key, by
-// which two refs are equal. A message is a call of `route`, of a router or of this thread's gateway
-// (core/groups/groups.ts), sent in the sender's own turn like any other, so sender, call chain, deadline and order are
-// those of a plain send; who gets it forwards it. All refs of a hosted key's actor take one path from a thread.
+// Invariants:
+// - Both are plain data, created without a message. They hold the group's name and the key, and no actor address.
+// - A message is sent as a `route` call to a router or to this thread's group proxy (core/groups/groups.ts), which
+//   forwards it. So its sender, call chain, deadline and order are those of a plain send.
+// - From one thread, all refs to the actor of a hosted key use the same route.
 import { ActorRef, type AskLimits, type Receiver } from './ref.ts'
 import type { Address } from './address.ts'
 import type { From } from './ask.ts'
-import { listed, speaker } from './caller.ts'
+import { argumentList, senderFor } from './caller.ts'
 import { calledAs, handlerIn, ONCE } from '../behaviors/built-in.ts'
 import { type ActorId, InvalidCall, isLoss, NotSendable, SystemClosed } from '../errors.ts'
 import type { LiveActor } from './live-actor.ts'
@@ -17,56 +18,56 @@ import { travel, type TravelKind } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
 
-/** ms between the two attempts of an ask. */
-const AGAIN = 20
+/** The delay between the two attempts of an idempotent ask. */
+const RETRY_DELAY_MS = 20
 
-/** What routers are called with: (key, method, ...args), and (key, drain). */
+/** The handlers of a router. `route` takes (key, method, ...args), and `stopKey` takes (key, drain). */
 export const ROUTE = 'route'
 export const STOP_KEY = 'stopKey'
-/** (key, from, number, method, ...args) */
+/** The router's handler for a deduplicated tell. It takes (key, from, number, method, ...args). */
 export const ROUTE_ONCE = 'routeOnce'
 
-/** A call that may be made again, also through other nodes. */
+/** The idempotency key of a call that may be retried, possibly through other nodes. */
 export interface CallKey {
-  /** Nobody else gives it to another call. */
+  /** A string that is unique to this call. */
   readonly key: string
   /**
-   * ms: so long ago at most it was made first. Undefined: it is new. Infinity: it may have run where nobody remembers
-   * it, so it is answered if it is known, and not run.
+   * An upper bound on the ms since the first attempt, or undefined for a new call. Infinity means that the call may
+   * have run without a record: it gets the recorded reply if there is one, and is never run.
    */
   readonly age: number | undefined
-  /** A hash of the arguments. A call that has the key of another one, with another digest, is refused. */
+  /** A hash of the arguments. A call that reuses a key with a different digest is refused. */
   readonly digest?: string | undefined
-  /** The handler sees a tell. The ask is answered, without a value, once the call is certain to run. */
+  /** If true, the handler sees a tell. The ask resolves without a value once the call is certain to run. */
   readonly isTell?: boolean
 }
-const remembering = new Set<string>()
+const deduplicatingNames = new Set<string>()
 /**
- * At module level: actors remember what has run under a key, which are reached through gateways of this name, or whose
- * host is called so. Their gateways take calls of `~once` (built-in.ts), and refuse one with the code `in-doubt` if it
- * may have run, and its answer is not known.
+ * Declares that the actors behind proxies or hosts of this name deduplicate calls by idempotency key. Their proxies
+ * accept `~once` calls (built-in.ts), and refuse one with the code `in-doubt` if it may have run and its reply is
+ * unknown. Call it at module level.
  */
 export function remembersCalls(name: string): void {
-  remembering.add(name)
+  deduplicatingNames.add(name)
 }
 
-/** A group, as refs of its actors know it. */
+/** The view of a group that its keyed refs need. */
 export interface KeyedGroup {
   readonly core: ActorThread
   readonly name: string
-  /** What its gateways are. */
+  /** The protocol of the group's proxy actors. */
   readonly protocol: Protocol
-  /** Whom to send to what is for a key. */
-  way(key: string): Address
-  /** The key as users know it, of what is routed by this one; undefined if they know none. */
+  /** Returns the address of the router or proxy that takes the messages for `key`. */
+  firstHop(key: string): Address
+  /** Translates a routing key into the key that users know. Returns undefined for an internal key. */
   userKey(key: string): string | undefined
-  /** Refs of this protocol lead to its keys. */
+  /** Records that refs with this protocol address the group's keys. */
   hasRefsOf(protocol: Protocol): void
-  /** The group through which messages for its one actor must go, as that is also the actor of a key there. */
+  /** Returns the outer group that messages must go through, if this group's only actor is the actor of a key there. */
   outer(protocol: Protocol): KeyedGroup | undefined
 }
 
-/** The first actor on the way of a key's messages. */
+/** A ref to the first actor on the route of a key's messages. */
 class RouterRef extends ActorRef {
   readonly #via: RoutedRef
   constructor(address: Address, via: RoutedRef, limits: AskLimits | undefined) {
@@ -79,7 +80,7 @@ class RouterRef extends ActorRef {
 }
 
 export class RoutedRef extends ActorRef {
-  /** What can be asked of the actor that it leads to. */
+  /** The protocol of the key's actor. */
   readonly protocol: Protocol
   readonly group: KeyedGroup
   readonly key: string
@@ -100,13 +101,13 @@ export class RoutedRef extends ActorRef {
     return this.group.userKey(this.key)
   }
   override get tell(): object {
-    return (this.#tells ??= new this.protocol.Tells(speaker(this)))
+    return (this.#tells ??= new this.protocol.Tells(senderFor(this)))
   }
   override get ask(): object {
-    return (this.#asks ??= new this.protocol.Asks(speaker(this)))
+    return (this.#asks ??= new this.protocol.Asks(senderFor(this)))
   }
   override get actor(): Address {
-    throw this.#wrong(
+    throw this.#unsupported(
       'watch',
       'the actor ends and starts again as messages need it; let it tell you what you want to know',
     )
@@ -115,28 +116,28 @@ export class RoutedRef extends ActorRef {
     return new RoutedRef(this.group, this.protocol, this.key, owner, limits)
   }
   /**
-   * The way of a message whose arguments begin with the key. `ctx.self` of a hosted key leads straight to its host, and
-   * would overtake what was sent through `group.at(key)`: so it takes that way too, under that key. Gateways are a part
-   * of that way.
+   * Returns the first hop of a message whose arguments begin with the key. `ctx.self` of a hosted key leads straight to
+   * its host, and would overtake messages sent through `group.at(key)`. So it is redirected through the outer group,
+   * and `args[0]` becomes the outer key. Proxies are part of that route, and are not redirected.
    */
-  #wayOf(args: unknown[]): Address {
+  #firstHopOf(args: unknown[]): Address {
     const { group, key, owner } = this
     const outer = key === '' && owner?.extra?.group === undefined ? group.outer(this.protocol) : undefined
-    if (outer === undefined) return group.way(key)
-    return outer.way((args[0] = group.name.slice(outer.name.length + 1)))
+    if (outer === undefined) return group.firstHop(key)
+    return outer.firstHop((args[0] = group.name.slice(outer.name.length + 1)))
   }
-  /** Where there is room on the way: the actor's own mailbox is not looked at. */
+  /** Resolves when the first hop has room. It does not check the mailbox of the key's actor. */
   override ready(): Promise<void> {
-    return new ActorRef(this.#wayOf([this.key]), this.owner, this.limits).ready()
+    return new ActorRef(this.#firstHopOf([this.key]), this.owner, this.limits).ready()
   }
   override move(): Promise<void> {
-    return Promise.reject(this.#wrong('move', 'the group decides where its actors run'))
+    return Promise.reject(this.#unsupported('move', 'the group decides where its actors run'))
   }
-  /** Of the actor that has the key now, if there is one; the next message makes it anew. */
+  /** Stops the key's current actor, if there is one. The next message starts a new one. */
   override stop({ drain = false }: { drain?: boolean } = {}): Promise<void> {
-    return this.#own?.stop({ drain }) ?? (this.#ask(STOP_KEY, 'stop', [this.key, drain]) as Promise<void>)
+    return this.#directRef?.stop({ drain }) ?? (this.#ask(STOP_KEY, 'stop', [this.key, drain]) as Promise<void>)
   }
-  #wrong(method: string, why: string): InvalidCall {
+  #unsupported(method: string, why: string): InvalidCall {
     return new InvalidCall(`${this.id}: ${method} does not work for an actor of a group: ${why}`, {
       actor: this.id,
       method,
@@ -144,10 +145,10 @@ export class RoutedRef extends ActorRef {
   }
 
   /**
-   * Held by the very actor that it leads to: then there is no way to go, on which others could be faster. A callback may
-   * hold it for longer than that actor lives, and then means the next one of the key.
+   * A direct ref if the holder is the key's actor itself, so that its messages skip the router and are not overtaken.
+   * Undefined once that actor has ended: a callback that still holds the ref then addresses the key's next actor.
    */
-  get #own(): ActorRef | undefined {
+  get #directRef(): ActorRef | undefined {
     const { owner, group, key } = this
     const as = owner?.extra?.as
     if (as?.group !== group || as.key !== key || owner!.isLeaving) return undefined
@@ -156,20 +157,20 @@ export class RoutedRef extends ActorRef {
   }
   override sendTell(method: number, shape: number, argument: unknown): void {
     const recorded = this.owner?.extra?.recorded
-    if (recorded !== undefined) return recorded.tell(this, this.#nameOf(method), listed(shape, argument))
-    const own = this.#own
-    if (own !== undefined) own.sendTell(method, shape, argument)
-    else this.#tell(this.#nameOf(method), listed(shape, argument))
+    if (recorded !== undefined) return recorded.tell(this, this.#nameOf(method), argumentList(shape, argument))
+    const direct = this.#directRef
+    if (direct !== undefined) direct.sendTell(method, shape, argument)
+    else this.#tell(this.#nameOf(method), argumentList(shape, argument))
   }
   override sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
-    const own = this.#own
-    if (own !== undefined) return own.sendAsk(method, name, shape, argument)
-    const args = listed(shape, argument)
-    return this.protocol.idempotent.has(name) ? this.#askAgain(name, args) : this.#askKey(name, args)
+    const direct = this.#directRef
+    if (direct !== undefined) return direct.sendAsk(method, name, shape, argument)
+    const args = argumentList(shape, argument)
+    return this.protocol.idempotent.has(name) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
   /**
-   * What may have been told before, with a number that only grows `from` there. Settles once whoever routes it has
-   * answered.
+   * Sends a tell that may be a duplicate. `number` increases with each message of the sender `from`. Settles when the
+   * router has answered.
    */
   async tellOnce(from: string, number: number, method: string, args: readonly unknown[]): Promise<void> {
     if (!this.group.protocol.methods.has(ROUTE_ONCE)) return this.#tell(method, args)
@@ -181,18 +182,18 @@ export class RoutedRef extends ActorRef {
     this.#tell(name, args)
   }
   override askUnknown(name: string, args: readonly unknown[]): Promise<unknown> {
-    return this.protocol.idempotent.has(handlerIn(name)) ? this.#askAgain(name, args) : this.#askKey(name, args)
+    return this.protocol.idempotent.has(handlerIn(name)) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
-  /** Whether its actor knows again what has run under a key. */
+  /** True if the key's actor deduplicates calls by idempotency key. */
   get remembers(): boolean {
     const { name } = this.protocol
-    return remembering.has(this.group.protocol.name) || remembering.has(name.slice(0, Math.max(0, name.indexOf('('))))
+    return deduplicatingNames.has(this.group.protocol.name) || deduplicatingNames.has(name.slice(0, Math.max(0, name.indexOf('('))))
   }
-  /** Runs once under its key: if it has run, this gives the same answer. */
+  /** Asks with an idempotency key. If the call has run already, the result is its first reply. */
   askUnder(key: CallKey, name: string, args: readonly unknown[]): Promise<unknown> {
-    return this.#ask(ROUTE, name, [this.key, ONCE, key, ...this.#called(name, args)])
+    return this.#ask(ROUTE, name, [this.key, ONCE, key, ...this.#withCaller(name, args)])
   }
-  #called(name: string, args: readonly unknown[]): unknown[] {
+  #withCaller(name: string, args: readonly unknown[]): unknown[] {
     const caller = this.limits?.caller
     return caller === undefined ? [name, ...args] : [calledAs(name), caller, ...args]
   }
@@ -200,42 +201,42 @@ export class RoutedRef extends ActorRef {
     const { core } = this.group
     const head = (core.platform.methods.intern(ROUTE) << METHOD_SHIFT) | MANY_ARGUMENTS | (asked ? ASKED : 0)
     const routed = [this.key, name, ...args]
-    core.forward(this.#wayOf(routed), owner, head, from, routed)
+    core.forward(this.#firstHopOf(routed), owner, head, from, routed)
   }
   #tell(name: string, args: readonly unknown[]): void {
     const { core } = this.group
     const routed = [this.key, name, ...args]
-    core.tell(this.#wayOf(routed), this.owner, core.platform.methods.intern(ROUTE), MANY_ARGUMENTS, routed)
+    core.tell(this.#firstHopOf(routed), this.owner, core.platform.methods.intern(ROUTE), MANY_ARGUMENTS, routed)
   }
   #askKey(name: string, args: readonly unknown[], limits?: AskLimits): Promise<unknown> {
     return this.#ask(ROUTE, name, [this.key, name, ...args], limits)
   }
   /**
-   * Where nobody can know whether it was handled, as a thread or node is lost, it is asked again: whoever has the key
-   * then answers. Once: what was under way in two losses may be what causes them.
+   * Asks, and retries if a thread or node was lost, so that the key's next actor answers. It retries only once, because
+   * a message that was in flight during two losses may be their cause.
    */
-  async #askAgain(name: string, args: readonly unknown[]): Promise<unknown> {
+  async #askWithRetry(name: string, args: readonly unknown[]): Promise<unknown> {
     const { core } = this.group
     const { deadline = core.limits.askDeadline } = this.limits ?? {}
     const until = core.platform.now() + deadline
-    // the caller may change its own meanwhile
-    const kept = args.every(isPrimitive) ? args : (core.copyFor(args, undefined, this.id) as unknown[])
+    // Copy the arguments, because the caller may change them before the retry.
+    const savedArgs = args.every(isPrimitive) ? args : (core.copyFor(args, undefined, this.id) as unknown[])
     try {
-      return await this.#askKey(name, kept, this.limits)
+      return await this.#askKey(name, savedArgs, this.limits)
     } catch (error) {
       if (!isLoss(error)) throw error
-      await new Promise<void>(done => core.timers.set(new Alarm(done), core.platform.now() + AGAIN))
+      await new Promise<void>(done => core.timers.set(new Alarm(done), core.platform.now() + RETRY_DELAY_MS))
       const left = until - core.platform.now()
       if (left <= 0) throw error
-      return await this.#askKey(name, kept, { ...this.limits, deadline: left })
+      return await this.#askKey(name, savedArgs, { ...this.limits, deadline: left })
     }
   }
-  /** `name`: what errors call it. */
+  /** Asks the router's handler `method`. `name` is the method that error messages show. */
   #ask(method: string, name: string, args: unknown[], limits = this.limits): Promise<unknown> {
     const { core } = this.group
-    if (core.over)
+    if (core.isClosed)
       return Promise.reject(new SystemClosed(`${this.id}.${name}: the system is closed`, { actor: this.id }))
-    const by = new RouterRef(method === STOP_KEY ? this.group.way(this.key) : this.#wayOf(args), this, limits)
+    const by = new RouterRef(method === STOP_KEY ? this.group.firstHop(this.key) : this.#firstHopOf(args), this, limits)
     return core.ask(by, core.platform.methods.intern(method), name, MANY_ARGUMENTS, args)
   }
   #nameOf(method: number): string {
@@ -243,44 +244,44 @@ export class RoutedRef extends ActorRef {
   }
 }
 
-/** The handler that the arguments of a `route` are for. */
+/** Returns the name of the target handler, given the arguments of a `route` call. */
 export function routedTo([, method, , once]: readonly unknown[]): unknown {
   return method === ONCE ? once : method
 }
-/** A group of one actor has the key ''. */
+/** Returns the id of a key's actor. A group with a single actor uses the key ''. */
 function idOf({ name }: KeyedGroup, key: string): ActorId {
   return (key === '' ? name : `${name}/${key}`) as ActorId
 }
 function isPrimitive(value: unknown): boolean {
   return value === null || (typeof value !== 'object' && typeof value !== 'function')
 }
-function ownGroup(group: KeyedGroup, core: unknown): KeyedGroup {
+function checkSameSystem(group: KeyedGroup, core: unknown): KeyedGroup {
   if (group.core === core) return group
   throw new NotSendable('', 'a ref of another system')
 }
 
-/** The protocols of the actor and of the group's gateways, then group and key. */
-export const routedTravel: TravelKind<RoutedRef> = {
+/** Serializes a RoutedRef as [actor's protocol, proxy's protocol, group name, key]. */
+export const routedRefSerializer: TravelKind<RoutedRef> = {
   tag: 'routed ref',
   wire: ['protocol', 'protocol', 'text', 'text'],
   copy(ref, to) {
-    ownGroup(ref.group, (to as Receiver).core)
+    checkSameSystem(ref.group, (to as Receiver).core)
     return ref.bound((to as Receiver).cell, undefined)
   },
   pack({ group, protocol, key }, from) {
-    ownGroup(group, from)
+    checkSameSystem(group, from)
     return [protocol.number, group.protocol.number, group.name, key]
   },
   unpack(plain, to) {
-    const [protocol, gateways, name, key] = plain as [number, number, string, string]
+    const [protocol, proxyProtocol, name, key] = plain as [number, number, string, string]
     const { core, cell } = to as Receiver
-    const group = core.groups.get(core.behaviors.protocol(gateways), name)
+    const group = core.groups.get(core.behaviors.protocol(proxyProtocol), name)
     const ref = new RoutedRef(group, core.behaviors.protocol(protocol), key, cell)
     group.hasRefsOf(ref.protocol)
     return ref
   },
 }
-Object.defineProperty(RoutedRef.prototype, travel, { value: routedTravel })
+Object.defineProperty(RoutedRef.prototype, travel, { value: routedRefSerializer })
 
 /** All keys of a group. */
 export class KeyedRefs {
@@ -294,7 +295,7 @@ export class KeyedRefs {
     group.hasRefsOf(protocol)
   }
 
-  /** The ref of a key. Costs no message. Throws InvalidCall where it is no string that can be told apart everywhere. */
+  /** Returns the ref of a key without sending a message. Throws InvalidCall unless `key` is a well-formed string. */
   at(key: string): RoutedRef {
     if (typeof key !== 'string' || !key.isWellFormed()) {
       throw new InvalidCall(`${this.group.name}: a key must be a well-formed string (isWellFormed())`)
@@ -307,24 +308,24 @@ export class KeyedRefs {
   declare readonly [travel]: TravelKind<KeyedRefs>
 }
 
-export const keyedTravel: TravelKind<KeyedRefs> = {
+export const keyedRefsSerializer: TravelKind<KeyedRefs> = {
   tag: 'keyed refs',
   wire: ['protocol', 'protocol', 'text'],
   copy({ group, protocol }, to) {
     const { core, cell } = to as Receiver
-    return new KeyedRefs(ownGroup(group, core), protocol, cell)
+    return new KeyedRefs(checkSameSystem(group, core), protocol, cell)
   },
   pack({ group, protocol }, from) {
-    return [protocol.number, ownGroup(group, from).protocol.number, group.name]
+    return [protocol.number, checkSameSystem(group, from).protocol.number, group.name]
   },
   unpack(plain, to) {
-    const [protocol, gateways, name] = plain as [number, number, string]
+    const [protocol, proxyProtocol, name] = plain as [number, number, string]
     const { core, cell } = to as Receiver
     return new KeyedRefs(
-      core.groups.get(core.behaviors.protocol(gateways), name),
+      core.groups.get(core.behaviors.protocol(proxyProtocol), name),
       core.behaviors.protocol(protocol),
       cell,
     )
   },
 }
-Object.defineProperty(KeyedRefs.prototype, travel, { value: keyedTravel })
+Object.defineProperty(KeyedRefs.prototype, travel, { value: keyedRefsSerializer })

@@ -1,13 +1,11 @@
-// An actor of this thread, as its address, the refs that it holds and the messages for it see it. core/turns/cell.ts is
-// what it is.
+// The interface of a local actor that addresses, refs and messages use. core/turns/cell.ts implements it.
 //
-// Invariant: what it sends goes the way of `extra`, where that says so: into records, behind what it has sent from
-// another thread, or behind a checkpoint.
+// Invariant: if `extra` has a recorder, a sender fence or an outbox, the actor's outgoing messages go through it.
 import type { Address } from './address.ts'
 import type { Asker, Chain, From } from './ask.ts'
 import type { TroupeError } from '../errors.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import type { Loaded, Method } from '../behaviors/protocol.ts'
+import type { LoadedBehavior, Method } from '../behaviors/protocol.ts'
 import type { ActorRef } from './ref.ts'
 import type { KeyedGroup, RoutedRef } from './keyed-ref.ts'
 import type { ActorThread } from './thread.ts'
@@ -15,22 +13,25 @@ import type { ActorThread } from './thread.ts'
 export interface LiveActor {
   readonly core: ActorThread
   readonly address: Address
-  /** Itself, as a receiver of values: the refs in them become this actor's. */
+  /** The actor itself. As a Receiver, it becomes the owner of the refs in the values that are copied for it. */
   readonly cell: LiveActor
-  /** Undefined until its behavior is loaded. */
-  readonly loaded: Loaded | undefined
-  /** Undefined where it has nothing of all this. */
-  readonly extra: Sending | undefined
-  /** The turn that what it sends now belongs to, as far as it can be known. */
+  /** The actor's behavior; undefined until it is loaded. */
+  readonly loaded: LoadedBehavior | undefined
+  /** The state that affects the actor's outgoing messages; undefined for a plain actor. */
+  readonly extra: SendState | undefined
+  /** The turn that a message sent now belongs to, if that can be determined. */
   readonly current: OpenTurn | undefined
-  /** Whether it has ended or left this thread, or is about to end and has no open turn. */
+  /** True if the actor has stopped or left this thread, or is stopping and has no open turn. */
   readonly isLeaving: boolean
-  /** Its turn of that number, if it is still open. */
+  /** Returns the actor's turn with this serial, if it is still open. */
   openTurn(serial: number): OpenTurn | undefined
-  /** Takes in a message, whose argument must already be its own: into the mailbox, or beside a turn that waits. */
+  /**
+   * Puts a message into the mailbox. The argument must already be the actor's copy. The next method uses the
+   * interleaved queue instead.
+   */
   accept(head: number, from: From, argument: unknown, bytes: number): void
-  acceptAside(head: number, from: From, argument: unknown, bytes: number): void
-  /** It has got the late reply to the ask of that number on that thread; and it has given the reply. */
+  acceptInterleaved(head: number, from: From, argument: unknown, bytes: number): void
+  /** Records that the actor holds a deferred reply to the given ask. `gaveReply` removes the record. */
   owesReply(thread: number, ask: number): void
   gaveReply(thread: number, ask: number): void
 }
@@ -41,58 +42,61 @@ interface OpenTurn {
   readonly chain: Chain
 }
 
-/** What an actor has that others must look at before it sends. */
-export interface Sending {
-  /** Whether what it sends may have to wait. */
+/** The state of an actor that must be checked before it sends a message. */
+export interface SendState {
+  /** True if the actor's outgoing messages may have to be held back. */
   readonly holds: boolean
-  /** Set where a host runs its turns. */
+  /** Set if a host runs the actor's turns and records their effects. */
   readonly recorded: EffectRecorder | undefined
-  /** Set while it has just moved here. */
+  /** Set just after the actor has moved here, until its earlier messages have arrived. */
   readonly senderFence: SenderFence | undefined
-  /** Set where its behavior has checkpoints. */
-  readonly checkpoint: { readonly outbox: Unsent | undefined } | undefined
-  /** The ref of a group that leads to it, where there is one. */
+  /** Set if the actor's behavior uses checkpoints. */
+  readonly checkpoint: { readonly outbox: ActorOutbox | undefined } | undefined
+  /** The keyed ref that addresses this actor, if it is the actor of a key. */
   readonly as: RoutedRef | undefined
-  /** It has sent itself a message through `as`, since the last idle check. Its router has not seen that one. */
+  /**
+   * True if the actor has sent itself a message through `as` since the last idle check. Such a message skips the
+   * router.
+   */
   hasCalledItself: boolean
-  /** Set where it is a gateway. */
+  /** The group that this actor is a proxy for, if any. */
   readonly group: KeyedGroup | undefined
 }
 
-/** Takes a frame that must not be sent yet. */
-export interface Holder {
-  hold(to: Address, own: HeldFrame): void
+/** Keeps frames that must not be sent yet. */
+export interface FrameHolder {
+  hold(to: Address, held: HeldFrame): void
 }
 
-/** What turns have sent that nobody may see before the checkpoint at their end (core/turns/outbox.ts). */
-export interface Unsent extends Holder {
+/** The outbox: holds a turn's outgoing messages until its checkpoint is written (core/turns/outbox.ts). */
+export interface ActorOutbox extends FrameHolder {
   readonly owner: Address
-  /** Whether what the actor sends now belongs to a turn. */
+  /** True while the actor has an open turn, so its messages must go into the outbox. */
   readonly open: boolean
   add(bytes: number, send: () => void): void
-  /** A message for an actor that is here; the argument is its own. */
+  /** Queues a message for a local actor. The argument must already be the receiver's copy. */
   send(to: Address, cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void
-  /** Sends what is there. */
+  /** Sends all queued messages, in order. */
   release(): void
 }
 
 /**
- * What an actor that has just moved sends, until what it had sent from its old thread has been taken in
- * (core/moving/sender-fence.ts).
+ * Holds the outgoing messages of an actor that has just moved, until the messages from its old thread have been
+ * delivered (core/moving/sender-fence.ts).
  */
-export interface SenderFence extends Holder {
-  /** The thread that it came from. */
+export interface SenderFence extends FrameHolder {
+  /** The thread that the actor came from. */
   readonly from: number
   holds(to: Address): boolean
-  /** Runs it behind all that is held for a target. Only where it `holds`. */
+  /** Calls `run` after all messages held for `to` have been sent. Requires `holds(to)`. */
   after(to: Address, run: () => void): void
 }
 
-/** Keeps what a turn does instead of doing it (core/groups/recorded-actor.ts). */
+/** Records the effects of a turn instead of performing them (core/groups/recorded-actor.ts). */
 export interface EffectRecorder {
   tell(to: ActorRef, method: string, args: readonly unknown[]): void
-  reply(thread: number, number: number, answer: Answer): void
-  /** What to throw where something cannot be recorded. */
+  reply(thread: number, number: number, answer: AskAnswer): void
+  /** Returns the error to throw for an operation that cannot be recorded. */
   refused(what: string, why: string): TroupeError
 }
-export type Answer = { readonly value: unknown } | { readonly error: TroupeError }
+export type AskAnswer = { readonly value: unknown } | { readonly error: TroupeError }

@@ -1,17 +1,19 @@
-// A ref: an address, and who holds it. Plain data to its user.
+// An actor ref: an address and the actor that holds it (its owner). Users treat it as plain data.
 //
-// Invariants: a ref that an actor gets (state, argument, reply, spawn, lookup) has that actor as its owner, and what is
-// sent through it carries sender, deadline and call chain of the owner's turn; other refs send as nobody. A ref passed
-// on is rebound to whoever gets it. It is not thenable, compares by `id` and costs no closure a message.
+// Invariants:
+// - A ref that reaches an actor (in state, argument, reply, spawn or lookup) is rebound to that actor as its owner.
+// - A message carries the sender, deadline and call chain of the owner's turn. A ref without an owner sends
+//   anonymously.
+// - A ref is not thenable, is compared by `id`, and allocates no closure per message.
 import type { Address } from './address.ts'
 import type { Asker, From, KeyedTarget } from './ask.ts'
-import { checkCaller, type Identity, speaker } from './caller.ts'
+import { checkCaller, type Identity, senderFor } from './caller.ts'
 import { FLUSH, handlerIn, hasCaller } from '../behaviors/built-in.ts'
 import type { LiveActor } from './live-actor.ts'
 import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { fenceTo, refuseToWait, flush } from './gate.ts'
-import { isOnNode, type Place, threadOf } from '../peers/places.ts'
+import { isOnNode, type Place, threadOf } from '../peers/thread-ids.ts'
 import { travel, type TravelKind } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
@@ -20,11 +22,13 @@ import { identify } from './keys.ts'
 export interface AskLimits {
   deadline?: number | undefined
   signal?: AbortSignal | undefined
-  /** It may last longer than the ask that its turn is for. */
+  /** If true, the ask may outlast the deadline of the ask that the current turn handles. */
   lasting?: boolean
-  /** Who calls: of tells, too. */
+  /** The caller's identity, which is attached to both asks and tells. */
   caller?: Identity | undefined
-  /** Gets a reply that comes after the deadline or the abort, to release what it holds. It is not a copy. */
+  /**
+   * Receives a reply that arrives after the deadline or the abort, to release what it holds. The value is not a copy.
+   */
   onLateReply?: (value: unknown) => void
 }
 
@@ -44,22 +48,22 @@ export class ActorRef {
   get id(): ActorId {
     return this.address.id
   }
-  /** The ref of a key whose ask goes this way. */
+  /** The keyed ref on whose behalf this ref sends, if this ref points to a router. */
   get via(): KeyedTarget | undefined {
     return undefined
   }
-  /** The actor that can be watched by it. */
+  /** The address to watch for this ref. */
   get actor(): Address {
     return this.address
   }
   get tell(): object {
-    return (this.#tell ??= new this.address.protocol.Tells(speaker(this)))
+    return (this.#tell ??= new this.address.protocol.Tells(senderFor(this)))
   }
   get ask(): object {
-    return (this.#ask ??= new this.address.protocol.Asks(speaker(this)))
+    return (this.#ask ??= new this.address.protocol.Asks(senderFor(this)))
   }
 
-  /** The same actor with a deadline in ms, an AbortSignal, or both, for every ask. */
+  /** Returns a ref to the same actor that applies a deadline in ms, an AbortSignal or a caller to every ask. */
   with(limits: AskLimits): ActorRef {
     if (typeof limits !== 'object' || limits === null) {
       throw new InvalidCall('with(): pass an object with deadline, signal or caller')
@@ -74,28 +78,28 @@ export class ActorRef {
     }
     return this.bound(this.owner, { ...this.limits, ...limits })
   }
-  /** The same in the name of `owner`. */
+  /** Returns a ref to the same actor with `owner` as its holder. */
   bound(owner: LiveActor | undefined, limits = this.limits): ActorRef {
     return new ActorRef(this.address, owner, limits)
   }
-  /** Resolves when the way to the actor, and its mailbox, have room again; rejects when the actor has stopped. */
+  /** Resolves when the actor's mailbox, and the queue towards it, have room. Rejects if the actor has stopped. */
   ready(): Promise<void> {
     flush(this.owner)
     const { address } = this
     const ready = (): Promise<void> => address.core.ready(address)
-    // What an owner that has just moved has told may still be held back, and in no mailbox yet.
+    // If the owner has just moved, its earlier tells may still be held behind its fence.
     const fence = fenceTo(this.owner, address)
     return fence === undefined ? ready() : new Promise(done => fence.after(address, () => done(ready())))
   }
   /**
-   * Moves the actor to a thread, within the deadline that an ask has; asked for by the actor itself, it begins after
-   * the turn, and resolves at once.
+   * Moves the actor to a thread, within the ask deadline. If the actor moves itself, the promise resolves at once, and
+   * the move starts after the turn.
    */
   move(to: Place): Promise<void> {
     refuseToWait(this.owner, 'move')
     const { core } = this.address
     const begin = (): Promise<void> => core.move(this.address, threadOf(core, to, 'move'), this.limits?.deadline)
-    // a node goes by itself, at any moment: that is no mistake of the caller's, and told like all else that hinders a move
+    // A node can go down at any time. That is not the caller's mistake, so reject instead of throwing.
     const moved = isOnNode(to) ? new Promise<void>(resolve => resolve(begin())) : begin()
     if (this.owner === undefined || !this.owner.address.equals(this.address)) return moved
     moved.catch((error: unknown) =>
@@ -103,18 +107,20 @@ export class ActorRef {
     )
     return Promise.resolve()
   }
-  /** Stops the actor after its current turn, or with `drain` after its mailbox; resolves when it has stopped. */
+  /**
+   * Stops the actor after its current turn, or with `drain` after its mailbox is empty. Resolves when it has stopped.
+   */
   stop(how: { drain?: boolean } = {}): Promise<void> {
-    const own = this.owner?.address.equals(this.address) === true
-    if (!own) flush(this.owner) // it comes behind what was told before
+    const checkedAddress = this.owner?.address.equals(this.address) === true
+    if (!checkedAddress) flush(this.owner) // The stop must follow the owner's earlier tells.
     const { address } = this
     const { core } = address
-    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, own ? undefined : this.owner)
-    // an owner that has just moved may still have told something that is on its way
-    const fence = own ? undefined : fenceTo(this.owner, address)
+    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, checkedAddress ? undefined : this.owner)
+    // If the owner has just moved, its earlier tells may still be in flight.
+    const fence = checkedAddress ? undefined : fenceTo(this.owner, address)
     const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))
-    // an actor that awaited its own end in a turn would wait for that very turn
-    return own ? Promise.resolve() : stopped
+    // An actor that awaited its own stop would deadlock on the current turn.
+    return checkedAddress ? Promise.resolve() : stopped
   }
 
   sendTell(method: number, shape: number, argument: unknown): void {
@@ -124,7 +130,7 @@ export class ActorRef {
     return (this.address.protocol.core as ActorThread).ask(this, method, name, shape, argument)
   }
   /**
-   * A message that the actor `owner` has got goes on to this one, as a call of one of its methods. `givenBytes`: see
+   * Forwards a message that `owner` has received to this actor's method `name`. For `givenBytes`, see
    * `Messaging.forward`.
    */
   sendForward(
@@ -138,7 +144,7 @@ export class ActorRef {
     const { address } = this
     const { core, protocol } = address
     if (core !== owner.core) throw new NotSendable('', 'a ref of another system')
-    const method = protocol.methods.get(name) ?? this.#learned(name)
+    const method = protocol.methods.get(name) ?? this.#resolveMethod(name)
     if (method === undefined) {
       if (name === FLUSH && asked) return (from as Asker).reply(undefined, owner.address, name)
       core.deadLetter(address, name, 'unknown')
@@ -149,20 +155,20 @@ export class ActorRef {
     const head = (method << METHOD_SHIFT) | shape | (asked ? ASKED : 0)
     core.forward(address, owner, head, from, shape === ONE_ARGUMENT ? args[0] : args, givenBytes)
   }
-  /** The behavior had no such method when this ref was made; a newer version may have one. */
+  /** Tells a method that the ref's protocol lacks. A newer version of the behavior may have it. */
   tellUnknown(name: string, args: readonly unknown[]): void {
-    const method = this.#learned(name)
+    const method = this.#resolveMethod(name)
     if (method !== undefined) this.sendTell(method, MANY_ARGUMENTS, args)
     else this.address.core.deadLetter(this.address, name, 'unknown')
   }
   askUnknown(name: string, args: readonly unknown[]): Promise<unknown> {
-    const method = this.#learned(name)
+    const method = this.#resolveMethod(name)
     if (method !== undefined) return this.sendAsk(method, handlerIn(name), MANY_ARGUMENTS, args)
     const { core } = this.address
     core.deadLetter(this.address, name, 'unknown')
     return Promise.reject(core.failures.unknownMethod(this.address, name))
   }
-  #learned(name: string): number | undefined {
+  #resolveMethod(name: string): number | undefined {
     const { core, protocol } = this.address
     if (hasCaller(name)) return core.platform.methods.intern(name)
     const known = core.routes.of(this.address).protocol.methods.get(name)
@@ -174,7 +180,7 @@ export class ActorRef {
     )
   }
 
-  /** Of one of its methods, by the number that it is sent with. */
+  /** Returns the name of the method with this number. */
   nameOf(method: number): string {
     return this.address.protocol.core.platform.methods.text(method)
   }
@@ -190,22 +196,22 @@ export class ActorRef {
   declare readonly [travel]: TravelKind<ActorRef>
 }
 
-/** Who gets a value: an actor's cell, or a thread's core for code that is no actor. */
+/** The receiver of a value: an actor's cell, or a thread's core for code outside of actors. */
 export interface Receiver {
   readonly core: ActorThread
   readonly cell: LiveActor | undefined
 }
 
-/** A ref in a frame: the protocol's number, and three for the address. */
-export const refTravel: TravelKind<ActorRef> = {
+/** Serializes a ref as [protocol number, home, birth, serial]. */
+export const refSerializer: TravelKind<ActorRef> = {
   tag: 'ref',
   wire: ['protocol', 'place', 'place', { least: 0, most: 2 ** 40 - 1 }],
   copy(ref, to) {
     const { core, cell } = to as Receiver
-    return new ActorRef(own(ref, core), cell)
+    return new ActorRef(checkedAddress(ref, core), cell)
   },
   pack(ref, from) {
-    const { protocol, home, birth, serial } = own(ref, from)
+    const { protocol, home, birth, serial } = checkedAddress(ref, from)
     return [protocol.number, home, birth, serial]
   },
   unpack(plain, to) {
@@ -214,10 +220,10 @@ export const refTravel: TravelKind<ActorRef> = {
     return new ActorRef(core.address(core.behaviors.protocol(protocol), home, birth, serial), cell)
   },
 }
-Object.defineProperty(ActorRef.prototype, travel, { value: refTravel })
+Object.defineProperty(ActorRef.prototype, travel, { value: refSerializer })
 
-/** Its address, in the system that it belongs to. Throws NotSendable. */
-function own({ address }: { readonly address: Address }, core: unknown): Address {
+/** Returns the ref's address. Throws NotSendable if the ref belongs to another system. */
+function checkedAddress({ address }: { readonly address: Address }, core: unknown): Address {
   if (address.protocol.core === core) return address
   throw new NotSendable('', 'a ref of another system')
 }

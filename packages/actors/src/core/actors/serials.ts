@@ -1,29 +1,29 @@
-// What a thread hosts from one other thread, by serial number: a map whose keys come in rising order, and mostly leave
-// in that order too.
+// A map keyed by actor serial, optimized for keys that are added in rising order and mostly removed in that order.
 //
-// Invariants: a page holds the PAGE serials that share their high part, and is there only while one of them is in use.
-// Adding a key costs an array store, where a Map of a million entries costs ten times that (measured: 24–67 ns against
-// 370–1,770); what a page costs at worst, with one key left in it, is half a kilobyte.
+// Invariant: a page holds PAGE_SIZE consecutive serials, and exists only while one of them is in use.
+//
+// Adding a key costs an array store: 24–67 ns, against 370–1,770 ns in a Map of a million entries. At worst, a page
+// with a single key costs half a kilobyte.
 
-const PAGE = 64
+const PAGE_SIZE = 64
 const PAGE_BITS = 6
 
 class Page<T> {
-  readonly slots: (T | undefined)[] = new Array<T | undefined>(PAGE).fill(undefined)
+  readonly slots: (T | undefined)[] = new Array<T | undefined>(PAGE_SIZE).fill(undefined)
   count = 0
 }
 
 export class Serials<T> {
   readonly #pages = new Map<number, Page<T>>()
-  /** The page used last: serials of one time lie side by side. */
+  /** The most recently used page. Consecutive operations tend to use neighboring serials. */
   #last: Page<T> | undefined = undefined
   #lastNumber = -1
 
   get(serial: number): T | undefined {
-    return this.#page(serial)?.slots[serial % PAGE]
+    return this.#page(serial)?.slots[serial % PAGE_SIZE]
   }
 
-  /** The serial must not be there yet. */
+  /** Adds an entry. The serial must not be in the map yet. */
   add(serial: number, value: T): void {
     let page = this.#page(serial)
     if (page === undefined) {
@@ -31,15 +31,15 @@ export class Serials<T> {
       this.#pages.set(pageOf(serial), page)
       this.#last = page
     }
-    page.slots[serial % PAGE] = value
+    page.slots[serial % PAGE_SIZE] = value
     page.count++
   }
 
-  /** Whether it was there. */
+  /** Removes an entry. Returns false if the serial was not in the map. */
   delete(serial: number): boolean {
     const page = this.#page(serial)
-    if (page === undefined || page.slots[serial % PAGE] === undefined) return false
-    page.slots[serial % PAGE] = undefined
+    if (page === undefined || page.slots[serial % PAGE_SIZE] === undefined) return false
+    page.slots[serial % PAGE_SIZE] = undefined
     if (--page.count === 0) {
       this.#pages.delete(pageOf(serial))
       this.#last = undefined
@@ -61,7 +61,7 @@ export class Serials<T> {
   }
 }
 
-/** Serials go beyond 32 bits in the long run. */
+/** Returns a serial's page number. Serials can exceed 32 bits, where a shift does not work. */
 function pageOf(serial: number): number {
-  return serial < 2 ** 31 ? serial >> PAGE_BITS : Math.floor(serial / PAGE)
+  return serial < 2 ** 31 ? serial >> PAGE_BITS : Math.floor(serial / PAGE_SIZE)
 }

@@ -1,6 +1,6 @@
-// What addresses, refs and asks need of their thread.
+// The services that addresses, refs and asks need from their thread.
 //
-// Invariant: whatever is asked of an actor goes through here, and is the same wherever that actor is.
+// Invariant: every operation on an actor goes through this interface, and works the same wherever the actor runs.
 import type { Address } from './address.ts'
 import type { MovedAddresses } from './address-book.ts'
 import type { Asks, From } from './ask.ts'
@@ -14,48 +14,48 @@ import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
 export interface ActorThread extends BehaviorThread {
-  /** As a receiver of values: refs in them are bound to no actor. */
+  /** The core itself. As a Receiver, it leaves the refs in a value without an owner. */
   readonly core: ActorThread
   readonly cell: undefined
   readonly asks: Asks
   readonly failures: Failures
-  /** Finds the address that counts, of actors that have moved. */
+  /** The canonical addresses of actors that have moved. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
-  /** The system is closed: no answer comes any more. */
-  readonly over: boolean
+  /** True once the system is closed, so no further reply can arrive. */
+  readonly isClosed: boolean
 
-  /** The address of an actor, for the numbers that a frame has. */
+  /** Returns the Address for the numbers that identify an actor in a frame. */
   address(protocol: Protocol, home: number, birth: number, serial: number): Address
-  /** The core of a thread, as the target of calls. */
+  /** Returns the pseudo-address of a thread's core, the target of calls to that thread. */
   systemOf(thread: number): Address
 
   // ── messages ──────────────────────────────────────────────────────────────────────────────────────────────────
   tell(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown>
-  /** What one actor has got goes on to another, in the way of the tells of `owner`. Throws NotSendable. */
+  /** Forwards a message that `owner` has received, in order with the owner's tells. Throws NotSendable. */
   forward(to: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void
-  /** To the ask of that number on a thread. */
+  /** Resolves the ask with this number on the given thread. */
   replyTo(thread: number, number: number, value: unknown): void
   failTo(thread: number, number: number, error: Error): void
-  /** How many bytes the last copy has. */
+  /** The estimated size of the most recent copy. */
   readonly copied: { readonly bytes: number }
   deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
   emit(event: string, data: unknown): void
 
-  // ── what else is asked of an actor, wherever it is ────────────────────────────────────────────────────────────
+  // ── other operations on an actor, local or remote ──────────────────────────────────────────────────────────────
   ready(address: Address): Promise<void>
   move(address: Address, to: number, within?: number): Promise<void>
-  /** `by`: the actor that waits for the end. It hears of it behind the messages that the stopped one has sent it. */
+  /** Stops an actor. If the actor `by` waits for the stop, it first receives the stopped actor's earlier messages. */
   stop(address: Address, drain: boolean, by?: LiveActor): Promise<void>
 
-  // ── threads that are lost ─────────────────────────────────────────────────────────────────────────────────────
+  // ── lost threads ───────────────────────────────────────────────────────────────────────────────────────────────
   readonly takeover: {
-    /** Whether it is still to be found out which of the actors that this thread answers for live. */
+    /** True while a takeover has not yet determined which of this thread's adopted actors are alive. */
     readonly isReviving: boolean
   }
   readonly nodes: BehaviorThread['nodes'] & {
-    /** What whoever waits for a lost thread is told. `text`: what of it concerns them. */
+    /** Builds the error for an operation that waited for a lost thread. `text` wraps the description of the loss. */
     lossOf(thread: number, text: (what: string) => string, about: ErrorAbout): TroupeError
   }
 }

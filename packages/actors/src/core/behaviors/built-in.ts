@@ -1,30 +1,35 @@
-// The names of what every actor can be told beside the handlers of its behavior. They begin with `~`, as no word does.
+// The names of the built-in methods that every actor has besides its handlers. They begin with `~` to avoid clashes.
 //
-// Invariant: they are no part of a protocol, which earlier releases and other nodes compare. An actor of an earlier
-// release has none of them, and says so.
+// Invariant: built-in methods are not part of a protocol, because nodes and releases compare protocols.
 
-/** What feeds say to each other (core/feeds/feed.ts). */
-export const [FOLLOW, UNFOLLOW, GONE, HEARD] = ['~follow', '~unfollow', '~gone', '~heard'] as const
-/** What whoever keeps durable events is told: the events of a turn. */
+/** Subscribes to an actor's feed (core/feeds/feed.ts). */
+export const FOLLOW = '~follow'
+/** Cancels a subscription to an actor's feed. */
+export const UNFOLLOW = '~unfollow'
+/** The handler that a publisher's watch calls when a subscriber has ended. */
+export const GONE = '~gone'
+/** Delivers a feed's updates to a subscriber. */
+export const HEARD = '~heard'
+/** The method that delivers a turn's durable events to the actor that stores them. */
 export const STORE = '~store'
-/** Nobody misses it once its receiver has ended: whoever follows asks again. */
-export const isRepeated = (method: string): boolean => method === FOLLOW || method === UNFOLLOW || method === HEARD
+/** True for feed messages that subscribers retry. They are not reported as dead letters. */
+export const isRetriedFeedMethod = (method: string): boolean => method === FOLLOW || method === UNFOLLOW || method === HEARD
 
 /**
- * A call that may have been made before: its first two arguments are a `CallKey` and the handler that is meant. Only
- * hosts know it whose actors remember calls (core/actors/keyed-ref.ts).
+ * The method of a call that may be a retry. Its first two arguments are a `CallKey` and the target handler's name. Only
+ * hosts that deduplicate calls accept it (core/actors/keyed-ref.ts).
  */
 export const ONCE = '~once'
 
 /**
- * An ask to the actor of a key that no actor handles. Its answer, or its failure, says that all messages have arrived
- * that went the same way before it.
+ * An ask to a key that no handler sees. Its reply or failure proves that all earlier messages on the same route have
+ * arrived.
  */
 export const FLUSH = '~flush'
 
-const AS = '~as '
-/** A handler, called with who calls as its first argument (core/actors/caller.ts). */
-export const calledAs = (handler: string): string => AS + handler
-export const hasCaller = (method: string): boolean => method.startsWith(AS)
-/** The handler that is meant, with a caller or without. */
-export const handlerIn = (method: string): string => (hasCaller(method) ? method.slice(AS.length) : method)
+const CALLER_PREFIX = '~as '
+/** Returns the method name that calls `handler` with the caller as its first argument (core/actors/caller.ts). */
+export const calledAs = (handler: string): string => CALLER_PREFIX + handler
+export const hasCaller = (method: string): boolean => method.startsWith(CALLER_PREFIX)
+/** Returns the handler's name for a method name, without the caller prefix. */
+export const handlerIn = (method: string): string => (hasCaller(method) ? method.slice(CALLER_PREFIX.length) : method)

@@ -1,46 +1,48 @@
-// Behaviors by name alone, as nodes speak of them: a peer can never make this process load a module by its URL.
+// Resolves the behaviors that other nodes refer to by name. A peer can never make this process load a module by URL.
 //
-// Invariants: a name is looked up among what this process's first thread has defined, by its own imports; what is found
-// must have the same protocol (name, version, names of handlers), or it is refused. The options of a composed behavior
-// come as they are. Host threads have a copy of the first thread's index, for the time in which that thread is stalled.
+// Invariants:
+// - A name is looked up among the definitions that the main thread has imported.
+// - A behavior with an incompatible protocol (name, version, handler names) is refused.
+// - The options of a wrapped behavior are used as received.
+// - Worker threads keep a copy of the main thread's index, for use while the main thread is stalled.
 import { allSources, type NamedSource, type Source, sourceNamed } from './definition.ts'
 import { BehaviorUnavailable, InvalidCall } from '../errors.ts'
-import { type Protocol, protocolIn } from './protocol.ts'
+import { type Protocol, parseProtocol } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
 
-/** A behavior as another node can find it. */
-export type FarBehavior = readonly [source: NamedSource, protocol: string]
+/** A behavior as it is described to another node: by names and protocol text. */
+export type RemoteBehavior = readonly [source: NamedSource, protocol: string]
 
-/** Whether a source came from another node. */
-export function isFar(from: unknown): from is FarBehavior {
+/** True if a behavior's description came from another node. */
+export function isRemoteBehavior(from: unknown): from is RemoteBehavior {
   return Array.isArray(from)
 }
 
-/** As it is told to another node. */
-export function farBehavior(from: Source, protocol: Protocol): FarBehavior {
+/** Describes a behavior for another node. */
+export function toRemoteBehavior(from: Source, protocol: Protocol): RemoteBehavior {
   return [namesOf(from), protocol.core.platform.protocols.text(protocol.number)]
 }
-/** Without the URLs, which differ from program to program. */
+/** Returns a source without its module URLs, which differ between programs. */
 export function namesOf(from: Source): NamedSource {
   const { name } = from
   return 'inner' in from ? { name, options: from.options, inner: namesOf(from.inner) } : { name }
 }
 
-/** The protocol that another node has told of. Throws InvalidCall for a text that is none. */
+/** Returns the Protocol for a text received from another node. Throws InvalidCall if the text is malformed. */
 export function protocolOf(core: BehaviorThread, text: string): Protocol {
-  if (protocolIn(text) === undefined)
+  if (parseProtocol(text) === undefined)
     throw new InvalidCall('another node has sent an invalid description of a behavior')
   return core.behaviors.protocol(core.platform.protocols.intern(text))
 }
 
-/** Where this process has what is meant. Rejects with BehaviorUnavailable. */
-export async function nearSource(core: BehaviorThread, from: NamedSource): Promise<Source> {
-  if (core.platform.thread === 0) return sourceHere(core, from)
+/** Finds the local module of a behavior that another node has named. Rejects with BehaviorUnavailable. */
+export async function findLocalSource(core: BehaviorThread, from: NamedSource): Promise<Source> {
+  if (core.platform.thread === 0) return findSourceOnMain(core, from)
   const asked = core.calls.ask(0, 'sourceOf', [from]) as Promise<Source>
   return await core.stalls.unlessMainStalls(asked, () => core.sources.find(from))
 }
-/** On the first thread, which has loaded the program. */
-export function sourceHere(core: BehaviorThread, from: NamedSource): Source {
+/** Finds the module of a named behavior. Runs on the main thread, which has loaded the program. */
+export function findSourceOnMain(core: BehaviorThread, from: NamedSource): Source {
   return resolve(core, from, sourceNamed)
 }
 function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNamed): Source {
@@ -57,21 +59,21 @@ function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNa
 
 export type SourceIndex = ReturnType<typeof allSources>
 
-/** How long a stalled first thread has to name a behavior that the copy lacks. It may have imported it since. */
+/** How long to wait for a stalled main thread if the index copy lacks a behavior, which it may have imported since. */
 const UNKNOWN_SOURCE_WAIT_MS = 2_000
 
-/** The copies of the first thread's index. */
+/** Maintains the worker threads' copies of the main thread's index of behaviors. */
 export class Sources {
   readonly #core: BehaviorThread
   #index: SourceIndex = []
-  /** On the first thread: by host thread, how many entries it has been sent. */
+  /** On the main thread: the number of index entries sent to each worker thread. */
   readonly #sent = new Map<number, number>()
 
   constructor(core: BehaviorThread) {
     this.#core = core
   }
 
-  /** On the first thread: brings the copies up to date. */
+  /** On the main thread: sends the index to each worker thread whose copy is out of date. */
   share(): void {
     const core = this.#core
     if (core.platform.thread !== 0 || core.platform.threads === 1) return
@@ -85,7 +87,7 @@ export class Sources {
   learn(index: SourceIndex): void {
     this.#index = index
   }
-  /** Rejects with BehaviorUnavailable, also for a name that several modules define. */
+  /** Looks up a behavior in the index copy. Rejects with BehaviorUnavailable if no module, or several, define it. */
   async find(from: NamedSource): Promise<Source> {
     const urlOf: typeof sourceNamed = (kind, name) => {
       const found = this.#index.filter(entry => entry[0] === kind && entry[1] === name)

@@ -1,10 +1,12 @@
-// A behavior as core sees it: what it does (a value of functions) and where it can be found (its source). The public
-// `behavior()` and `wrapper()` make these; types for users stand in api/behavior.ts beside the package's index.
+// The core's view of a behavior: its functions, and its source, which tells a thread where to load it. The public
+// `behavior()` and `wrapper()` create these values. The types for users are in api/behavior.ts.
 //
-// Invariants: a behavior made by `behavior()` is known by (module url, name); a wrapped one by its wrapper's (url,
-// name), the options and the inner behavior's source, all plain data, so that any thread can make it again. The
-// registry holds definitions only, never anything of a system.
-import { InvalidCall, inWords } from '../errors.ts'
+// Invariants:
+// - A plain behavior is identified by (module URL, name).
+// - A wrapped behavior is identified by its wrapper's (URL, name), the options and the inner behavior's source.
+// - A source is plain data, so any thread can rebuild the behavior from it.
+// - The registry holds only definitions, never the state of a system.
+import { InvalidCall, describeValue } from '../errors.ts'
 
 export type Handler = (ctx: unknown, ...args: unknown[]) => unknown
 export type Overflow = 'refuse' | 'dropOldest' | 'dropNewest'
@@ -29,12 +31,14 @@ export interface MailboxOptions {
   overflow?: Overflow
 }
 export interface SupervisionOptions {
-  /** What to do about a fault; `restart` by default. */
+  /** What to do after a fault; `restart` by default. */
   onFault?: OnFault | ((error: unknown) => OnFault)
-  /** More than `max` restarts within `within` ms stop the actor and tell its parent. 5 in 10 s by default. */
+  /** More than `max` restarts within `within` ms stop the actor and notify its parent. 5 in 10 s by default. */
   max?: number
   within?: number
-  /** ms before the first restart, doubled with each further one within `within`. */
+  /**
+   * The delay in ms before the first restart. It doubles with each further restart within `within`, up to `longest`.
+   */
   backoff?: { first: number; longest: number }
 }
 
@@ -52,7 +56,7 @@ export interface BehaviorValue {
   readonly options?: Readonly<Record<string, HandlerOptions>>
   readonly mailbox?: MailboxOptions
   readonly supervision?: SupervisionOptions
-  /** When what it leaves behind is kept for a successor: with each turn, or so many ms after a change. */
+  /** When the state is checkpointed for failover: after each turn, or this many ms after a change. */
   readonly checkpoint?: 'turn' | number
   readonly [source]: Source
   readonly [compose]?: (copy: Copy, init: unknown, before: unknown) => unknown
@@ -60,47 +64,49 @@ export interface BehaviorValue {
   readonly [wraps]?: { readonly inner: BehaviorValue; readonly isPerCopy: boolean }
   readonly [body]?: Body
 }
-/** Where a behavior's Source is kept on its value. */
+/** The key under which a behavior stores its Source. */
 export const source: unique symbol = Symbol('source')
-/** What a composed behavior has instead of `state`: it makes that of all its layers, from the actor's own copies. */
+/** The key of the function that replaces `state` in a wrapped behavior. It builds the initial state of all layers. */
 export const compose: unique symbol = Symbol('compose')
-/**
- * What a wrapped or composed behavior has besides: it makes the same again, from its source as another thread got it.
- */
+/** The key of the function that rebuilds a wrapped behavior from the Source that another thread has received. */
 export const remake: unique symbol = Symbol('remake')
-/** What a wrapped behavior has besides: what is in it, and whether each copy of it has a wrapper's state of its own. */
+/**
+ * The key under which a wrapped behavior stores its inner behavior, and whether each replica has its own wrapper state.
+ */
 export const wraps: unique symbol = Symbol('wraps')
-/** The keys in the state of a wrapped behavior: for the state of what is inside, and for the wrapper's own. */
+/** The keys in a wrapped behavior's state: INNER holds the inner behavior's state, and OWN holds the wrapper's. */
 export const INNER = 'inner'
 export const OWN = 'own'
-/** What a goroutine has instead of handlers: it runs for the whole life of its actor. */
+/**
+ * The key of a goroutine's function, which it has instead of handlers. The function runs as long as the actor lives.
+ */
 export const body: unique symbol = Symbol('body')
 export type Body = (ctx: unknown, ...args: unknown[]) => unknown
-/** Gives the actor's own copy of a value. */
+/** Copies a value for the actor that is being started. */
 export type Copy = <T>(value: T) => T
 
 /**
- * The state that a life begins with; `init` is the actor's own already. `before`: with which the last one has ended, if
- * there was one.
+ * Builds the initial state of an incarnation. `init` is already the actor's copy. `before` is the final state of the
+ * previous incarnation, if there was one.
  */
 export function stateOf(behavior: BehaviorValue, copy: Copy, init: unknown, before: unknown): unknown {
-  const made = behavior[compose]
-  return made === undefined ? behavior.state(init as never) : made(copy, init, before)
+  const composeState = behavior[compose]
+  return composeState === undefined ? behavior.state(init as never) : composeState(copy, init, before)
 }
 
-/** Enough to find a behavior, or make it again, on any thread. Plain data. */
+/** The plain data that any thread needs to load or rebuild a behavior. */
 export type Source =
   | { readonly url: string; readonly name: string }
   | { readonly url: string; readonly name: string; readonly options: readonly unknown[]; readonly inner: Source }
 
-/** The same by names alone. */
+/** A Source without module URLs, as it is sent to other nodes. */
 export type NamedSource =
   | { readonly name: string }
   | { readonly name: string; readonly options: readonly unknown[]; readonly inner: NamedSource }
 
 export type Wrap = (inner: BehaviorValue, ...options: unknown[]) => BehaviorValue
 
-/** For `remake`: the same layer around `inner`, with the other thread's copies of all options. */
+/** Returns a `remake` function, which wraps `inner` again with the receiving thread's copies of all options. */
 export function remaking(wrap: Wrap, inner: BehaviorValue): (from: Source) => BehaviorValue {
   return from => {
     if (!('inner' in from)) throw new InvalidCall(`'${from.name}' is not a wrapped behavior`)
@@ -131,7 +137,8 @@ export function define(kind: 'behavior' | 'wrapper', url: string, name: string, 
 }
 
 /**
- * The definition on this thread, undefined when its module has not made it. Throws when the module made two of them.
+ * Returns this thread's definition of a source, or undefined if its module has not defined it. Throws if the module has
+ * defined the name twice.
  */
 export function defined(from: Source): BehaviorValue | undefined {
   const { behaviors, wrappers, clashes } = definitionsOf(from.url)
@@ -146,7 +153,7 @@ export function defined(from: Source): BehaviorValue | undefined {
   return wrap && inner && wrap(inner, ...from.options)
 }
 
-/** The module that has defined it on this thread; throws where several have. */
+/** Returns the URL of the module that defines `name` on this thread. Throws if several modules do. */
 export function sourceNamed(kind: 'behavior' | 'wrapper', name: string): string | undefined {
   const urls = [...modules].filter(([, { behaviors, wrappers }]) =>
     (kind === 'behavior' ? behaviors : wrappers).has(name),
@@ -168,26 +175,26 @@ export function allDefined(): BehaviorValue[] {
   return [...modules.values()].flatMap(({ behaviors }) => [...behaviors.values()])
 }
 
-/** What a module has defined on this thread. Throws when two of them have one name. */
+/** Returns the behaviors that a module has defined on this thread. Throws if two of them have the same name. */
 export function definedIn(url: string): BehaviorValue[] {
   return [...definitionsOf(url).behaviors.keys()].map(name => defined({ url, name })!)
 }
 
-/** The modules that a source needs, outermost first. */
+/** Returns the URLs of the modules that a source needs, outermost wrapper first. */
 export function urlsOf(from: Source): string[] {
   return 'inner' in from ? [from.url, ...urlsOf(from.inner)] : [from.url]
 }
 
-/** Throws where `given` has a part that there is none of: a slip of the pen that would otherwise do nothing. */
-export function checkParts(what: string, given: object, parts: readonly string[]): void {
-  if (typeof given !== 'object' || given === null)
-    throw new InvalidCall(`${what}: pass an object with ${parts.join(', ')}, and not ${inWords(given)}`)
-  for (const part in given) {
-    if (!parts.includes(part)) throw new InvalidCall(`${what}: there is no '${part}'; there are ${parts.join(', ')}`)
+/** Throws InvalidCall if the options object has an unknown key, so that a typo is not silently ignored. */
+export function checkOptionKeys(what: string, options: object, keys: readonly string[]): void {
+  if (typeof options !== 'object' || options === null)
+    throw new InvalidCall(`${what}: pass an object with ${keys.join(', ')}, and not ${describeValue(options)}`)
+  for (const key in options) {
+    if (!keys.includes(key)) throw new InvalidCall(`${what}: there is no '${key}'; there are ${keys.join(', ')}`)
   }
 }
 
-/** What a caller passed where a behavior should be. */
+/** Returns the error message for an argument that should be a behavior but is not. */
 export function notABehavior(call: string, value: unknown): string {
-  return `${call}: ${inWords(value)} is not a behavior; pass what behavior() or a wrapper returned`
+  return `${call}: ${describeValue(value)} is not a behavior; pass what behavior() or a wrapper returned`
 }

@@ -1,7 +1,8 @@
-// A dispatcher is an actor that only passes messages on to its children, as the router of a pool does.
+// A dispatcher is an actor that only forwards messages to its children, such as the router of a pool.
 //
-// Invariants: a dispatcher starts on the thread that spawns it, so that its children's long turns do not delay it. A
-// stop with `drain` drains its children too, because their mailboxes hold the messages that it has accepted.
+// Invariants:
+// - A dispatcher starts on the thread that spawns it, so that its children's long turns do not delay it.
+// - A stop with `drain` drains its children too, because their mailboxes hold the messages that it has accepted.
 import type { BehaviorValue } from './definition.ts'
 
 /** The key that marks the behavior of a dispatcher. */

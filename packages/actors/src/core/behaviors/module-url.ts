@@ -1,14 +1,12 @@
-// Which module a definition stands in, as its author says it: `import.meta`, or in CommonJS, which has none, the file's
-// URL.
+// Extracts the URL of a definition's module from the `import.meta` or `{ url }` that its author passes.
 //
-// Invariant: what comes out is text that `import()` takes on any thread, and the same for all definitions of one
-// module.
+// Invariant: `import()` accepts the result on any thread, and all definitions of one module get the same result.
 import { InvalidCall } from '../errors.ts'
 
-/** `import.meta`; in CommonJS `{ url: pathToFileURL(__filename) }`. */
+/** Identifies a module: `import.meta`, or `{ url: pathToFileURL(__filename) }` in CommonJS. */
 export type Module = ImportMeta | { readonly url: string | URL }
 
-/** Throws InvalidCall, which begins with `otherwise`, where `module` is none. */
+/** Returns the module's URL. Throws an InvalidCall whose message begins with `otherwise` if `module` has none. */
 export function urlOfModule(module: unknown, otherwise: string): string {
   const url = (module as { url?: unknown } | undefined)?.url
   if (typeof url === 'string') return url

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, source } from './definition.ts'
 import type { BehaviorThread } from './thread.ts'
-import { Loaded, Protocol, protocolText } from './protocol.ts'
+import { LoadedBehavior, Protocol, protocolText } from './protocol.ts'
 
 function open() {
   const names: string[] = []
@@ -102,7 +102,7 @@ test('each protocol has methods of its own', () => {
 
 test('a behavior as a thread runs it: its rules, and the system’s limits where it has none', () => {
   const core = open()
-  const loaded = new Loaded(core, new Protocol(core, 0, protocolText(behavior)), behavior)
+  const loaded = new LoadedBehavior(core, new Protocol(core, 0, protocolText(behavior)), behavior)
   expect([loaded.capacity, loaded.bytes, loaded.overflow, loaded.interleaves]).toEqual([3, 100, 'refuse', false])
   const rules = [
     ['add', false, false, 5],

@@ -1,11 +1,11 @@
-// What can be asked of a behavior, by name (Protocol), and what this thread runs for it (Loaded).
+// A Protocol lists the methods of a behavior by name. A LoadedBehavior holds the handlers that this thread runs.
 //
-// Methods travel as numbers of a table of names that all threads share, never as positions in a handler table: two
-// versions of one behavior may order their handlers as they like. A protocol is known from the shared table alone, so a
-// ref works on a thread that never loads the behavior's module.
+// Messages identify a method by its number in a name table that all threads share, so two versions of a behavior may
+// order their handlers differently. Protocols are in a shared table too, so a ref works on a thread that never loads
+// the behavior's module.
 //
-// `ref.tell` and `ref.ask` are instances of a class made once for each protocol, with a real method a handler, so that
-// a call costs no closure and no Proxy. Only names that the protocol lacks reach a Proxy, at the end of the prototypes.
+// `ref.tell` and `ref.ask` are instances of a class that is generated once per protocol, with one method per handler.
+// So a call needs no closure and no Proxy. Only unknown names reach a Proxy, at the end of the prototype chain.
 import { calledAs } from './built-in.ts'
 import type { BehaviorValue, Handler, MailboxOptions, SupervisionOptions } from './definition.ts'
 import { InvalidCall } from '../errors.ts'
@@ -16,21 +16,21 @@ export interface Method {
   readonly id: number
   readonly name: string
   readonly handler: Handler
-  /** Runs beside any waiting turn. */
+  /** True if the handler may run while any other turn is suspended. */
   readonly interleave: boolean
-  /** Runs beside other readonly turns. */
+  /** True if the handler may run concurrently with other readonly turns. */
   readonly readonly: boolean
-  /** ms its turn may take; undefined is the system's limit. */
+  /** The time limit of the handler's turn in ms. Undefined selects the system's limit. */
   readonly limit: number | undefined
-  /** Its first argument is who calls (core/actors/caller.ts). */
+  /** True if the message's first argument is the caller's identity (core/actors/caller.ts). */
   readonly hasCaller: boolean
 }
 
-/** A ref, as its views call it (core/actors/ref.ts). */
+/** The methods of a ref (core/actors/ref.ts) that the generated `tell` and `ask` objects call. */
 interface Callee {
   sendTell(method: number, shape: number, argument: unknown): void
   sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown>
-  /** The protocol that the ref was made with has no such method; newer code may have one. */
+  /** Tells a method that the ref's protocol lacks. A newer version of the behavior may have it. */
   tellUnknown(name: string, args: readonly unknown[]): void
   askUnknown(name: string, args: readonly unknown[]): Promise<unknown>
 }
@@ -38,12 +38,12 @@ type View = new (ref: Callee) => object
 
 export class Protocol {
   readonly core: BehaviorThread
-  /** Its number in the shared table. */
+  /** The protocol's number in the table that all threads share. */
   readonly number: number
   readonly name: string
   readonly version: number
   readonly methods: ReadonlyMap<string, number>
-  /** Those that may run twice for one ask. */
+  /** The names of the handlers that may safely run twice for one ask. */
   readonly idempotent: ReadonlySet<string>
   readonly Tells: View
   readonly Asks: View
@@ -60,22 +60,24 @@ export class Protocol {
     this.Asks = viewClass(this, askMethod, (ref, method, args) => ref.askUnknown(method, args))
   }
 
-  /** Whether it is that of newer code: by its version, or as handlers have been added. */
-  follows({ version, methods }: Protocol): boolean {
+  /**
+   * True if this protocol is newer than the given one: it has a higher version, or the same version and extra handlers.
+   */
+  isNewerThan({ version, methods }: Protocol): boolean {
     if (this.version !== version) return this.version > version
     return this.methods.size > methods.size && [...methods.keys()].every(method => this.methods.has(method))
   }
 }
 
-/** What is known of a behavior everywhere: its identity. */
+/** The identity of a behavior, as all threads and nodes know it. */
 export interface ProtocolData {
   readonly name: string
   readonly version: number
   readonly methods: readonly string[]
-  /** Those that may run twice for one ask, in the same order; left out where there is none. */
+  /** The handlers that may safely run twice for one ask, in the order of `methods`. Omitted if there are none. */
   readonly idempotent?: readonly string[]
 }
-/** The text by which the threads agree on a protocol. */
+/** Returns the canonical JSON text that identifies a behavior's protocol on all threads. */
 export function protocolText({ name, version, handlers, options }: BehaviorValue): string {
   const methods = Object.keys(handlers)
   const idempotent = methods.filter(method => options?.[method]?.readonly ?? options?.[method]?.idempotent)
@@ -84,8 +86,8 @@ export function protocolText({ name, version, handlers, options }: BehaviorValue
 function textOf({ name, version, methods, idempotent = [] }: ProtocolData): string {
   return JSON.stringify({ name, version, methods, ...(idempotent.length > 0 && { idempotent }) })
 }
-/** What a protocol's text says, if it is written like that. */
-export function protocolIn(text: string): ProtocolData | undefined {
+/** Parses a protocol's text. Returns undefined unless the text is valid and in canonical form. */
+export function parseProtocol(text: string): ProtocolData | undefined {
   let data: Partial<ProtocolData> | null
   try {
     data = JSON.parse(text) as Partial<ProtocolData> | null
@@ -96,18 +98,18 @@ export function protocolIn(text: string): ProtocolData | undefined {
   const { name, version, methods, idempotent = [] } = data
   if (typeof name !== 'string' || !Number.isSafeInteger(version) || !Array.isArray(methods)) return undefined
   if (!methods.every(method => typeof method === 'string') || new Set(methods).size < methods.length) return undefined
-  if (!Array.isArray(idempotent) || !isWithin(idempotent, methods)) return undefined
+  if (!Array.isArray(idempotent) || !isSubsequence(idempotent, methods)) return undefined
   return textOf(data as ProtocolData) === text ? (data as ProtocolData) : undefined
 }
 
-/** Whether each of the first stands among the others, in the same order. */
-function isWithin(some: readonly unknown[], all: readonly unknown[]): boolean {
+/** True if `some` is a subsequence of `all`. */
+function isSubsequence(some: readonly unknown[], all: readonly unknown[]): boolean {
   let from = 0
-  return some.every(one => (from = all.indexOf(one, from) + 1) > 0)
+  return some.every(item => (from = all.indexOf(item, from) + 1) > 0)
 }
 
-/** A behavior as one thread runs it: its handlers by method number. */
-export class Loaded {
+/** A behavior that is loaded on this thread, with its handlers indexed by method number. */
+export class LoadedBehavior {
   readonly protocol: Protocol
   readonly behavior: BehaviorValue
   readonly methods: (Method | undefined)[] = []
@@ -115,7 +117,7 @@ export class Loaded {
   readonly bytes: number
   readonly overflow: NonNullable<MailboxOptions['overflow']>
   readonly supervision: SupervisionOptions
-  /** Whether any handler may run beside others, so that messages need a look when they come. */
+  /** True if any handler is interleaving, so each arriving message must be checked to choose its queue. */
   readonly interleaves: boolean
 
   constructor(core: BehaviorThread, protocol: Protocol, behavior: BehaviorValue) {
@@ -133,15 +135,15 @@ export class Loaded {
       const method: Method = { id, name, handler, interleave, readonly, limit: deadline, hasCaller: false }
       this.methods[id] = method
       const called = core.platform.methods.intern(calledAs(name))
-      const behind: Handler = (ctx, _caller, ...args) => handler(ctx, ...args)
-      this.methods[called] = { ...method, id: called, handler: behind, hasCaller: true }
+      const withoutCaller: Handler = (ctx, _caller, ...args) => handler(ctx, ...args)
+      this.methods[called] = { ...method, id: called, handler: withoutCaller, hasCaller: true }
     }
     for (const method of core.feeds.methods) this.methods[method.id] ??= method
     this.interleaves = interleaves
   }
 }
 
-/** The base of all views: holds the ref where generated methods, and nobody else, can reach it. */
+/** The base class of the `tell` and `ask` objects. It holds the ref where only the generated methods can reach it. */
 class RefView {
   readonly #ref: Callee
   constructor(ref: Callee) {
@@ -158,8 +160,8 @@ class RefView {
 
 const refOf = RefView.refOf
 
-// An array of the arguments is made only where there are several, and by name, as spreading `arguments` costs ten times
-// that (measured: a third of a thread that mostly sends).
+// Allocate an array only for several arguments, and from named parameters. Spreading `arguments` costs ten times as
+// much: a third of the time of a thread that mostly sends.
 function tellMethod(method: number) {
   return function (this: RefView, a?: unknown, b?: unknown, c?: unknown): void {
     const count = arguments.length
@@ -177,7 +179,7 @@ function askMethod(method: number, name: string) {
   }
 }
 
-// What programs ask of any object to find out what it is; a ref must not look like a promise or have a JSON of its own.
+// Properties that libraries read to detect an object's type. A ref must not look like a promise or have a `toJSON`.
 const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])
 
 function viewClass(
@@ -198,7 +200,9 @@ function viewClass(
   return ProtocolView
 }
 
-/** A name belongs to a behavior. One text for both, as no other pair makes it. */
+/**
+ * Returns the registry key of an actor name, which is scoped by behavior. The length prefix makes the key unambiguous.
+ */
 export function nameKey(behavior: string, name: string): string {
   return `${behavior.length} ${behavior} ${name}`
 }

@@ -1,25 +1,25 @@
-// The behaviors that one thread runs, and the protocols that it knows of.
+// The behaviors that one thread has loaded, and the protocols that it knows.
 //
-// Invariants: all threads number protocols alike, by their text in a shared table. A behavior's name and version are
-// its identity: two of one name and version would be taken for each other, so the second one is refused, unless an
-// upgrade has brought it.
+// Invariants:
+// - All threads give a protocol the same number, by interning its text in a shared table.
+// - Name and version identify a behavior. A second behavior with both the same is refused, unless an upgrade loaded it.
 import { allDefined, type BehaviorValue, defined, type Source, source } from './definition.ts'
-import { BehaviorUnavailable, InvalidCall, words } from '../errors.ts'
-import { Loaded, Protocol, protocolText } from './protocol.ts'
+import { BehaviorUnavailable, InvalidCall, messageOf } from '../errors.ts'
+import { LoadedBehavior, Protocol, protocolText } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
-import { differences, objectionTo } from './succession.ts'
+import { differences, findIncompatibility } from './succession.ts'
 
 export class Behaviors {
   readonly #core: BehaviorThread
   readonly #protocols: (Protocol | undefined)[] = []
-  readonly #loaded = new WeakMap<BehaviorValue, Loaded>()
+  readonly #loaded = new WeakMap<BehaviorValue, LoadedBehavior>()
   readonly #protocolsOf = new WeakMap<BehaviorValue, Protocol>()
   readonly #named = new Map<string, BehaviorValue>()
-  /** By protocol: what this thread's program has spawned, or has a ref of. */
+  /** By protocol number: the behaviors that this thread's code has spawned or holds a ref to. */
   readonly #values: (BehaviorValue | undefined)[] = []
-  /** By protocol: those that are not composed, of which there is one for each. */
-  readonly #plain: (Loaded | undefined)[] = []
-  /** Of the cores themselves, as targets of calls. */
+  /** By protocol number: the loaded behaviors without wrappers, which their protocol identifies uniquely. */
+  readonly #plain: (LoadedBehavior | undefined)[] = []
+  /** The empty protocol of a core's pseudo-address, the target of calls between threads. */
   readonly none: Protocol
 
   constructor(core: BehaviorThread) {
@@ -32,12 +32,12 @@ export class Behaviors {
     return (this.#protocols[number] ??= new Protocol(this.#core, number, this.#core.platform.protocols.text(number)))
   }
 
-  /** The behavior of a protocol, where it has been loaded here and its protocol alone says which it is. */
-  known({ number }: Protocol): Loaded | undefined {
+  /** Returns the behavior of a protocol, if it is loaded on this thread and has no wrappers. */
+  known({ number }: Protocol): LoadedBehavior | undefined {
     return this.#plain[number]
   }
 
-  /** The protocol of a behavior that this thread has a ref of. */
+  /** Returns the protocol of a behavior, and remembers the behavior for `valueOf`. */
   protocolOf(behavior: BehaviorValue): Protocol {
     const known = this.#protocolsOf.get(behavior)
     if (known !== undefined) return known
@@ -46,28 +46,28 @@ export class Behaviors {
     this.#protocolsOf.set(behavior, protocol)
     return protocol
   }
-  /** The behavior that a ref of this thread's program leads to; undefined where only its name is known. */
+  /** Returns the behavior of a protocol, or undefined if this thread has not defined it. */
   valueOf({ number, name, version }: Protocol): BehaviorValue | undefined {
-    return this.#values[number] ?? allDefined().find(one => one.name === name && one.version === version)
+    return this.#values[number] ?? allDefined().find(behavior => behavior.name === name && behavior.version === version)
   }
 
   /**
-   * The number of a method that this thread's own code has, by the behavior's name: a ref that comes from an older node
-   * lacks it.
+   * Returns a method's number if this thread's code of the behavior `name` has that handler. A ref from an older node
+   * may lack the method.
    */
   methodOf(name: string, method: string): number | undefined {
-    const has = allDefined().some(one => one.name === name && Object.hasOwn(one.handlers, method))
+    const has = allDefined().some(behavior => behavior.name === name && Object.hasOwn(behavior.handlers, method))
     return has ? this.#core.platform.methods.intern(method) : undefined
   }
 
-  /** The behavior as this thread runs it. */
-  load(behavior: BehaviorValue): Loaded {
+  /** Returns the loaded form of a behavior. The first call validates the behavior and caches the result. */
+  load(behavior: BehaviorValue): LoadedBehavior {
     let loaded = this.#loaded.get(behavior)
     if (loaded === undefined) {
       this.#checkName(behavior)
       this.#checkOptions(behavior)
       const protocol = this.protocol(this.#core.platform.protocols.intern(protocolText(behavior)))
-      loaded = new Loaded(this.#core, protocol, behavior)
+      loaded = new LoadedBehavior(this.#core, protocol, behavior)
       this.#loaded.set(behavior, loaded)
       this.#values[protocol.number] ??= behavior
       if (!('inner' in behavior[source])) this.#plain[protocol.number] = loaded
@@ -75,7 +75,7 @@ export class Behaviors {
     return loaded
   }
 
-  /** Says what cannot travel in the options of a composed behavior, before it is spawned anywhere. */
+  /** Throws NotSendable if a wrapper's options are not sendable, so that the error appears before any spawn. */
   #checkOptions({ name, [source]: from }: BehaviorValue): void {
     for (let layer = from; 'inner' in layer; layer = layer.inner) {
       this.#core.copyFor(layer.options, this.#core, `${name}: options`)
@@ -87,24 +87,24 @@ export class Behaviors {
     const identity = `${version} ${name}`
     const known = this.#named.get(identity)
     if (known === undefined) return void this.#named.set(identity, behavior)
-    if (known.state === behavior.state) return // the same one, as simulated threads run it
-    if (this.#core.upgrades.hasBrought(behavior)) return
+    if (known.state === behavior.state) return // The same behavior, as a simulated thread runs it.
+    if (this.#core.upgrades.isUpgraded(behavior)) return
     const same = 'inner' in known[source] && 'inner' in behavior[source] && known[source].url === behavior[source].url
-    if (same) return // one wrapper around one behavior, with other options
+    if (same) return // The same wrapper around the same behavior, with different options.
     const files = [...new Set([known[source].url, behavior[source].url])].join(' and ')
     throw new InvalidCall(`two behaviors are named '${name}', in ${files}; give each a name of its own`)
   }
 }
 
-// ── newer code ───────────────────────────────────────────────────────────────────────────────────────────────
-// Newer code of behaviors, as one thread runs it: what an upgrade (core/upgrade/rollout.ts) has brought here.
+// ── upgrades ─────────────────────────────────────────────────────────────────────────────────────────────────────
+// Tracks the newer versions of behaviors that an upgrade (core/upgrade/rollout.ts) has loaded on this thread. A
+// behavior's source is always sent with its protocol number.
 //
-// A behavior is known by its name, its version, and the names of its handlers: its protocol. Whoever sends the source
-// of a behavior sends the number of its protocol too, and what is loaded from that source must be the same, or what an
-// upgrade has brought in its stead.
-// Invariants: a thread never runs other code than was meant; within a node only an upgrade changes what a name means,
-// and then for all that begins or arrives there. Nothing is loaded before the upgrade's own modules have been.
-/** A behavior that an upgrade brings. Plain data, so that threads of later can be told. */
+// Invariants:
+// - Code loaded from a source has the expected protocol, or is the version that an upgrade has put in its place.
+// - Within a node, only an upgrade changes what a name means. The change applies to every actor that starts or arrives.
+// - No behavior is loaded until the upgrade's modules have been loaded.
+/** A new version of a behavior. It is plain data, so it can be passed to threads that start later. */
 export interface Upgrade {
   readonly name: string
   readonly version: number
@@ -114,7 +114,7 @@ export interface Upgrade {
 export class Upgrades {
   readonly #core: BehaviorThread
   readonly #newest = new Map<string, { readonly upgrade: Upgrade; behavior: BehaviorValue | undefined }>()
-  /** Composed behaviors, around what is now inside them. */
+  /** A cache from each wrapped behavior to the same wrappers around the upgraded inner behavior. */
   readonly #composed = new WeakMap<BehaviorValue, BehaviorValue>()
   #loading: Promise<void> | undefined = undefined
 
@@ -122,15 +122,15 @@ export class Upgrades {
     this.#core = core
   }
 
-  /** Resolves when the code of all upgrades is there; rejects with why it cannot be loaded. */
+  /** Resolves when the code of all upgrades is loaded. Rejects with the reason if loading fails. */
   get ready(): Promise<void> {
     return this.#loading ?? Promise.resolve()
   }
-  /** From here on this is what their names mean on this thread. */
+  /** Starts loading the upgrades. From now on, their names refer to the new versions on this thread. */
   begin(upgrades: readonly Upgrade[]): Promise<void> {
     for (const upgrade of upgrades) this.#newest.set(upgrade.name, { upgrade, behavior: undefined })
     const loading = this.#loadAll(upgrades)
-    loading.catch(() => {}) // whoever needs the code hears of it
+    loading.catch(() => {}) // The error is reported to the callers that need the code.
     return (this.#loading = loading)
   }
   async #loadAll(upgrades: readonly Upgrade[]): Promise<void> {
@@ -148,7 +148,7 @@ export class Upgrades {
     found.behavior = behavior
   }
 
-  /** What an upgrade has put in its place, if any has. */
+  /** Returns the upgraded version of a behavior, or the behavior itself if it has not been upgraded. */
   newest<B extends BehaviorValue>(behavior: B): B {
     if (this.#newest.size === 0 || behavior?.[source] === undefined) return behavior
     const from = behavior[source]
@@ -158,27 +158,31 @@ export class Upgrades {
     let composed = this.#composed.get(behavior)
     if (composed === undefined) {
       const isNew = baseOf(from).url === newer[source].url
-      composed = isNew ? behavior : defined(around(from, newer[source]))!
+      composed = isNew ? behavior : defined(withBase(from, newer[source]))!
       this.#composed.set(behavior, composed)
     }
     return composed as B
   }
 
-  /** The module from which an upgrade has brought it, if one has. */
+  /** Returns the URL of the module from which an upgrade has loaded the behavior `name`, if any. */
   urlOf(name: string): string | undefined {
     return this.#newest.get(name)?.upgrade.source.url
   }
-  /** Whether an upgrade has put something in its place. */
-  renews({ behavior }: Loaded): boolean {
+  /** True if an upgrade has replaced this behavior with a newer version. */
+  replaces({ behavior }: LoadedBehavior): boolean {
     return this.newest(behavior) !== behavior
   }
 
-  /** The behavior of that protocol, where nothing has to be loaded for it; composed ones are not found here. */
-  known(known: Protocol): Loaded | undefined {
+  /**
+   * Returns the behavior of a protocol if it is usable without loading. Wrapped or upgraded behaviors are not found.
+   */
+  known(known: Protocol): LoadedBehavior | undefined {
     if (this.#loading !== undefined || this.#newest.has(known.name)) return undefined
     return this.#core.behaviors.known(known)
   }
-  /** The number of a method, where an upgrade has brought one of that name: whoever gets it knows whether it is his. */
+  /**
+   * Returns a method's number if any upgraded behavior has a handler of that name. The receiver checks that it has it.
+   */
   methodNamed(name: string): number | undefined {
     for (const { behavior } of this.#newest.values()) {
       const method = behavior && this.#core.behaviors.load(behavior).protocol.methods.get(name)
@@ -187,66 +191,66 @@ export class Upgrades {
     return undefined
   }
 
-  /** The behavior of that protocol, or what an upgrade has put in its place. Rejects with BehaviorUnavailable. */
-  async load(from: Source, known: Protocol): Promise<Loaded> {
+  /** Loads the behavior with the given protocol, or its upgraded version. Rejects with BehaviorUnavailable. */
+  async load(from: Source, known: Protocol): Promise<LoadedBehavior> {
     if (this.#loading !== undefined) await this.#loading
     const newer = this.#newest.get(baseOf(from).name)?.upgrade
     const isNewer = newer !== undefined && newer.version >= known.version
     const { platform, behaviors } = this.#core
-    const loaded = behaviors.load(await platform.load(isNewer ? around(from, newer.source) : from))
+    const loaded = behaviors.load(await platform.load(isNewer ? withBase(from, newer.source) : from))
     if (loaded.protocol === known || (isNewer && loaded.protocol.version > known.version)) return loaded
     throw mismatch(from, loaded.protocol, known)
   }
   /**
-   * The same for what comes from another node, whose program may be older. Rejects with BehaviorUnavailable, which says
-   * why not.
+   * Loads the behavior for an actor from another node, whose code may be older. Rejects with BehaviorUnavailable if the
+   * local code is incompatible.
    */
-  async take(from: Source, known: Protocol): Promise<Loaded> {
+  async take(from: Source, known: Protocol): Promise<LoadedBehavior> {
     if (this.#loading !== undefined) await this.#loading
     const newer = this.#newest.get(baseOf(from).name)?.upgrade
     const { platform, behaviors } = this.#core
-    const loaded = behaviors.load(await platform.load(newer === undefined ? from : around(from, newer.source)))
-    const objection = objectionTo(loaded, known)
+    const loaded = behaviors.load(await platform.load(newer === undefined ? from : withBase(from, newer.source)))
+    const objection = findIncompatibility(loaded, known)
     if (objection === undefined) return loaded
     throw new BehaviorUnavailable(objection)
   }
 
-  /** Whether two modules may both define it: one of them is an upgrade. */
-  hasBrought({ name, version }: BehaviorValue): boolean {
+  /** True if an upgrade has loaded this name and version, so a second module may define it. */
+  isUpgraded({ name, version }: BehaviorValue): boolean {
     return this.#newest.get(name)?.upgrade.version === version
   }
 }
 
-/** The state of an actor as its behavior on this thread has it, from what was packed of one of that protocol. */
-export function stateFrom({ behavior, protocol }: Loaded, known: Pick<Protocol, 'version'>, plain: unknown): unknown {
+/** Rebuilds an actor's state from a snapshot of the given version, through the behavior's `restore` or `upgrade`. */
+export function stateFrom({ behavior, protocol }: LoadedBehavior, known: Pick<Protocol, 'version'>, plain: unknown): unknown {
   if (protocol.version === known.version) return behavior.restore === undefined ? plain : behavior.restore(plain)
   const { name, version, upgrade } = behavior
   if (upgrade === undefined)
     throw new UpgradeRefused(`version ${version} of '${name}' has no upgrade(fromVersion, old)`)
-  const state = call(upgrade, known.version, plain)
+  const state = callUpgrade(upgrade, known.version, plain)
   if (typeof (state as PromiseLike<unknown> | undefined)?.then === 'function')
     throw new UpgradeRefused('upgrade returned a promise; it must return the new state itself')
   return state
 }
-function call(upgrade: NonNullable<BehaviorValue['upgrade']>, from: number, old: unknown): unknown {
+function callUpgrade(upgrade: NonNullable<BehaviorValue['upgrade']>, from: number, old: unknown): unknown {
   try {
     return upgrade(from, old)
   } catch (error) {
-    throw new UpgradeRefused(`upgrade(${from}, …) threw: ${words(error)}`, { cause: error })
+    throw new UpgradeRefused(`upgrade(${from}, …) threw: ${messageOf(error)}`, { cause: error })
   }
 }
-/** Why a state cannot become one of the new version. */
+/** Thrown when a state cannot be converted to the new version of its behavior. */
 export class UpgradeRefused extends Error {}
 
-/** The behavior that wrappers stand around. */
+/** Returns the source of the innermost behavior, without its wrappers. */
 function baseOf(from: Source): Source {
   return 'inner' in from ? baseOf(from.inner) : from
 }
-/** The same wrappers around another behavior. */
-function around(from: Source, base: Source): Source {
+/** Returns the source `from` with its innermost behavior replaced by `base`. */
+function withBase(from: Source, base: Source): Source {
   if (!('inner' in from)) return base
   const { url, name, options, inner } = from
-  return { url, name, options, inner: around(inner, base) }
+  return { url, name, options, inner: withBase(inner, base) }
 }
 
 function mismatch({ url }: Source, found: Protocol, known: Protocol): BehaviorUnavailable {

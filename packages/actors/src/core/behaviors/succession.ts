@@ -1,13 +1,13 @@
-// Whether the code of one node can go on with an actor of another one, as while a cluster is updated node by node.
+// Decides whether this node's code can take over an actor from another node, as in a rolling update.
+// - The same version with at least the same handlers: yes, with the state unchanged.
+// - A higher version that has an `upgrade` function: yes, with the state that it returns.
+// - Anything else: no.
 //
-//   the same version, with at least the same handlers   yes: state as it is
-//   a higher version that has an `upgrade`              yes: state as that makes it
-//   anything else                                       no
-// Invariants: no actor goes back to older code; whoever is refused hears which of the two is older, and what to do.
-import type { Loaded, Protocol } from './protocol.ts'
+// Invariants: an actor never moves to older code. A refusal states which side is older, and what to do.
+import type { LoadedBehavior, Protocol } from './protocol.ts'
 
-/** Why it cannot go on with what runs as `known` over there; undefined where it can. */
-export function objectionTo({ behavior, protocol: found }: Loaded, known: Protocol): string | undefined {
+/** Returns why the local behavior cannot take over an actor with the given protocol, or undefined if it can. */
+export function findIncompatibility({ behavior, protocol: found }: LoadedBehavior, known: Protocol): string | undefined {
   const { name, version } = known
   if (found === known) return undefined
   const older = `the code of '${name}' is older there`
@@ -22,7 +22,7 @@ export function objectionTo({ behavior, protocol: found }: Loaded, known: Protoc
   if (has.length === 0) return `${older}, without ${lacks.join(', ')}, ${never}`
   return `'${name}' has ${has.join(', ')} there and lacks ${lacks.join(', ')}, though its version is ${version} on both nodes: give the newer code a higher version, and an upgrade(fromVersion, old)`
 }
-/** By the names of their handlers. */
+/** Compares two protocols by handler names: those that the first one lacks, and those that only it has. */
 export function differences(found: Protocol, known: Protocol): { lacks: string[]; has: string[] } {
   return {
     lacks: [...known.methods.keys()].filter(method => !found.methods.has(method)),

@@ -1,40 +1,41 @@
-// What a handler can do: the `ctx` of every turn.
+// The `ctx` that a handler receives.
 //
-// Invariants: a context belongs to one life of its actor; once that has ended (restart, stop, a turn past its limit)
-// any use throws TurnEnded, so a handler that runs on after its end changes nothing. One context serves all turns that
-// hold the actor; turns that run beside others have one each, so that `sender` is theirs. Timers, watches and pipes
-// call a handler by name with data, never a closure.
+// Invariants:
+// - A context belongs to one incarnation of its actor. After a restart, a stop or an expired turn, any use throws
+//   TurnEnded, so a handler that keeps running changes nothing.
+// - All exclusive turns share one context. Each interleaved or readonly turn has its own, with its own `sender`.
+// - Timers, watches and pipes name a handler and hold data. They never hold a closure.
 import { noteSelfStop } from '../channels/kept-senders.ts'
 import { ActorRef } from '../actors/ref.ts'
-import { type Identity, seen } from '../actors/caller.ts'
+import { type Identity, readCaller } from '../actors/caller.ts'
 import type { Cell } from '../turns/cell.ts'
-import { InvalidCall, inWords, TurnEnded } from '../errors.ts'
-import { UserTimer } from '../turns/own-calls.ts'
-import { answeredElsewhere, forward } from '../messaging/forward.ts'
-import { ActorScope, host } from './scope.ts'
-import { LateReply } from '../actors/late-reply.ts'
+import { InvalidCall, describeValue, TurnEnded } from '../errors.ts'
+import { UserTimer } from '../turns/self-calls.ts'
+import { alreadyForwarded, forward } from '../messaging/forward.ts'
+import { ActorScope, scopeOwner } from './scope.ts'
+import { DeferredReply } from '../actors/deferred-reply.ts'
 import { queuePipedResult } from '../turns/end-notices.ts'
 import * as pipes from '../turns/pipes.ts'
-import type { Place } from '../peers/places.ts'
+import type { Place } from '../peers/thread-ids.ts'
 import type { Turn } from '../turns/turn.ts'
-import { OVER } from '../turns/waits.ts'
+import { INCARNATION_ENDED } from '../turns/waits.ts'
 import * as deathWatch from '../supervision/death-watch.ts'
 import { threadOf } from './thread.ts'
 
-/** What is made once for a context, when it is first asked for. */
-interface Kept {
+/** The fields of a context that are created on first use. */
+interface LazyFields {
   self: ActorRef | undefined
   abort: AbortController | undefined
   layers: Map<string, Context> | undefined
 }
 
-/** ms: of those who wait without a deadline. A timer takes no more. */
-const PATIENT = 2 ** 31 - 1
+/** The remaining time reported for an ask without a deadline. It is the longest delay that a timer accepts. */
+const MAX_REMAINING_MS = 2 ** 31 - 1
 
 export class Context extends ActorScope {
   #cell: Cell | undefined
   readonly #turn: Turn | undefined
-  #kept: Kept | undefined = undefined
+  #lazy: LazyFields | undefined = undefined
 
   constructor(cell: Cell, turn: Turn | undefined) {
     super()
@@ -42,10 +43,10 @@ export class Context extends ActorScope {
     this.#turn = turn
   }
 
-  get #keep(): Kept {
-    return (this.#kept ??= { self: undefined, abort: undefined, layers: undefined })
+  get #lazyFields(): LazyFields {
+    return (this.#lazy ??= { self: undefined, abort: undefined, layers: undefined })
   }
-  [host](): Cell {
+  [scopeOwner](): Cell {
     const cell = this.#cell
     if (cell === undefined) {
       throw new TurnEnded(
@@ -54,80 +55,82 @@ export class Context extends ActorScope {
     }
     return cell
   }
-  get over(): boolean {
+  get isEnded(): boolean {
     return this.#cell === undefined
   }
-  /** Its turn, or its actor's life, is over. */
+  /** Invalidates the context, because its turn or its actor's incarnation has ended. */
   end(): void {
     this.#cell = undefined
-    this.#kept?.layers?.forEach(layer => layer.end())
+    this.#lazy?.layers?.forEach(layer => layer.end())
   }
-  /** The same, while a handler may still run: its signal tells it. */
+  /** Invalidates the context and aborts its signal, to notify a handler that may still be running. */
   revoke(): void {
-    this.#kept?.abort?.abort(new TurnEnded(OVER))
-    this.#kept?.layers?.forEach(layer => layer.revoke())
+    this.#lazy?.abort?.abort(new TurnEnded(INCARNATION_ENDED))
+    this.#lazy?.layers?.forEach(layer => layer.revoke())
     this.end()
   }
-  /** Its actor is to end: the signal tells, also whoever looks at it only now. */
+  /**
+   * Aborts the signal because the actor is about to stop. Creates the signal if needed, so later readers see the abort.
+   */
   abort(reason: Error): void {
     const { signal } = this
-    if (!signal.aborted) this.#kept!.abort!.abort(reason)
+    if (!signal.aborted) this.#lazy!.abort!.abort(reason)
   }
 
   get state(): unknown {
-    return this[host]().state
+    return this[scopeOwner]().state
   }
   set state(state: unknown) {
-    this[host]().state = state
+    this[scopeOwner]().state = state
   }
   get self(): ActorRef {
-    const cell = this[host]()
-    return (this.#keep.self ??= cell.extra?.as?.bound(cell) ?? new ActorRef(cell.address, cell))
+    const cell = this[scopeOwner]()
+    return (this.#lazyFields.self ??= cell.extra?.as?.bound(cell) ?? new ActorRef(cell.address, cell))
   }
   get sender(): ActorRef | undefined {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     const sender = (this.#turn ?? cell.turn)?.sender
     return sender && new ActorRef(sender, cell)
   }
-  /** Who calls: somebody outside of the system, if anybody. */
+  /** The identity of the caller from outside the system, if the message has one. */
   get caller(): Identity | undefined {
-    return seen(this.turn?.caller)
+    return readCaller(this.turn?.caller)
   }
-  /** The turn that this belongs to, while there is one. */
+  /** The open turn that this context belongs to, if any. */
   get turn(): Turn | undefined {
-    return this.#turn ?? this[host]().turn
+    return this.#turn ?? this[scopeOwner]().turn
   }
-  /** Whether that must change nothing. */
+  /** True if the current turn is readonly, and so must not change anything. */
   get isReading(): boolean {
     return this.turn?.method.readonly === true
   }
-  /** The actor's key where it is sharded. */
+  /** The actor's key, if it is sharded. */
   get key(): string | undefined {
-    return this[host]().extra?.as?.key
+    return this[scopeOwner]().extra?.as?.key
   }
-  /** Aborted when the actor stops, restarts, or its turn is past its limit. */
+  /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */
   get signal(): AbortSignal {
-    this[host]()
-    return (this.#keep.abort ??= new AbortController()).signal
+    this[scopeOwner]()
+    return (this.#lazyFields.abort ??= new AbortController()).signal
   }
-  /** Whether its turns must end at once (core/groups/recording-context.ts). */
+  /** True if handlers must return without awaiting (core/groups/recording-context.ts). */
   get synchronous(): boolean {
     return false
   }
-  /** Whether somebody waits for this turn's reply. */
+  /** True if an asker waits for this turn's reply. */
   get asked(): boolean {
-    return (this.#turn ?? this[host]().turn)?.asker !== undefined
+    return (this.#turn ?? this[scopeOwner]().turn)?.asker !== undefined
   }
 
-  /** ms for which whoever waits for this turn's reply still does, PATIENT at most; Infinity where nobody does. */
+  /** The ms left until the asker's deadline, at most MAX_REMAINING_MS. Infinity if the message is a tell. */
   get patience(): number {
-    const { core, turn } = this[host]()
+    const { core, turn } = this[scopeOwner]()
     const asker = (this.#turn ?? turn)?.asker
-    return asker === undefined ? Infinity : Math.min(PATIENT, Math.max(0, asker.until - core.platform.now()))
+    return asker === undefined ? Infinity : Math.min(MAX_REMAINING_MS, Math.max(0, asker.until - core.platform.now()))
   }
 
   watch(ref: ActorRef, then: string, ...args: unknown[]): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     if (!(ref instanceof ActorRef)) {
       throw new InvalidCall(`${cell.address.id}: watch: the first argument must be a ref`, { actor: cell.address.id })
     }
@@ -139,7 +142,7 @@ export class Context extends ActorScope {
     )
   }
   unwatch(ref: ActorRef): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     if (ref instanceof ActorRef) deathWatch.unwatch(cell, ref.actor)
   }
 
@@ -150,25 +153,26 @@ export class Context extends ActorScope {
     return this.#timer(ms, ms, then, args)
   }
   #timer(ms: number, period: number | undefined, then: string, args: unknown[]): { timer: number } {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     if (!Number.isFinite(ms) || ms < 0 || period === 0) {
       throw new InvalidCall(
-        `${cell.address.id}: a timer cannot be set to ${inWords(ms)}; pass a number of ms, for every() above 0`,
+        `${cell.address.id}: a timer cannot be set to ${describeValue(ms)}; pass a number of ms, for every() above 0`,
         {
           actor: cell.address.id,
         },
       )
     }
-    const { core, more } = cell
-    const own = args.map(arg => core.copyFor(arg, cell))
-    const timer = new UserTimer(cell, ++more.timersMade, cell.methodNamed(then), own, period)
-    ;(more.timers ??= new Map()).set(timer.number, timer)
-    more.touch()
+    const { core } = cell
+    const extra = cell.ensureExtra()
+    const copies = args.map(arg => core.copyFor(arg, cell))
+    const timer = new UserTimer(cell, ++extra.timerCount, cell.methodNamed(then), copies, period)
+    ;(extra.timers ??= new Map()).set(timer.number, timer)
+    extra.touch()
     core.timers.set(timer, core.platform.now() + ms)
     return { timer: timer.number }
   }
   cancel(timer: { timer: number } | null | undefined): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     const found = timer && cell.extra?.timers?.get(timer.timer)
     if (!found) return
     cell.core.timers.clear(found)
@@ -177,72 +181,74 @@ export class Context extends ActorScope {
     cell.extra!.touch()
   }
 
-  /** Calls the handler with `args` and what the promise gives; a promise that rejects is the actor's fault. */
+  /** Calls the handler `then` with `args` and the promise's value. A rejection is a fault of the actor. */
   pipe(work: Promise<unknown>, then: string, ...args: unknown[]): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     const method = cell.methodNamed(then)
-    // the context of a turn beside others ends with it; what this is for is the actor's life
-    const life = (cell.context ??= cell.core.contextOf(cell, undefined))
+    // An interleaved turn's context ends with that turn, but a pipe lasts as long as the incarnation.
+    const actorContext = (cell.context ??= cell.core.contextOf(cell, undefined))
     const core = threadOf(cell)
     const { address } = cell
-    const lives = cell.extra?.lives ?? 0
+    const incarnation = cell.extra?.endedIncarnations ?? 0
     const number = pipes.begin(cell, then)
-    const still = (): boolean => !life.over
-    const away = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || !still()
-    // what belongs to this node hears of it here, whoever leaves
+    const isAlive = (): boolean => !actorContext.isEnded
+    const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || !isAlive()
+    // A draining node does not wait for the pipes of an actor that is pinned to it, because that actor stays.
     const awaited = cell.extra?.resident === true ? 0 : 1
     core.piping += awaited
     void work
       .then(value => {
-        const own = [...args, value]
-        if (away()) return core.calls.piped(address, lives, number, own)
-        const copies = own.map(arg => core.copyFor(arg, cell))
+        const results = [...args, value]
+        if (isAway()) return core.calls.piped(address, incarnation, number, results)
+        const copies = results.map(arg => core.copyFor(arg, cell))
         pipes.end(cell, number)
         queuePipedResult(cell, method, copies)
       })
       .catch((error: unknown) => {
-        if (away()) return core.calls.pipeFailed(address, lives, number, error)
+        if (isAway()) return core.calls.pipeFailed(address, incarnation, number, error)
         pipes.end(cell, number)
         cell.fault(error, then, undefined)
       })
       .then(() => (core.piping -= awaited))
   }
-  /** This turn's message goes on to another actor, which answers whoever has asked. */
+  /** Forwards this turn's message to another actor, which then replies to the asker. */
   forward(ref: ActorRef, method: string, ...args: unknown[]): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     forward(cell, this.#turn ?? cell.turn, ref, method, args)
   }
-  later(): LateReply {
-    const cell = this[host]()
+  later(): DeferredReply {
+    const cell = this[scopeOwner]()
     const turn = this.#turn ?? cell.turn
     const handle = turn?.asker?.handle()
-    if (turn?.fate === 'forwarded') throw answeredElsewhere(cell)
+    if (turn?.fate === 'forwarded') throw alreadyForwarded(cell)
     if (handle !== undefined) turn!.fate = 'later'
-    return new LateReply(cell.core, handle?.thread ?? -1, handle?.number ?? -1, cell)
+    return new DeferredReply(cell.core, handle?.thread ?? -1, handle?.number ?? -1, cell)
   }
   elapsed(): number {
-    const { core, more } = this[host]()
+    const cell = this[scopeOwner]()
+    const { core } = cell
+    const extra = cell.ensureExtra()
     const now = core.platform.now()
-    if (more.origin === undefined) {
-      more.origin = now
-      more.touch()
+    if (extra.origin === undefined) {
+      extra.origin = now
+      extra.touch()
     }
-    return now - more.origin
+    return now - extra.origin
   }
   moveTo(to: Place): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     void new ActorRef(cell.address, cell).move(to)
   }
   stop(): void {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     noteSelfStop(cell)
     cell.requestStop()
   }
 
-  /** The same context over one part of the state: what a wrapper, or the behavior in it, sees. */
+  /** Returns a context whose `state` is one property of this context's state, for a wrapper or its inner behavior. */
   layer(key: string): Context {
-    const cell = this[host]()
-    const layers = (this.#keep.layers ??= new Map())
+    const cell = this[scopeOwner]()
+    const layers = (this.#lazyFields.layers ??= new Map())
     let layer = layers.get(key)
     if (layer === undefined) layers.set(key, (layer = new Layer(cell, this.#turn, this, key)))
     return layer

@@ -1,82 +1,83 @@
-// What the body of a goroutine can do: its `ctx`.
+// The `ctx` that the body of a goroutine receives.
 //
-// Invariants: it lives as long as the context of its actor's life; late use throws TurnEnded. Once the goroutine is to
-// stop it can start nothing any more. A sleep is a node of the timers, and one of the things that its actor's code
-// waits for.
+// Invariants:
+// - It is valid as long as its actor's context. Later use throws TurnEnded.
+// - A goroutine that has been asked to stop cannot start goroutines or actors.
+// - A sleep is both a timer and an entry in the actor's list of waits, so a stop interrupts it.
 import type { ActorRef } from '../actors/ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Channel } from '../channels/ends.ts'
 import type { Context } from './context.ts'
-import { InvalidCall, inWords } from '../errors.ts'
-import type { Running } from './goroutine-run.ts'
-import { ActorScope, host } from './scope.ts'
+import { InvalidCall, describeValue } from '../errors.ts'
+import type { GoroutineRunner } from './goroutine-run.ts'
+import { ActorScope, scopeOwner } from './scope.ts'
 import type { SpawnOptions } from './spawn.ts'
 import type { Task } from './task.ts'
 import { TimerNode } from '../timers.ts'
-import { due, tooLate } from '../channels/waiter.ts'
+import { pendingStop, rejectAsEnded } from '../channels/waiter.ts'
 import { threadOf } from './thread.ts'
-import type { Listed, Waits } from '../turns/waits.ts'
+import type { WaitNode, Waits } from '../turns/waits.ts'
 
 export class GoContext extends ActorScope {
   readonly #context: Context
-  readonly #running: Running
+  readonly #running: GoroutineRunner
   readonly #mailbox: Channel['receiver']
 
-  constructor(context: Context, running: Running, mailbox: Channel) {
+  constructor(context: Context, running: GoroutineRunner, mailbox: Channel) {
     super()
     this.#context = context
     this.#running = running
     this.#mailbox = mailbox.receiver
   }
-  /** Whose a context is. */
+  /** Returns the cell of the goroutine that owns `ctx`. */
   static cellOf(ctx: GoContext): Cell {
     return ctx.#running.cell
   }
 
-  [host](): Cell {
-    return this.#context[host]()
+  [scopeOwner](): Cell {
+    return this.#context[scopeOwner]()
   }
 
   get mailbox(): Channel['receiver'] {
-    this[host]()
+    this[scopeOwner]()
     return this.#mailbox
   }
-  /** Aborted when the goroutine is to stop, or has ended. */
+  /** Aborted when the goroutine is asked to stop, or has ended. */
   get signal(): AbortSignal {
     return this.#context.signal
   }
   sleep(ms: number): Promise<void> {
     const { cell } = this.#running
-    if (this.#context.over) return tooLate(cell)
+    if (this.#context.isEnded) return rejectAsEnded(cell)
     if (typeof ms !== 'number' || !(ms >= 0 && ms < Infinity)) {
       const { id } = cell.address
-      throw new InvalidCall(`${id}: sleep takes a number of ms, and not ${inWords(ms)}`, { actor: id, method: 'sleep' })
+      throw new InvalidCall(`${id}: sleep takes a number of ms, and not ${describeValue(ms)}`, { actor: id, method: 'sleep' })
     }
-    const stopped = due(cell)
+    const stopped = pendingStop(cell)
     if (stopped !== undefined) return stopped
     const slept = threadOf(cell).noted(
       new Promise<void>((done, failed) => Sleep.begin(cell, ms, done, failed)),
       `${ms} ms`,
     )
-    slept.catch(() => {}) // one that nobody awaits may be cut short all the same
+    slept.catch(() => {}) // A stop may reject a sleep that is not awaited. Avoid an unhandled rejection.
     return slept
   }
 
   override go(what: unknown, ...rest: unknown[]): Task {
-    return this.#running.go(this[host](), what, rest)
+    return this.#running.go(this[scopeOwner](), what, rest)
   }
   override spawn(behavior: BehaviorValue, init?: unknown, options?: SpawnOptions): ActorRef {
-    this[host]()
-    this.#running.checkGoing('spawn')
+    this[scopeOwner]()
+    this.#running.checkNotStopping('spawn')
     return super.spawn(behavior, init, options)
   }
 }
 
-class Sleep extends TimerNode implements Listed {
+class Sleep extends TimerNode implements WaitNode {
   listed: Waits | undefined = undefined
-  prior: Listed | undefined = undefined
-  later: Listed | undefined = undefined
+  prior: WaitNode | undefined = undefined
+  later: WaitNode | undefined = undefined
   readonly #cell: Cell
   readonly #done: () => void
   readonly #failed: (error: Error) => void
@@ -98,7 +99,7 @@ class Sleep extends TimerNode implements Listed {
     this.listed?.remove(this)
     this.#done()
   }
-  /** Its goroutine is to stop. */
+  /** Rejects the sleep because its goroutine is being stopped. */
   abandon(error: Error): void {
     this.listed?.remove(this)
     this.#cell.core.timers.clear(this)

@@ -1,18 +1,17 @@
-// A goroutine where it runs: an actor whose body is one turn for as long as it lives.
+// Runs a goroutine: an actor whose body is a single turn that lasts its whole lifetime.
 //
-//   placed ─ name claimed ─▶ running: the body ─ returns, or throws ─▶ stopping ─ its children ─▶ stopped: `ended` settles
-//                            running ─ stop ─▶ interrupted ─ the body ends, or its grace does ─▶ stopping
-//
-// Invariants: `ended` settles once, when the actor has stopped: with what the body returned, or why it did not. A stop
-// rejects at once what the body waits for, or if that is nothing, what it does next, and aborts its signal; it then has
-// GRACE ms to clean up, in which it may wait again, and what it throws is no fault. It is never restarted. One that
-// ends leaves those that it has started alone, as in Go; one that is stopped stops them. All end with the actor in
-// whose turn the first of them was started, or with the system.
+// Invariants:
+// - `ended` settles once, after the actor and its children have stopped, with the body's result or error.
+// - A stop aborts the signal, and rejects the body's current waits, or its next operation if it has none.
+// - The body then has a grace period to clean up. It may wait again, and an error that it throws is not a fault.
+// - A goroutine is never restarted.
+// - A goroutine that ends leaves the goroutines that it started running, as in Go. One that is stopped stops them.
+// - All of them end with the actor whose turn started the first one, or with the system.
 import { type BehaviorValue, body } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel, producerDied, Sender } from '../channels/ends.ts'
 import { isReaderLeft } from '../channels/stream.ts'
-import { GRACE } from '../supervision/shutdown.ts'
+import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, Refusal, SystemClosed, type TroupeError, TurnEnded } from '../errors.ts'
 import { GoContext } from './go-context.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
@@ -23,7 +22,7 @@ import { Alarm } from '../timers.ts'
 import * as turns from '../turns/turns.ts'
 import { abandon } from '../turns/waits.ts'
 
-/** Whether what another node wants to be started can be started so. Throws InvalidCall. */
+/** Throws InvalidCall unless a received start request is consistent: `go` for a goroutine, `spawn` for an actor. */
 export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: unknown): void {
   const isGoroutine = body in behavior
   const isRight = isGoroutine ? Array.isArray(init) && init.at(-1) instanceof Channel : true
@@ -33,19 +32,19 @@ export function checkStart(call: 'spawn' | 'go', behavior: BehaviorValue, init: 
     )
 }
 
-type Outcome = { readonly value: unknown } | { readonly error: TroupeError }
+type GoroutineOutcome = { readonly value: unknown } | { readonly error: TroupeError }
 
-export class Running {
+export class GoroutineRunner {
   readonly cell: Cell
-  /** Settles once the goroutine has stopped; rejects with a TroupeError. */
+  /** Settles when the goroutine has stopped. Rejects with a TroupeError. */
   readonly ended: Promise<unknown>
-  /** It is to stop; what its code waits for is rejected with this. */
+  /** Set once the goroutine is asked to stop. The body's pending waits are rejected with this error. */
   stopped: ActorStopped | undefined = undefined
-  /** The actor that gets the result, if one here does. */
+  /** The local actor that receives the result, if any. */
   readonly #by: Cell | undefined
-  /** Those it has started that have not ended. */
+  /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
-  #outcome: Outcome | undefined = undefined
+  #outcome: GoroutineOutcome | undefined = undefined
   #grace: Alarm | undefined = undefined
   #resolve!: (value: unknown) => void
   #reject!: (error: TroupeError) => void
@@ -57,15 +56,15 @@ export class Running {
       this.#resolve = resolve
       this.#reject = reject
     })
-    cell.more.run = this
+    cell.ensureExtra().run = this
   }
 
-  /** The actor has begun. */
+  /** Runs the body. Called once the actor has started. */
   begin(): void {
     const { cell } = this
-    if (cell.status !== 'running') return // it was stopped before
+    if (cell.status !== 'running') return // The goroutine was stopped before it could start.
     const args = cell.init as unknown[]
-    cell.init = undefined // the body's own now
+    cell.init = undefined // The body owns the arguments from now on.
     const mailbox = args.pop() as Channel
     const senders = args.filter(arg => arg instanceof Sender)
     const run = cell.loaded!.behavior[body]!
@@ -75,14 +74,14 @@ export class Running {
       ctx => run(new GoContext(ctx as Context, this, mailbox), ...args),
       (error, value) => {
         if (error !== undefined) producerDied(senders, error)
-        this.#over(error, value)
+        this.#onBodyEnded(error, value)
       },
       Infinity,
     )
   }
 
-  /** The body is through; an `error` of undefined says that it has returned. */
-  #over(error: unknown, value: unknown): void {
+  /** Handles the end of the body. An undefined `error` means that the body returned `value`. */
+  #onBodyEnded(error: unknown, value: unknown): void {
     const { cell } = this
     const { failures, closing } = cell.core
     if (error === undefined) this.#outcome = this.#result(value)
@@ -93,7 +92,7 @@ export class Running {
     beginStopping(cell, 'stopped', undefined)
   }
 
-  #result(value: unknown): Outcome {
+  #result(value: unknown): GoroutineOutcome {
     const { core, address } = this.cell
     const { id } = address
     try {
@@ -103,7 +102,7 @@ export class Running {
     }
   }
 
-  /** Whatever it threw on its way out, other than that it was stopped, is told with the stop. */
+  /** Builds the ActorStopped error. Any other error that the body threw while stopping becomes its cause. */
   #stoppedBy(error: unknown): ActorStopped {
     const { stopped } = this
     if (stopped !== undefined && (error === stopped || error instanceof TurnEnded)) return stopped
@@ -114,7 +113,7 @@ export class Running {
 
   // ── stop ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** It is asked to stop. */
+  /** Asks the goroutine to stop: rejects its waits, aborts its signal and starts the grace period. */
   interrupt(): void {
     const { cell } = this
     if (this.stopped !== undefined || cell.status !== 'running') return
@@ -123,39 +122,39 @@ export class Running {
     const stopped = new ActorStopped(`${address.id} was stopped`, { actor: address.id, method: 'body', ran: 'unknown' })
     this.stopped = stopped
     this.#grace = new Alarm(() => beginStopping(cell, 'stopped', undefined))
-    core.timers.set(this.#grace, core.platform.now() + GRACE)
-    // what it waits for of these ends with it, too
-    const waits = core.offloads.has(cell) || this.#started.values().some(task => task.looked)
-    const told = abandon(cell, stopped) || waits
+    core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
+    // Awaited runs and tasks also reject on a stop, so they notify the body too.
+    const waits = core.offloads.has(cell) || this.#started.values().some(task => task.isObserved)
+    const notified = abandon(cell, stopped) || waits
     for (const task of this.#started) void task.stop()
     cell.context?.abort(stopped)
-    if (!told) core.channels.waitsOf(cell).due = stopped
+    if (!notified) core.channels.waitsOf(cell).due = stopped
   }
 
-  /** Its actor has stopped; with an error, where that is why. */
+  /** Settles `ended` after the actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void {
     if (this.#grace !== undefined) this.cell.core.timers.clear(this.#grace)
     const outcome = this.#outcome
     if (outcome !== undefined && 'value' in outcome) this.#resolve(outcome.value)
-    else this.#reject(outcome?.error ?? error ?? this.stopped ?? this.#neverBegun())
+    else this.#reject(outcome?.error ?? error ?? this.stopped ?? this.#neverStarted())
   }
-  #neverBegun(): ActorStopped {
+  #neverStarted(): ActorStopped {
     const { id } = this.cell.address
     return new ActorStopped(`${id} was stopped before it had begun`, { actor: id, method: 'body', ran: 'no' })
   }
 
-  // ── what it starts ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── goroutines started by this one ─────────────────────────────────────────────────────────────────────────────
 
   go(host: Cell, what: unknown, rest: readonly unknown[]): Task {
-    this.checkGoing('go')
+    this.checkNotStopping('go')
     const { task, ended } = go(host, what, rest)
     this.#started.add(task)
     const forget = (): void => void this.#started.delete(task)
     ended.then(forget, forget)
     return task
   }
-  /** Throws ActorStopped once it is to stop: what it started then, nobody would stop. */
-  checkGoing(call: 'go' | 'spawn'): void {
+  /** Throws ActorStopped if the goroutine is being stopped, because nothing would stop what it starts now. */
+  checkNotStopping(call: 'go' | 'spawn'): void {
     if (this.stopped === undefined) return
     const { id } = this.cell.address
     throw new ActorStopped(`${call}: ${id} is being stopped, and can start nothing any more`, {

@@ -1,10 +1,11 @@
-// A goroutine as core sees it: a behavior without handlers, whose actor runs one body for as long as it lives. And a
-// Start: what calling a goroutine gives, which `go` takes.
+// The definition of a goroutine: a behavior with a body instead of handlers. Calling a goroutine returns a
+// GoroutineCall, which `go` starts.
 //
-// Invariants: a goroutine is known like a behavior, by (module url, name), and the two share their names. Calling one
-// starts nothing and copies nothing; its arguments are copied when `go` starts it.
+// Invariants:
+// - A goroutine is identified by (module URL, name), and shares its namespace with behaviors.
+// - Calling a goroutine starts nothing and copies nothing. `go` copies the arguments.
 import { type BehaviorValue, body, type Body, source } from '../behaviors/definition.ts'
-import { InvalidCall, inWords } from '../errors.ts'
+import { InvalidCall, describeValue } from '../errors.ts'
 import { describe } from '../values/sendable.ts'
 import type { SpawnOptions } from './spawn.ts'
 
@@ -12,8 +13,8 @@ export interface GoroutineValue extends BehaviorValue {
   readonly [body]: Body
 }
 
-/** What shall be started: a goroutine and its arguments. */
-export class Start {
+/** A goroutine and its arguments, ready to be passed to `go`. */
+export class GoroutineCall {
   readonly goroutine: GoroutineValue
   readonly args: readonly unknown[]
   constructor(goroutine: GoroutineValue, args: readonly unknown[]) {
@@ -22,44 +23,45 @@ export class Start {
   }
 }
 
-/** Where the function that a user calls keeps its goroutine. */
-const made: unique symbol = Symbol('goroutine')
-type Callable = ((...args: unknown[]) => Start) & { readonly [made]: GoroutineValue }
+/** The key under which the user's callable stores its goroutine definition. */
+const goroutineKey: unique symbol = Symbol('goroutine')
+type Callable = ((...args: unknown[]) => GoroutineCall) & { readonly [goroutineKey]: GoroutineValue }
 
-/** The goroutine, as core runs it. */
+/** Builds the behavior that the core runs for a goroutine. */
 export function goroutineValue(url: string, name: string, run: Body): GoroutineValue {
   return Object.freeze({
     name,
     version: 1,
     state: () => undefined,
     handlers: {},
-    // what a child of it cannot cope with ends it too: a body that has run cannot be run again
+    // A body cannot be restarted, so a fault that a child escalates stops the goroutine.
     supervision: { onFault: 'stop' as const },
     [body]: run,
     [source]: { url, name },
   })
 }
 
-/** What its user calls. */
+/** Returns the function that users call with a goroutine's arguments. */
 export function callable(goroutine: GoroutineValue): Callable {
-  const call = (...args: unknown[]): Start => new Start(goroutine, args)
+  const call = (...args: unknown[]): GoroutineCall => new GoroutineCall(goroutine, args)
   Object.defineProperty(call, 'name', { value: goroutine.name })
-  return Object.freeze(Object.assign(call, { [made]: goroutine }))
+  return Object.freeze(Object.assign(call, { [goroutineKey]: goroutine }))
 }
 
 function goroutineOf(value: unknown): GoroutineValue | undefined {
-  if (value instanceof Start) return value.goroutine
-  return typeof value === 'function' ? (value as Partial<Callable>)[made] : undefined
+  if (value instanceof GoroutineCall) return value.goroutine
+  return typeof value === 'function' ? (value as Partial<Callable>)[goroutineKey] : undefined
 }
 
 /**
- * The arguments of `go`: a Start and options, or a goroutine and its arguments. Throws InvalidCall for anything else.
+ * Parses the arguments of `go`: a GoroutineCall and options, or a goroutine and its arguments. Throws InvalidCall for
+ * anything else.
  */
-export function startOf(
+export function parseGoArguments(
   what: unknown,
   rest: readonly unknown[],
 ): { goroutine: GoroutineValue; args: readonly unknown[]; options: SpawnOptions } {
-  if (what instanceof Start) {
+  if (what instanceof GoroutineCall) {
     const options = (rest[0] ?? {}) as SpawnOptions
     return { goroutine: what.goroutine, args: what.args, options }
   }
@@ -71,10 +73,10 @@ export function startOf(
 function notAGoroutine(value: unknown): string {
   if (typeof value === 'function') {
     const name = value.name || 'work'
-    return `${inWords(value)} is not a goroutine; declare it at module level, export const ${name} = goroutine(import.meta, '${name}', async ctx => …), then go(${name}(…))`
+    return `${describeValue(value)} is not a goroutine; declare it at module level, export const ${name} = goroutine(import.meta, '${name}', async ctx => …), then go(${name}(…))`
   }
   if (typeof value !== 'object' || value === null) {
-    return `${inWords(value)} is not a goroutine; call the goroutine, and pass the result: go(worker(jobs, done))`
+    return `${describeValue(value)} is not a goroutine; call the goroutine, and pass the result: go(worker(jobs, done))`
   }
   if (source in value) {
     const { name } = value as BehaviorValue
@@ -83,7 +85,7 @@ function notAGoroutine(value: unknown): string {
   return `${describe(value)} is not a goroutine; call the goroutine, and pass the result: go(worker(jobs, done))`
 }
 
-/** Throws InvalidCall where a goroutine was passed for a behavior. */
+/** Throws InvalidCall if a goroutine was passed instead of a behavior. */
 export function refuseGoroutine(call: 'spawn' | 'lookup', value: unknown): void {
   const goroutine = goroutineOf(value)
   if (goroutine === undefined) return

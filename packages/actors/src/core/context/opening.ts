@@ -1,17 +1,17 @@
-// Behaviors that a host opens instead of spawning one actor (hosting/hosted.ts), as core sees them.
+// The core's view of hosted behaviors (hosting/hosted.ts). Spawning one opens a host instead of a single actor.
 //
-// Invariant: such a value is known by its key alone, whatever else it has: to types some of them are behaviors.
+// Invariant: only the `opening` key identifies a hosted behavior, because some of them have the type of a behavior.
 import type { SystemScope } from './scope.ts'
 
-/** A hosted behavior, as core sees it: what opens it, from any system. */
+/** A hosted behavior: holds the function that opens its host in a system. */
 export interface HostedValue {
   readonly [opening]: (system: SystemScope, ...args: unknown[]) => Promise<unknown>
   readonly [opened]?: (system: SystemScope, handle: unknown) => void
 }
 export const opening: unique symbol = Symbol('opening')
-/** What the behavior in it wants done each time that a system has opened it. */
+/** The key of a callback that runs each time a system has opened the hosted behavior. */
 export const opened: unique symbol = Symbol('opened')
-/** Whether `system.spawn` of it opens something, in place of an actor of its own. */
+/** True if `system.spawn(what)` opens a host instead of spawning a single actor. */
 export function isHosted(what: unknown): what is HostedValue {
   return typeof what === 'object' && what !== null && opening in what
 }

@@ -1,8 +1,9 @@
-// The starts that nobody waits for: those of `system.spawn` with `wait: false`.
+// Tracks the actors that `system.spawn` starts with `wait: false`.
 //
-// Invariants: a start that fails is a `fault` event, unless the program has stopped the actor or closed the system. A
-// program that awaits its spawns is at most MAX_PENDING_STARTS ahead of the threads that start them, so a loop of
-// spawns cannot fill the way to a thread.
+// Invariants:
+// - A failed start emits a `fault` event, unless the program has stopped the actor or closed the system.
+// - A program that awaits its spawns has at most MAX_PENDING_STARTS starts outstanding, so a loop of spawns cannot fill
+//   the queue to another thread.
 import type { Address } from '../actors/address.ts'
 import { ActorStopped, SystemClosed } from '../errors.ts'
 import type { ContextThread } from './thread.ts'
@@ -18,7 +19,7 @@ export class PendingStarts {
     this.#core = core
   }
 
-  /** Follows a start. At the limit it returns a promise that resolves when there is room for the next one. */
+  /** Tracks a start. At the limit, returns a promise that resolves when there is room for the next one. */
   add(address: Address, started: Promise<unknown>): Promise<void> | undefined {
     started.then(this.#settled, (error: unknown) => this.#failed(address, error))
     if (++this.#count < MAX_PENDING_STARTS) return undefined

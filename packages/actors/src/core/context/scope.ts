@@ -1,9 +1,10 @@
-// What a system, a simulation, a turn and a goroutine offer alike: channels, goroutines, runs, actors and where to find
-// them.
+// The operations that systems, simulations, turns and goroutines share: `channel`, `go`, `run`, `spawn` and `lookup`.
 //
-// Invariants: each call first asks who hosts, which throws once that one no longer may. What an actor or a goroutine
-// gets is its own: refs and channel ends send in its name, actors are its children, runs end with it. What a system
-// gets is nobody's. A spawn by a system resolves when the actor has started; in a turn the ref comes at once.
+// Invariants:
+// - Each operation first gets the scope's owner, which throws if the scope has ended.
+// - An actor or goroutine owns what it creates: refs and channel ends send in its name, spawned actors are its
+//   children, and runs end with it. What a system creates has no owner.
+// - A system's spawn resolves when the actor has started. A spawn in a turn returns the ref at once.
 import { ActorRef } from '../actors/ref.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -15,42 +16,46 @@ import { type HostedValue, isHosted, opened, opening } from './opening.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
-import { type Host, threadOf } from './thread.ts'
-import type { Place } from '../peers/places.ts'
+import { type ScopeOwner, threadOf } from './thread.ts'
+import type { Place } from '../peers/thread-ids.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
-/** Gives who hosts: an actor, or a thread's core. Throws when that is over. */
-export const host: unique symbol = Symbol('host')
+/**
+ * The key of the method that returns a scope's owner: an actor, or a thread's core. It throws once the scope has ended.
+ */
+export const scopeOwner: unique symbol = Symbol('host')
 
 const NO_OPTIONS: SpawnOptions = {}
 
 abstract class Scope {
-  abstract [host](): Host
+  abstract [scopeOwner](): ScopeOwner
 
   channel(options?: { capacity?: number; overflow?: ChannelOverflow }): Channel {
-    const by = this[host]()
+    const by = this[scopeOwner]()
     return new Channel(threadOf(by).channels.make(options), by.cell)
   }
   go(what: unknown, ...rest: unknown[]): Task {
-    return go(this[host](), what, rest).task
+    return go(this[scopeOwner](), what, rest).task
   }
   run(work: unknown, ...args: unknown[]): Promise<unknown> {
-    const by = this[host]()
-    // this very promise: where nobody awaits it, its end with its actor is no unhandled rejection
+    const by = this[scopeOwner]()
+    // Return this exact promise. It is marked as handled, so its actor's end causes no unhandled rejection.
     return threadOf(by).offloads.run(work, args, by.cell)
   }
   async lookup(behavior: BehaviorValue, name: string): Promise<ActorRef | undefined> {
-    const by = this[host]()
+    const by = this[scopeOwner]()
     refuseGoroutine('lookup', behavior)
     const address = await threadOf(by).names.find(behavior, name)
     return address && new ActorRef(address, by.cell)
   }
 }
 
-/** A system's, or a simulation's. */
+/** The scope of a system or a simulation. */
 export abstract class SystemScope extends Scope {
-  /** Whether `close` has been called. Actors may still start others while `stopping` hooks run, but the program not. */
+  /**
+   * True once `close` has been called. From then on, only actors may still start others, from their `stopping` hooks.
+   */
   protected abstract readonly isClosing: boolean
 
   #refuseIfClosing(call: string): void {
@@ -60,15 +65,15 @@ export abstract class SystemScope extends Scope {
     this.#refuseIfClosing('go')
     return super.go(what, ...rest)
   }
-  /** Moves all of them; one error is given as it is, several as one AggregateError. */
+  /** Moves all the actors. Throws a single failure as it is, and several as an AggregateError. */
   async move(refs: ActorRef | readonly ActorRef[], to: Place): Promise<void> {
     const all = Array.isArray(refs) ? (refs as readonly ActorRef[]) : [refs as ActorRef]
     const moved = await Promise.allSettled(all.map(ref => ref.move(to)))
-    const errors = moved.flatMap(one => (one.status === 'rejected' ? [one.reason as unknown] : []))
+    const errors = moved.flatMap(result => (result.status === 'rejected' ? [result.reason as unknown] : []))
     if (errors.length === 1) throw errors[0]
     if (errors.length > 1) throw new AggregateError(errors, `${errors.length} of ${all.length} actors did not move`)
   }
-  /** Of a hosted behavior, it gives what its host does. */
+  /** Spawns a top-level actor and returns its ref. For a hosted behavior, opens the host and returns its handle. */
   async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: RootSpawnOptions): Promise<unknown> {
     this.#refuseIfClosing('spawn')
     if (isHosted(what)) {
@@ -79,17 +84,17 @@ export abstract class SystemScope extends Scope {
       what[opened]?.(this, handle)
       return handle
     }
-    const address = await threadOf(this[host]()).spawning.root(what, init, options ?? NO_OPTIONS)
+    const address = await threadOf(this[scopeOwner]()).spawning.root(what, init, options ?? NO_OPTIONS)
     return new ActorRef(address, undefined)
   }
 }
 
-/** A turn's, or a goroutine's. */
+/** The scope of a turn or a goroutine. */
 export abstract class ActorScope extends Scope {
-  abstract override [host](): Cell
+  abstract override [scopeOwner](): Cell
 
   spawn(behavior: BehaviorValue, init?: unknown, options?: SpawnOptions & { as?: unknown }): ActorRef {
-    const cell = this[host]()
+    const cell = this[scopeOwner]()
     if (isHosted(behavior)) {
       const text = `${cell.address.id}: spawn: a behavior with a host, such as sharded or available, cannot be a child: open it with system.spawn, and pass its ref or handle to this actor`
       throw new InvalidCall(text, { actor: cell.address.id })
@@ -102,25 +107,25 @@ export abstract class ActorScope extends Scope {
     const address = core.spawning.child(cell, behavior, init, rest)
     if (routed !== undefined) {
       const child = core.directory.at(address)!
-      child.more.as = routed
+      child.ensureExtra().as = routed
       if (cell.extra?.merges !== true) core.leaseGate.bind(child)
     }
     return new ActorRef(address, cell)
   }
   get log(): Record<LogLevel, (text: string, data?: unknown) => void> {
-    const cell = this[host]()
-    const line = (level: LogLevel) => (text: string, data?: unknown) => threadOf(cell).log(cell, level, text, data)
-    return { info: line('info'), warn: line('warn'), error: line('error') }
+    const cell = this[scopeOwner]()
+    const logger = (level: LogLevel) => (text: string, data?: unknown) => threadOf(cell).log(cell, level, text, data)
+    return { info: logger('info'), warn: logger('warn'), error: logger('error') }
   }
   now(): number {
-    return this[host]().core.platform.wall()
+    return this[scopeOwner]().core.platform.wall()
   }
   random(): number {
-    return this[host]().core.platform.random()
+    return this[scopeOwner]().core.platform.random()
   }
 }
 
-/** The ref of a group that is to lead to a child: it stands beside its router, which is its parent. */
+/** Validates the `as` option: the keyed ref for a child, which must run on the thread of its parent, the router. */
 function checkedRoute(cell: Cell, as: unknown, { on, name }: SpawnOptions): RoutedRef {
   const { id } = cell.address
   if (!(as instanceof RoutedRef)) {

@@ -1,16 +1,18 @@
-// How actors come to be, here or on another thread; goroutines are actors too.
+// Spawns actors and goroutines, on this thread or on another.
 //
-// Invariants: an actor has its address as soon as it is spawned; what is sent there waits for its start. A start that
-// fails is told to whoever spawned it: the promise of a root's spawn, or an event in the parent's name. The init is
-// copied once for the actor and kept as it came, for restarts. A goroutine's parent is the actor in whose turn the
-// first of those that started each other was; so it outlives the one that started it, but not that actor.
+// Invariants:
+// - An actor has its address as soon as it is spawned. Messages to it wait until it has started.
+// - A failed start rejects the promise of a top-level spawn, or emits an event in the parent's name.
+// - `init` is copied once for the actor, and kept unchanged for restarts.
+// - A goroutine's parent is the nearest actor among its starters. It may outlive a goroutine that started it, but not
+//   that actor.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { checkOpen, type Place, threadOf } from '../peers/places.ts'
+import { checkOpen, type Place, threadOf } from '../peers/thread-ids.ts'
 import {
   type BehaviorValue,
   body,
-  checkParts,
+  checkOptionKeys,
   defined,
   notABehavior,
   type Source,
@@ -19,48 +21,46 @@ import {
 import { isDispatcher } from '../behaviors/dispatcher.ts'
 import { Cell } from '../turns/cell.ts'
 import { link } from '../turns/extra.ts'
-import { InvalidCall, inWords, isLoss, NameTaken, TroupeError } from '../errors.ts'
-import { type FarBehavior, farBehavior, nearSource, protocolOf } from '../behaviors/by-name.ts'
+import { InvalidCall, describeValue, isLoss, NameTaken, TroupeError } from '../errors.ts'
+import { type RemoteBehavior, toRemoteBehavior, findLocalSource, protocolOf } from '../behaviors/by-name.ts'
 import { type GoroutineValue, refuseGoroutine } from './goroutine.ts'
-import { checkStart, Running } from './goroutine-run.ts'
+import { checkStart, GoroutineRunner } from './goroutine-run.ts'
 import { sealed } from '../channels/value.ts'
 import { send, flush, outboxOf } from '../actors/gate.ts'
-import type { Loaded, Protocol } from '../behaviors/protocol.ts'
+import type { LoadedBehavior, Protocol } from '../behaviors/protocol.ts'
 import { sealedFor, unsealedFrom } from '../values/sealed.ts'
 import { beginStopping } from '../supervision/lifecycle.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { PendingStarts } from './pending-starts.ts'
 import type { ContextThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 
 export interface SpawnOptions {
-  /** The thread it shall stand on: beside its parent, or on the least loaded, where none is given. */
+  /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
   readonly on?: Place | undefined
-  /** What others look it up by. */
+  /** The name under which `lookup` finds the actor. */
   readonly name?: string | undefined
-  /** Whether it stays where it is when the system balances itself. */
+  /** Whether the actor stays on its thread when the system rebalances. */
   readonly pinned?: boolean | undefined
 }
 
-/** What a system may say besides. */
+/** The options of `system.spawn`. */
 export interface RootSpawnOptions extends SpawnOptions {
   /** With `false`, the spawn resolves without waiting for the start. */
   readonly wait?: boolean | undefined
 }
 
-const PARTS = ['on', 'name', 'pinned'] satisfies (keyof SpawnOptions)[]
-const ROOT_PARTS = [...PARTS, 'wait'] satisfies (keyof RootSpawnOptions)[]
+const OPTION_KEYS = ['on', 'name', 'pinned'] satisfies (keyof SpawnOptions)[]
+const ROOT_OPTION_KEYS = [...OPTION_KEYS, 'wait'] satisfies (keyof RootSpawnOptions)[]
 
 type Call = 'spawn' | 'go'
 
-interface Order {
+interface SpawnRequest {
   readonly call: Call
   readonly behavior: BehaviorValue
   readonly init: unknown
   readonly options: SpawnOptions
-  /**
-   * The actor that spawns it, beside which it stands where nothing else is said; a goroutine's result becomes its own.
-   */
+  /** The spawning actor. The new actor runs on its thread by default, and a goroutine's result is copied for it. */
   readonly by: Cell | undefined
   readonly parent: Address | undefined
 }
@@ -71,11 +71,11 @@ interface Started {
 }
 
 /**
- * A spawn on its way to another thread. What may hold instances of users' classes is sealed: their codecs may be known
- * there only once the behavior's module is.
+ * The arguments of a spawn on another thread. Values that may contain instances of user classes are sealed, because the
+ * target may know their codecs only after it has loaded the behavior's module.
  */
 export type SpawnCall = [
-  source: Source | Uint8Array | FarBehavior,
+  source: Source | Uint8Array | RemoteBehavior,
   protocol: number,
   serial: number,
   init: unknown,
@@ -92,38 +92,38 @@ export class Spawning {
     this.#pendingStarts = new PendingStarts(core)
   }
 
-  /** Spawns a child of an actor; its failure is an event in the parent's name. */
+  /** Spawns a child of an actor. A failed start emits an event in the parent's name. */
   child(parent: Cell, known: BehaviorValue, init: unknown, options: SpawnOptions): Address {
     const core = this.#core
     const behavior = core.upgrades.newest(known)
     const here = core.platform.thread
     if (options.name !== undefined || (options.on !== undefined && threadOf(core, options.on, 'spawn') !== here)) {
-      return this.#childApart(parent, behavior, init, options)
+      return this.#spawnChildAsync(parent, behavior, init, options)
     }
-    // The usual case costs no promise and no closure: a start that fails finds its parent by itself
-    // (core/supervision/lifecycle.ts).
-    const child = this.#here(this.#check('spawn', behavior, options, parent), init, parent.address, options, parent)
+    // The common case allocates no promise or closure: core/supervision/lifecycle.ts reports a failed start to the
+    // parent.
+    const child = this.#spawnHere(this.#check('spawn', behavior, options, parent), init, parent.address, options, parent)
     link(parent, child)
     return child.address
   }
 
-  /** A child with a name, or on another thread: whether it starts is known only later. */
-  #childApart(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
-    const order: Order = { call: 'spawn', behavior, init, options, by: parent, parent: parent.address }
-    const { address, outcome } = this.#spawn(order)
-    const { more } = parent
+  /** Spawns a child that has a name or runs on another thread. The outcome of its start arrives asynchronously. */
+  #spawnChildAsync(parent: Cell, behavior: BehaviorValue, init: unknown, options: SpawnOptions): Address {
+    const request: SpawnRequest = { call: 'spawn', behavior, init, options, by: parent, parent: parent.address }
+    const { address, outcome } = this.#spawn(request)
+    const extra = parent.ensureExtra()
     const child = this.#core.directory.at(address)
     if (child !== undefined) link(parent, child)
-    else (more.away ??= new Map()).set(address.id, address)
+    else (extra.remoteChildren ??= new Map()).set(address.id, address)
     outcome.catch((error: unknown) => {
-      more.away?.delete(address.id)
-      this.tellParent(parent.address, error)
+      extra.remoteChildren?.delete(address.id)
+      this.reportFailedStart(parent.address, error)
     })
     return address
   }
 
-  /** A child could not start. */
-  tellParent(parent: Address, error: unknown): void {
+  /** Emits a `fault` event in the parent's name for a child that could not start. */
+  reportFailedStart(parent: Address, error: unknown): void {
     const core = this.#core
     core.emit('fault', {
       ...identify(parent),
@@ -134,18 +134,17 @@ export class Spawning {
   }
 
   /**
-   * Spawns an actor without a parent; resolves when it has started, unless `wait` is false.
-   * `isHost`: whoever wants it goes on by itself where it
-   * is there already, or its node is lost or leaves. So nobody else is told.
+   * Spawns a top-level actor. Resolves when it has started, unless `wait` is false. With `isHost`, the caller handles a
+   * taken name or a lost node itself, so these emit no `spawnFailed` event.
    */
-  async root(known: BehaviorValue, init: unknown, given: RootSpawnOptions, isHost = false): Promise<Address> {
+  async root(known: BehaviorValue, init: unknown, rootOptions: RootSpawnOptions, isHost = false): Promise<Address> {
     const behavior = this.#core.upgrades.newest(known)
     try {
-      const options = withoutWait(given)
-      const order: Order = { call: 'spawn', behavior, init, options, by: undefined, parent: undefined }
-      const spawned = this.#spawnInTime(order)
+      const options = withoutWait(rootOptions)
+      const request: SpawnRequest = { call: 'spawn', behavior, init, options, by: undefined, parent: undefined }
+      const spawned = this.#spawnInTime(request)
       const { address, outcome } = spawned instanceof Promise ? await spawned : spawned
-      if (given.wait === false) {
+      if (rootOptions.wait === false) {
         const room = this.#pendingStarts.add(address, outcome)
         if (room !== undefined) await room
         return address
@@ -160,7 +159,7 @@ export class Spawning {
     }
   }
 
-  /** Starts a goroutine, in the name of an actor or of nobody; the outcome is its result. */
+  /** Starts a goroutine on behalf of the actor `by`, if any. `outcome` settles with the goroutine's result. */
   goroutine(
     by: Cell | undefined,
     known: GoroutineValue,
@@ -174,79 +173,79 @@ export class Spawning {
     if (parent === undefined) return started
     const { directory, calls } = this.#core
     const child = directory.at(address)
-    const elder = directory.at(parent)
+    const parentCell = directory.at(parent)
     if (child !== undefined) {
       calls.childAdopted(parent, child)
-    } else if (elder !== undefined) {
-      const { more } = elder
-      ;(more.away ??= new Map()).set(address.id, address)
-      outcome.catch(() => more.away?.delete(address.id))
+    } else if (parentCell !== undefined) {
+      const extra = parentCell.ensureExtra()
+      ;(extra.remoteChildren ??= new Map()).set(address.id, address)
+      outcome.catch(() => extra.remoteChildren?.delete(address.id))
     }
     return started
   }
 
-  #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): Loaded {
+  #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
     const core = this.#core
-    // What belongs to a node serves until that has left, and needs children for it.
+    // An actor that is pinned to its node serves until the node has left, so it may still spawn children.
     if (core.closing || parent?.extra?.resident !== true) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {
       throw new InvalidCall(notABehavior('spawn', behavior))
     }
-    checkParts(call, options, PARTS)
+    checkOptionKeys(call, options, OPTION_KEYS)
     const { on, name, pinned } = options
     if (on !== undefined) threadOf(core, on, call)
     if (name !== undefined && (typeof name !== 'string' || name === '')) {
-      throw new InvalidCall(`${call}: a name is a string that is not empty, not ${inWords(name)}`)
+      throw new InvalidCall(`${call}: a name is a string that is not empty, not ${describeValue(name)}`)
     }
     if (pinned !== undefined && typeof pinned !== 'boolean') {
-      throw new InvalidCall(`${call}: pinned is ${inWords(pinned)}; it must be true or false`)
+      throw new InvalidCall(`${call}: pinned is ${describeValue(pinned)}; it must be true or false`)
     }
     return core.behaviors.load(behavior)
   }
 
-  #spawn(order: Order): Started {
-    const loaded = this.#check(order.call, order.behavior, order.options)
-    return this.#spawnOn(this.#homeOf(order, loaded), loaded, order)
+  #spawn(request: SpawnRequest): Started {
+    const loaded = this.#check(request.call, request.behavior, request.options)
+    return this.#spawnOn(this.#homeOf(request, loaded), loaded, request)
   }
 
-  /** The thread that is meant, or suits. */
-  #homeOf({ options: { on }, by, behavior }: Order, { protocol }: Loaded): number {
+  /** Chooses the new actor's thread: the requested one, the spawner's, or the least loaded. */
+  #homeOf({ options: { on }, by, behavior }: SpawnRequest, { protocol }: LoadedBehavior): number {
     const { platform, scheduler } = this.#core
     if (on !== undefined) return threadOf(this.#core, on, 'spawn')
     if (by !== undefined || isDispatcher(behavior)) return platform.thread
-    return scheduler.balancer?.place(protocol) ?? platform.place()
+    return scheduler.balancer?.chooseThread(protocol) ?? platform.chooseThread()
   }
 
-  /** Where a thread is being replaced, the spawn waits for that as long as an ask would. */
-  #spawnInTime(order: Order): Started | Promise<Started> {
+  /** Spawns an actor. If its thread is being replaced, waits for the replacement up to the ask deadline. */
+  #spawnInTime(request: SpawnRequest): Started | Promise<Started> {
     const { platform, replacements, limits } = this.#core
-    const loaded = this.#check(order.call, order.behavior, order.options)
-    const home = this.#homeOf(order, loaded)
-    if (!platform.awaited(home)) return this.#spawnOn(home, loaded, order)
-    const settled = replacements.settled(() => this.#homeOf(order, loaded), platform.now() + limits.askDeadline)
-    return settled.then(home => this.#spawnOn(home, this.#check(order.call, order.behavior, order.options), order))
+    const loaded = this.#check(request.call, request.behavior, request.options)
+    const home = this.#homeOf(request, loaded)
+    if (!platform.awaited(home)) return this.#spawnOn(home, loaded, request)
+    const settled = replacements.settled(() => this.#homeOf(request, loaded), platform.now() + limits.askDeadline)
+    return settled.then(home => this.#spawnOn(home, this.#check(request.call, request.behavior, request.options), request))
   }
 
-  #spawnOn(home: number, loaded: Loaded, order: Order): Started {
+  #spawnOn(home: number, loaded: LoadedBehavior, request: SpawnRequest): Started {
     const core = this.#core
-    const { call, behavior, init, options, by, parent } = order
+    const { call, behavior, init, options, by, parent } = request
     const here = core.platform.thread
     if (home !== here || call === 'go') flush(by)
     if (home === here) {
-      const cell = this.#here(loaded, init, parent, options, by)
+      const cell = this.#spawnHere(loaded, init, parent, options, by)
       return { address: cell.address, outcome: outcomeOf(call, cell, by) }
     }
     const { protocol } = loaded
     this.checkDefined(behavior)
-    core.copyFor(init, core, rootOf(behavior)) // says what cannot travel, with its path, before anything is numbered
+    core.copyFor(init, core, rootOf(behavior)) // Throws NotSendable before a serial is allocated.
     const address = core.directory.next(protocol, home)
     const parentRef = parent && new ActorRef(parent, undefined)
-    const own = typeof init === 'object' && init !== null ? sealedFor(core, init, home) : init
+    const sealedInit = typeof init === 'object' && init !== null ? sealedFor(core, init, home) : init
     const from = behavior[source]
-    const near = 'inner' in from && home < FIRST_FAR ? sealed(core, from) : from
-    const found = home < FIRST_FAR ? near : farBehavior(from, protocol)
-    const args: SpawnCall = [found, protocol.number, address.serial, own, parentRef, options.name, pinnedBy(options)]
+    const localSource = 'inner' in from && home < FIRST_REMOTE_THREAD ? sealed(core, from) : from
+    const found = home < FIRST_REMOTE_THREAD ? localSource : toRemoteBehavior(from, protocol)
+    const args: SpawnCall = [found, protocol.number, address.serial, sealedInit, parentRef, options.name, pinnedBy(options)]
     try {
       core.nodes.spawnedOn(home)
       return { address, outcome: core.calls.begin(home, call, args, true, by?.address) }
@@ -256,20 +255,20 @@ export class Spawning {
     }
   }
 
-  #here(loaded: Loaded, init: unknown, parent: Address | undefined, options: SpawnOptions, by: Cell | undefined): Cell {
+  #spawnHere(loaded: LoadedBehavior, init: unknown, parent: Address | undefined, options: SpawnOptions, by: Cell | undefined): Cell {
     const core = this.#core
     const address = core.directory.next(loaded.protocol, core.platform.thread)
     const cell = new Cell(core, address, 'placed', undefined, parent)
     if (init !== undefined) cell.init = core.copyFor(init, cell, rootOf(loaded.behavior))
-    if (options.name !== undefined) cell.more.name = options.name
+    if (options.name !== undefined) cell.ensureExtra().name = options.name
     cell.pinned = pinnedBy(options)
     this.place(cell, loaded, by)
     core.directory.add(cell)
     return cell
   }
 
-  /** It has its behavior, and can begin. */
-  place(cell: Cell, loaded: Loaded, by?: Cell): void {
+  /** Gives the cell its loaded behavior, and schedules its start. */
+  place(cell: Cell, loaded: LoadedBehavior, by?: Cell): void {
     cell.loaded = loaded
     cell.status = 'placed'
     const { checkpoints, scheduler } = this.#core
@@ -282,7 +281,7 @@ export class Spawning {
     send(by, 0, () => this.#core.scheduler.enqueueChild(cell, by))
   }
 
-  /** A spawn that came from another thread; resolves when the actor has started, or the goroutine ended. */
+  /** Handles a spawn from another thread. Resolves when the actor has started, or when the goroutine has ended. */
   receive(call: Call, spawned: SpawnCall, birth: number): Promise<unknown> {
     const [from, number, serial, init, parent, name, pinned] = spawned
     const core = this.#core
@@ -295,7 +294,7 @@ export class Spawning {
     cell.parent = parent?.address
     if (parent !== undefined) core.stalls.noteGuest(parent.address.home)
     cell.pinned = pinned
-    if (name !== undefined) cell.more.name = name
+    if (name !== undefined) cell.ensureExtra().name = name
     const outcome = outcomeOf(call, cell, undefined)
     if (parent !== undefined && parent.address.home !== birth) core.calls.childAdopted(parent.address, cell)
     try {
@@ -312,14 +311,14 @@ export class Spawning {
     const core = this.#core
     try {
       const loaded = Array.isArray(from)
-        ? await core.upgrades.take(await nearSource(core, from[0]), protocol)
+        ? await core.upgrades.take(await findLocalSource(core, from[0]), protocol)
         : await core.upgrades.load(unsealedFrom(from, cell, cell.address.birth) as Source, protocol)
       this.#placeReceived(call, cell, loaded, init)
     } catch (error) {
       this.#failReceived(call, cell, error)
     }
   }
-  #placeReceived(call: Call, cell: Cell, loaded: Loaded, init: unknown): void {
+  #placeReceived(call: Call, cell: Cell, loaded: LoadedBehavior, init: unknown): void {
     cell.address.learn(loaded.protocol)
     cell.init = unsealedFrom(init, cell, cell.address.birth)
     checkStart(call, loaded.behavior, cell.init)
@@ -330,13 +329,17 @@ export class Spawning {
     beginStopping(cell, 'faulted', failure)
   }
 
-  /** The behavior, if this thread has loaded it from that module. Its actor can then start in the same slice. */
-  #loadedFrom(from: SpawnCall[0], protocol: Protocol): Loaded | undefined {
+  /**
+   * Returns the behavior if this thread has already loaded it from that module, so the actor can start in this slice.
+   */
+  #loadedFrom(from: SpawnCall[0], protocol: Protocol): LoadedBehavior | undefined {
     const loaded = this.#core.upgrades.known(protocol)
     return 'url' in from && loaded?.behavior[source].url === from.url ? loaded : undefined
   }
 
-  /** Another thread finds a behavior by its module and name, so what is found there must be this one. */
+  /**
+   * Throws InvalidCall unless the behavior's module and name resolve to this behavior, as other threads rely on that.
+   */
   protected checkDefined(behavior: BehaviorValue): void {
     const from = behavior[source]
     if ('inner' in from || defined(from) === behavior) return
@@ -345,29 +348,29 @@ export class Spawning {
   }
 }
 
-/** Settles with the start of an actor, or with the end of a goroutine. */
+/** Returns a promise that settles when the actor has started, or when the goroutine has ended. */
 function outcomeOf(call: Call, cell: Cell, by: Cell | undefined): Promise<unknown> {
-  if (call === 'go') return new Running(cell, by).ended
+  if (call === 'go') return new GoroutineRunner(cell, by).ended
   return new Promise<void>((done, failed) => {
     cell.onStart = error => (error === undefined ? done() : failed(error))
   })
 }
 
-/** The options that all spawns have. Throws InvalidCall. */
-function withoutWait(given: RootSpawnOptions): SpawnOptions {
-  checkParts('spawn', given, ROOT_PARTS)
-  if (!('wait' in given)) return given
-  const { wait, on, name, pinned } = given
+/** Validates the options of a top-level spawn, and returns them without `wait`. Throws InvalidCall. */
+function withoutWait(rootOptions: RootSpawnOptions): SpawnOptions {
+  checkOptionKeys('spawn', rootOptions, ROOT_OPTION_KEYS)
+  if (!('wait' in rootOptions)) return rootOptions
+  const { wait, on, name, pinned } = rootOptions
   if (wait === undefined || typeof wait === 'boolean') return { on, name, pinned }
-  throw new InvalidCall(`spawn: wait is ${inWords(wait)}; it must be true or false`)
+  throw new InvalidCall(`spawn: wait is ${describeValue(wait)}; it must be true or false`)
 }
 
-/** Who says where an actor shall be means it to stay there, unless it says otherwise. */
+/** Returns the `pinned` option. An explicit `on` pins the actor by default. */
 function pinnedBy({ on, pinned }: SpawnOptions): boolean | undefined {
   return pinned ?? (on === undefined ? undefined : true)
 }
 
-/** What an init is called in an error. */
+/** Returns the name of the `init` value in a NotSendable error. */
 function rootOf(behavior: BehaviorValue): string {
   return body in behavior ? `${behavior.name}: arguments` : 'init'
 }

@@ -1,9 +1,10 @@
-// `go`, as its caller sees it: the Task that it returns at once, and how that hears of the end.
+// `go`, and the Task that it returns to its caller.
 //
-// Invariants: what is wrong at the call is thrown by it; whatever can be known only later rejects `done`. `done` is
-// settled once, and never unhandled: what nobody looked at is an event, unless it was one already (a fault), or follows
-// from what the program did itself (a stop, a close) or has been told of (a lost thread). The mailbox is an ordinary
-// channel, made here, and closed here once the goroutine has ended, whatever became of it.
+// Invariants:
+// - `go` throws for invalid arguments. Any later failure rejects `done`.
+// - `done` settles once, and never causes an unhandled rejection.
+// - A failure emits an event if `done` was never read. Faults, stops, a close and lost threads are not reported again.
+// - The mailbox is an ordinary channel. The caller's thread creates it, and closes it when the goroutine has ended.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Channel } from '../channels/ends.ts'
@@ -17,18 +18,18 @@ import {
   isLoss,
   TroupeError,
 } from '../errors.ts'
-import { startOf } from './goroutine.ts'
+import { parseGoArguments } from './goroutine.ts'
 import { flush } from '../actors/gate.ts'
-import { type ContextThread, type Host, threadOf } from './thread.ts'
+import { type ContextThread, type ScopeOwner, threadOf } from './thread.ts'
 
-/** A goroutine, as whoever started it sees it. */
+/** The handle of a goroutine that `go` returns. */
 export class Task {
   readonly mailbox: Channel['sender']
   readonly #core: ContextThread
   readonly #address: Address
   readonly #by: Cell | undefined
   readonly #ended: Promise<unknown>
-  /** Made when somebody looks. */
+  /** The promise of `done`, created on first access. */
   #done: Promise<unknown> | undefined = undefined
 
   constructor(core: ContextThread, address: Address, by: Cell | undefined, ended: Promise<unknown>, mailbox: Channel) {
@@ -36,7 +37,7 @@ export class Task {
     this.#by = by
     this.#address = address
     this.mailbox = mailbox.sender
-    ended.catch((error: unknown) => this.#unseen(error))
+    ended.catch((error: unknown) => this.#reportUnobserved(error))
     this.#ended = ended.catch((error: unknown) => {
       throw this.#reason(error)
     })
@@ -46,17 +47,17 @@ export class Task {
   get id(): ActorId {
     return this.#address.id
   }
-  /** The result, or what the body threw. */
+  /** Resolves with the goroutine's result, or rejects with the error that its body threw. */
   get done(): Promise<unknown> {
     flush(this.#by)
     if (this.#done === undefined) {
       const ended = this.#by === undefined ? this.#ended : this.#endedAfterMessages(this.#by)
       this.#done = this.#core.noted(ended, `the end of ${this.id}`)
-      this.#done.catch(() => {}) // whoever looks may look later
+      this.#done.catch(() => {}) // The caller may attach its handler later.
     }
     return this.#done
   }
-  /** An actor hears of the end behind the messages that the goroutine has sent it. */
+  /** Settles like the goroutine, but only after its earlier messages have reached the actor `by`. */
   async #endedAfterMessages(by: Cell): Promise<unknown> {
     try {
       return await this.#ended
@@ -64,27 +65,27 @@ export class Task {
       await this.#core.calls.afterMessagesFrom(this.#address.home, by)
     }
   }
-  get looked(): boolean {
+  get isObserved(): boolean {
     return this.#done !== undefined
   }
-  /** Resolves once it has ended. */
+  /** Stops the goroutine. Resolves when it has ended. */
   stop(): Promise<void> {
     return this.#core.stop(this.#address, false, this.#by)
   }
 
-  /** Why it ended, as the body or the caller put it. */
+  /** Converts an internal failure into the error that `done` rejects with, such as the body's original exception. */
   #reason(error: unknown): unknown {
     const { id, home } = this.#address
     if (error instanceof ActorFault && error.actor === id && error.method === 'body') return error.cause ?? error
     const about = { actor: id, method: 'body', ran: 'unknown' as const, cause: (error as Error).cause }
-    // of the call that has waited for its end
+    // The loss was reported for the internal call that awaited the end. Restate it for the goroutine.
     if (isLoss(error)) return this.#core.nodes.lossOf(home, what => `${id}: ${what}`, about)
     if (error instanceof SystemClosed) return new SystemClosed(`${id}: the system was closed`, about)
     return error
   }
 
-  /** It rejects, and nobody looks: an event, if it was not one where it happened. */
-  #unseen(error: unknown): void {
+  /** Emits a `fault` event for a failure if `done` was never read and the failure was not reported elsewhere. */
+  #reportUnobserved(error: unknown): void {
     if (this.#done !== undefined) return
     const { id } = this
     if (error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed) return
@@ -94,7 +95,7 @@ export class Task {
   }
 }
 
-/** Nobody reads it any more. Its user may have closed it; its home may be gone. */
+/** Closes the mailbox of an ended goroutine. The user may have closed it already, or its home thread may be lost. */
 function close(mailbox: Channel): void {
   try {
     if (!mailbox.closed) mailbox.close()
@@ -103,13 +104,15 @@ function close(mailbox: Channel): void {
   }
 }
 
-/** Starts a goroutine; `ended` settles with it. Throws InvalidCall, NotSendable, MailboxFull or SystemClosed. */
-export function go(by: Host, what: unknown, rest: readonly unknown[]): { task: Task; ended: Promise<unknown> } {
+/**
+ * Starts a goroutine. `ended` settles with its result. Throws InvalidCall, NotSendable, MailboxFull or SystemClosed.
+ */
+export function go(by: ScopeOwner, what: unknown, rest: readonly unknown[]): { task: Task; ended: Promise<unknown> } {
   const core = threadOf(by)
   const { cell } = by
-  const { goroutine, args, options } = startOf(what, rest)
+  const { goroutine, args, options } = parseGoArguments(what, rest)
   if (core.closing) throw new SystemClosed('go: the system is closed')
-  // a system may set no limit, or half a message's
+  // The system's limit may be Infinity or fractional, but a channel needs an integer.
   const capacity = Math.min(Math.ceil(core.limits.capacity), Number.MAX_SAFE_INTEGER)
   const mailbox = new Channel(core.channels.make({ capacity }), cell)
   const { address, outcome } = core.spawning.goroutine(cell, goroutine, [...args, mailbox], options)

@@ -1,7 +1,6 @@
-// What `ctx`, and a system, need of the thread that they are on.
+// The services that `ctx` and a system need from their thread.
 //
-// Invariant: every thread is all this, as it is a Core (core/thread/core.ts). So `threadOf` gives the one that a cell
-// knows, with more of it in sight.
+// Invariant: every thread is a Core (core/thread/core.ts), which implements this interface. So the cast below is safe.
 import type { Address } from '../actors/address.ts'
 import type { BehaviorValue } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -12,14 +11,14 @@ import type { TurnThread } from '../turns/thread.ts'
 export interface ContextThread extends FailoverThread {
   readonly core: ContextThread
   readonly spawning: Spawning
-  /** Functions that run beside the actors (core/offload/runs.ts). */
+  /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
   readonly offloads: {
-    /** `owner`: the actor whose life it ends with. */
+    /** Starts a run. It is cancelled when the incarnation of `owner` ends. */
     run(work: unknown, args: readonly unknown[], owner: Cell | undefined): Promise<unknown>
-    /** Whether an actor's code waits for a run. */
+    /** True if the actor has a run in progress. */
     has(cell: Cell): boolean
   }
-  /** How many promises have been piped here that have not settled; whose actors may be elsewhere by now. */
+  /** The number of unsettled promises piped on this thread. Their actors may have moved since. */
   piping: number
   log(cell: Cell, level: string, text: string, data: unknown): void
   readonly names: FailoverThread['names'] & {
@@ -28,26 +27,28 @@ export interface ContextThread extends FailoverThread {
   readonly nodes: FailoverThread['nodes'] & { spawnedOn(thread: number): void }
   readonly calls: FailoverThread['calls'] & {
     /**
-     * Spawns an actor, or a goroutine, on a thread: settles with its start, or its end. Throws at once where that
-     * cannot be sent.
+     * Spawns an actor or goroutine on a thread. Settles when the actor has started, or the goroutine has ended. Throws
+     * synchronously if the call cannot be sent.
      */
     begin(thread: number, call: 'spawn' | 'go', args: SpawnCall, ordered: true, by?: Address): Promise<unknown>
-    /** A promise is about to tell an actor of an end on that thread. Resolves when it may. */
+    /**
+     * Resolves when earlier messages from `thread` have reached the actor, so that a promise may report an end to it.
+     */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
-    /** A goroutine was started by one whose parent is now its own. */
+    /** Registers a goroutine as a child of `parent`, the parent of the goroutine that started it. */
     childAdopted(parent: Address, child: Cell): void
-    /** What a promise has given, of an actor that has moved since it asked for that; or why it was rejected. */
+    /** Sends the value of a piped promise to an actor that has moved since. `pipeFailed` sends a rejection. */
     piped(to: Address, lives: number, number: number, args: unknown[]): void
     pipeFailed(to: Address, lives: number, number: number, error: unknown): void
   }
 }
 
-/** Who hosts: an actor, or a thread for code that is no actor. */
-export interface Host {
+/** The owner of a scope: an actor, or a thread for code outside of actors. */
+export interface ScopeOwner {
   readonly core: TurnThread
   readonly cell: Cell | undefined
 }
-/** Its thread, as this room needs it. */
-export function threadOf({ core }: Host): ContextThread {
+/** Returns the owner's core, typed as a ContextThread. */
+export function threadOf({ core }: ScopeOwner): ContextThread {
   return core as ContextThread
 }

@@ -1,36 +1,47 @@
-// What threads say to each other about a channel, in frames of kind CHANNEL (frame.ts): eight words, then a value. The
-// layout and the operations stand below.
+// The channel protocol between threads, in frames of kind CHANNEL (frame.ts): eight words, then a value. A channel's
+// home is the thread that holds its buffer. Other threads reach the home through a proxy.
 //
-// Invariant: what a thread says to a channel's home is numbered by it, and applied there in that order; a frame passed
-// on by an earlier home may come after a later one that went straight there.
+// Invariant: a thread numbers its messages to the home, and the home applies them in that order. A frame that a
+// previous home forwarded may arrive after a later frame that came directly.
 
-//   word 2  the channel's birth (16) | the thread that it comes from, however many have passed it on (16)
-//   word 3  the channel: serial's low bits
-//   word 4  operation (8) | the channel: serial's high bits (8) | unused (16)
-//   word 5  seq: which of that thread's messages to this channel's home it is, from 0
-//   word 6  life: which of that thread's proxies for the channel speaks
-//   word 7  ticket: who waits there; or a number, as the operation says
-//   word 8  CLAIM flag only: where the select's word is (core/channels/claims.ts) and what it says while it waits (word 9); of another node's
-//           select, that tells it from others of its thread
+// The layout:
+//   word 2  the channel's creating thread (16) | the original sender, however often the frame was forwarded (16)
+//   word 3  the channel: the serial's low bits
+//   word 4  operation (8) | the channel: the serial's high bits (8) | unused (16)
+//   word 5  seq: the frame's position among the sender's messages to this channel's home, from 0
+//   word 6  life: the incarnation of the sender's proxy for the channel
+//   word 7  ticket: identifies a waiting operation, or holds a number, depending on the operation
+//   word 8  with the CLAIM flag only: the index of the select's claim word (core/channels/claims.ts)
+//   word 9  with the CLAIM flag only: that word's value while the select waits. For a select on another node, it
+//           distinguishes the select from the others of its thread
 //
-// To the home, in the order of seq (a frame passed on by an earlier home may come after a later one that was not):
-//   GREET      this thread has an end now. ticket: the thread that it got it from
-//   PUT        a value, into room that was promised
-//   SEND       a value; waits for TAKEN.          RECEIVE    waits for VALUE or ENDED
-//   WITHDRAW   the ticket waits no longer.        CLOSE      and ticket: promised room given back
-//   RETURN     ticket: promised room given back.  WANT       somebody here tries without waiting: come, if it suits
-//   SWITCHED   from now on I write to the home of epoch `ticket`
-//   BYE        this thread has no end any more.   DROP       the same, out of turn: what I sent may be lost
-//   HELD       the ticket's select is yours alone.  BUSY      it is claimed by another (both core/channels/remote-waiter.ts)
+// To the home, applied in the order of seq:
+//   GREET     the sender now holds an end. ticket: the thread that it got the end from
+//   PUT       a value that uses up one credit
+//   SEND      a value; the sender waits for TAKEN
+//   RECEIVE   the sender waits for VALUE or ENDED
+//   WITHDRAW  cancels the operation with this ticket
+//   CLOSE     closes the channel. ticket: the unused credit
+//   RETURN    ticket: the unused credit that the sender gives back
+//   WANT      the sender polls without waiting, and invites the home to move to its thread
+//   SWITCHED  the sender now writes to the home of epoch `ticket`
+//   BYE       the sender holds no more ends
+//   DROP      like BYE, but out of sequence, because earlier frames may be lost
+//   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)
+//   BUSY      the ticket's select is claimed by another channel
 // From the home:
-//   TAKEN, VALUE, ENDED, FAILED (seq: the thread that was lost)    to a ticket
-//   CREDIT     ticket: so much room is promised.  REVOKE     give it back
-//   CLOSED     it has been closed
-//   MOVED      the home is on thread `ticket` now, epoch `seq`.   SETTLED   what you sent by older ways has arrived
-//   BROKEN     seq: the thread with which it was lost
-//   UNPIN      whoever got an end from you has greeted.           FORGET    no thread has an end of it any more
-//   GONE       your farewell has arrived: the home will not come to you
-//   HOLD       the ticket's select, of another node: nobody else is to choose it.   LET_GO     not needed after all
+//   TAKEN, VALUE, ENDED, FAILED   complete the operation with this ticket. In FAILED, seq is the lost thread
+//   CREDIT    ticket: the amount of buffer room reserved for the receiver
+//   REVOKE    asks for the unused credit back
+//   CLOSED    the channel has been closed
+//   MOVED     the home is now on thread `ticket`, with epoch `seq`
+//   SETTLED   all frames that the receiver sent by older routes have arrived
+//   BROKEN    the channel was lost with the thread `seq`
+//   UNPIN     the thread that got an end from the receiver has sent GREET
+//   FORGET    no thread holds an end of the channel any more
+//   GONE      acknowledges BYE: the home will not move to the receiver
+//   HOLD      asks to reserve the ticket's select, which is on another node, for this home
+//   LET_GO    cancels a HOLD
 
 export const GREET = 1
 export const PUT = 2
@@ -62,19 +73,19 @@ export const GONE = 28
 export const HOLD = 29
 export const LET_GO = 30
 
-/** Whether an operation is for the home, or from it. */
+/** True if the operation is sent to the channel's home, and false if the home sends it. */
 export function isToHome(op: number): boolean {
   return op < TAKEN
 }
 
-/** The flag of a frame that carries a claim. */
+/** The flag of a frame that carries the claim of a select. */
 export const CLAIM = 1
-/** That of one whose value holds channel ends. */
+/** The flag of a frame whose value contains channel ends. */
 export const ENDS = 2
 export const CHANNEL_WORDS = 8
 export const CLAIM_WORDS = 2
 
-/** Which channel: birth (16 bits) and serial (36) in one number, so that it can be a key. */
+/** Identifies a channel: its creating thread (16 bits) and serial (36 bits) in one number, usable as a map key. */
 export type ChannelKey = number
 const SERIALS = 2 ** 36
 export function keyOf(birth: number, serial: number): ChannelKey {
@@ -92,12 +103,12 @@ export function serialHigh(key: ChannelKey): number {
   return Math.floor(serialOf(key) / HIGH)
 }
 
-/** One frame's words; its sender fills it in, and may use it again at once. */
+/** The header fields of a channel frame. The object is mutable, and its sender may reuse it right after sending. */
 export class ChannelFrame {
   op = 0
   key: ChannelKey = 0
   origin = 0
-  /** The thread that it came from last; not a part of what it says. */
+  /** The thread that the frame was received from, which may have only forwarded it. This field is not sent. */
   from = 0
   seq = 0
   life = 0
@@ -105,11 +116,11 @@ export class ChannelFrame {
   claimAt = -1
   claimWord = 0
 
-  /** One that lasts. */
+  /** Returns a copy that stays valid when this object is reused. */
   copy(): ChannelFrame {
     return ChannelFrame.of(this.key, this.data())
   }
-  /** All but the channel, to be sent. */
+  /** Returns all fields except the channel key, as a sendable tuple. */
   data(): ChannelFrameData {
     return [this.op, this.origin, this.seq, this.life, this.ticket, this.claimAt, this.claimWord]
   }
@@ -127,13 +138,13 @@ export type ChannelFrameData = [
   claimWord: number,
 ]
 
-/** Reads what a frame at word `base` says. */
+/** Reads the header of the channel frame at word `base` into `into`. */
 export function readChannelFrame(words: Int32Array, base: number, claims: boolean, into: ChannelFrame): void {
-  const place = words[base + 2]!
+  const threads = words[base + 2]!
   const op = words[base + 4]!
   into.op = op >>> 24
-  into.key = keyOf(place >>> 16, ((op >>> 16) & 255) * HIGH + (words[base + 3]! >>> 0))
-  into.origin = place & 0xffff
+  into.key = keyOf(threads >>> 16, ((op >>> 16) & 255) * HIGH + (words[base + 3]! >>> 0))
+  into.origin = threads & 0xffff
   into.seq = words[base + 5]!
   into.life = words[base + 6]!
   into.ticket = words[base + 7]!

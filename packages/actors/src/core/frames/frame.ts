@@ -1,25 +1,27 @@
-// One message between threads: a fixed header of six 32-bit words, sections that are there only when used, then the
-// arguments as msgpack. The layout stands below.
+// The layout of a frame, one message between threads: a header of six 32-bit words, optional sections, and then the
+// arguments as msgpack.
 //
-// Invariants: a frame is a multiple of 4 bytes and its arguments begin on a word. Words have the machine's own order,
-// and numbers in them are this process's own: what another node sends is translated before any core sees it
-// (runtime/codec/wire-frame.ts).
+// Invariants:
+// - A frame's length is a multiple of 4 bytes, and its arguments start on a word boundary.
+// - Words use the machine's byte order, and hold numbers that are local to this process.
+// - Frames from other nodes are translated before any core sees them (runtime/codec/wire-frame.ts).
 import type { ActorNumbers } from '../platform.ts'
 
-//   word 0  length in bytes, all included
-//   word 1  version (2 bits) | unused bytes at the end (2) | kind (4) | the target: serial's high bits (8) | flags (8) |
-//           arguments: how many (6), encoding (2)
-//   word 2  the target: home (16) | birth (16); 0 in replies, and in calls of a thread
-//   word 3  the target: serial's low bits
-//   word 4  protocol (16) | method (16), or operation of a call
-//   word 5  number of the ask that waits for the reply; -1 when none does
-//   ROUTED    2 words: the epoch by which the last sender chose the way, the thread that sent it first; when the target
-//             has moved, as far as the sender knows, and in all frames that are passed on
+// The header:
+//   word 0  the frame's total length in bytes
+//   word 1  version (2 bits) | padding bytes at the end (2) | kind (4) | the target serial's high bits (8) | flags (8) |
+//           number of arguments (6) | encoding of the arguments (2)
+//   word 2  the target's home thread (16) | its birth thread (16); 0 in replies, and in calls to a thread
+//   word 3  the target serial's low bits
+//   word 4  protocol (16) | method (16), or the operation of a call
+//   word 5  the number of the ask that waits for the reply; -1 if there is none
+// The optional sections, in this order:
+//   ROUTED    2 words: the epoch by which the last sender chose the route, and the original sender's thread. Present if
+//             the sender knows that the target has moved, and in all forwarded frames
 //   SENDER    3 words: home | birth, the serial's low bits, the serial's high bits (16) | protocol (16)
-//   DEADLINE  1 word: ms of the system's clock, modulo 2^32; absent when it is more than 2^31 ms away
-//   CHAIN     1 word: how many entries; 5 words each: three as of a sender, turn, method
-//   TRACE     7 words and a tail, right before the arguments: a W3C trace context (metrics/trace-context.ts). Threads that
-//             follow no traces skip it
+//   DEADLINE  1 word: ms of the system's clock, modulo 2^32; absent if the deadline is more than 2^31 ms away
+//   CHAIN     1 word with the number of entries, then 5 words per entry: three as in SENDER, the turn, the method
+//   TRACE     7 words and a tail: a W3C trace context (metrics/trace-context.ts). Threads without tracing skip it
 
 export const VERSION = 2
 export const HEADER_WORDS = 6
@@ -28,9 +30,9 @@ export const ASK = 1
 export const REPLY = 2
 export const FAILURE = 3
 export const CALL = 4
-/** About a channel: channel-frame.ts. */
+/** The kind of a frame about a channel (channel-frame.ts). */
 export const CHANNEL = 5
-/** About an actor that moves: move-frame.ts. */
+/** The kind of a frame about a moving actor (move-frame.ts). */
 export const HANDOFF = 6
 
 export const SENDER = 1
@@ -38,35 +40,34 @@ export const DEADLINE = 2
 export const CHAIN = 4
 export const TRACE = 8
 export const ROUTED = 16
-/** A call for an actor, which is passed on to where it is. */
+/** The flag of a call that targets an actor, and is forwarded to wherever the actor runs. */
 export const ADDRESSED = 32
 export const ROUTED_WORDS = 2
-/** Where ROUTED stands: first, so that whoever passes a frame on finds it without reading the rest. */
+/** The index of the ROUTED section's epoch word. The section comes first, so forwarding need not parse the rest. */
 export const STAMP = 6
 export const FIRST_SENDER = 7
 /**
- * Instead of an epoch, while it waits: it is of this thread's own stream, though maybe in the name of another one that
- * asks.
+ * Replaces the epoch in a held frame that belongs to this thread's own message stream, even if another thread asked.
  */
 export const OWN = -1
 export const SENDER_WORDS = 3
 export const CHAIN_WORDS = 5
 export const TRACE_WORDS = 7
-/** Room for the 8,192 bytes of baggage and the 512 of `tracestate` that W3C asks for. */
+/** The maximum size of a trace tail: room for the 8,192 bytes of baggage and 512 of `tracestate` that W3C requires. */
 export const MAX_TRACE_TAIL_BYTES = 12_288
 
-/** The arguments are hot primitives, one after the other. */
+/** Argument encoding: a sequence of small primitives (core/values/primitives.ts). */
 export const PRIMITIVES = 0
-/** The arguments are one msgpack value: the argument, or an array of several. */
+/** Argument encoding: one msgpack value, which is the only argument or an array of several. */
 export const PACKED = 1
-/** The argument is one flat record: an object of hot primitives. */
+/** Argument encoding: one flat record, an object whose values are all small primitives. */
 export const FLAT = 2
 
-/** How long a call chain in a frame may be; what lies further out ends by deadline instead. */
-export const LONGEST_CHAIN = 1_000
+/** The maximum number of call chain entries in a frame. A longer cycle is not detected, and ends by its deadline. */
+export const MAX_CHAIN_ENTRIES = 1_000
 
 const HIGH = 2 ** 32
-export function placeWord({ home, birth }: ActorNumbers): number {
+export function addressWord({ home, birth }: ActorNumbers): number {
   return (home << 16) | birth
 }
 export function homeOf(word: number): number {
@@ -81,7 +82,7 @@ export function serialHigh(serial: number): number {
 export function serialOf(high: number, low: number): number {
   return high * HIGH + (low >>> 0)
 }
-/** An actor's protocol, and what of its serial has no room elsewhere. */
+/** Packs the high bits of an actor's serial and its protocol number into one word. */
 export function protocolWord({ serial, protocol }: ActorNumbers): number {
   return (serialHigh(serial) << 16) | protocol.number
 }
@@ -92,15 +93,12 @@ export function highOf(protocolWord: number): number {
   return protocolWord >>> 16
 }
 
-/** Beyond this a deadline is none. */
-export const LONGEST_DEADLINE = 2 ** 31 - 2
-/**
- * The deadline that is nearest to `now`, of all that have this word. `now` may be the time of an earlier look, days
- * ago.
- */
+/** A deadline that is further away than this is sent as no deadline. */
+export const MAX_DEADLINE_MS = 2 ** 31 - 2
+/** Decodes a 32-bit deadline word to the matching time that is nearest to `now`. `now` may be stale by days. */
 export function deadlineOf(word: number, now: number): number {
-  const whole = Math.floor(now)
-  return whole + ((word - whole) | 0)
+  const nowMs = Math.floor(now)
+  return nowMs + ((word - nowMs) | 0)
 }
 
 export function methodWord(protocol: number, method: number): number {
@@ -127,7 +125,7 @@ export function targetHigh(head: number): number {
   return (head >>> 16) & 255
 }
 
-/** Where the section TRACE of a tell or an ask is, or its arguments if it has none. */
+/** Returns the word index after the CHAIN section of a tell or ask: the start of TRACE, or of the arguments. */
 export function behindChain(words: Int32Array, base: number): number {
   const flags = words[base + 1]! >>> 8
   let at = base + HEADER_WORDS
@@ -136,7 +134,7 @@ export function behindChain(words: Int32Array, base: number): number {
   if ((flags & DEADLINE) !== 0) at++
   return (flags & CHAIN) === 0 ? at : at + 1 + words[at]! * CHAIN_WORDS
 }
-/** Where the section TRACE of any frame is; -1 if it has none. */
+/** Returns the word index of a frame's TRACE section, or -1 if it has none. */
 export function traceAt(words: Int32Array, base: number): number {
   const head = words[base + 1]!
   return (head & (TRACE << 8)) !== 0 && kindIn(head) <= ASK ? behindChain(words, base) : -1
@@ -144,22 +142,22 @@ export function traceAt(words: Int32Array, base: number): number {
 export function traceTailBytes(words: Int32Array, at: number): number {
   return words[at + TRACE_WORDS - 1]! >>> 8
 }
-/** The length of the section TRACE at word `at`. */
+/** Returns the length in words of the TRACE section at word `at`. */
 export function traceWords(words: Int32Array, at: number): number {
   return TRACE_WORDS + ((traceTailBytes(words, at) + 3) >> 2)
 }
 
-// ── frames that wait ─────────────────────────────────────────────────────────────────────────────────────────
-// A frame that waits, or is passed on: a copy that lasts, and that says in words 6 and 7 how it has come (ROUTED).
+// ── held frames ──────────────────────────────────────────────────────────────────────────────────────────────────
+// A durable copy of a frame that waits or is forwarded. It always has a ROUTED section, in words 6 and 7.
 //
-// Invariant: its bytes begin at a buffer of their own, so they can be seen as words.
+// Invariant: its bytes start at the beginning of their own buffer, so they can be viewed as words.
 export type HeldFrame = Uint8Array
 
-export function wordsOf(own: Uint8Array): Int32Array {
-  return new Int32Array(own.buffer, own.byteOffset, own.byteLength >> 2)
+export function wordsOf(held: Uint8Array): Int32Array {
+  return new Int32Array(held.buffer, held.byteOffset, held.byteLength >> 2)
 }
 
-/** A copy of a frame that lasts, with the section ROUTED. `from`: who sent it, where it does not say so itself. */
+/** Copies a frame into a HeldFrame. If it has no ROUTED section, adds one with `from` as the original sender. */
 export function routedCopy(bytes: Uint8Array, words: Int32Array, start: number, from: number): HeldFrame {
   const base = start >> 2
   const length = words[base]!
@@ -172,25 +170,24 @@ export function routedCopy(bytes: Uint8Array, words: Int32Array, start: number, 
   const at = HEADER_WORDS * 4
   copy.set(bytes.subarray(start, start + at))
   copy.set(bytes.subarray(start + at, start + length), at + ROUTED_WORDS * 4)
-  const own = wordsOf(copy)
-  own[0] = length + ROUTED_WORDS * 4
-  own[1] = own[1]! | (ROUTED << 8)
-  own[FIRST_SENDER] = from
+  const copyWords = wordsOf(copy)
+  copyWords[0] = length + ROUTED_WORDS * 4
+  copyWords[1] = copyWords[1]! | (ROUTED << 8)
+  copyWords[FIRST_SENDER] = from
   return copy
 }
 
-/** Whether it is a tell or an ask, not what cores say to each other. */
-export function isMessage(own: HeldFrame): boolean {
-  const kind = kindIn(wordsOf(own)[1]!)
+/** True if the frame is a tell or an ask, rather than a control frame between cores. */
+export function isMessage(held: HeldFrame): boolean {
+  const kind = kindIn(wordsOf(held)[1]!)
   return kind === TELL || kind === ASK
 }
 
-// ── arguments that wait ──────────────────────────────────────────────────────────────────────────────────────
-// Arguments that have come in a frame and wait: copied out of it, many of them into one chunk of memory.
+// ── queued arguments ─────────────────────────────────────────────────────────────────────────────────────────────
+// The arguments of a queued message are copied out of its frame. Many of them share one chunk of memory.
 //
-// Invariant: a chunk lives as long as the longest-waiting message in it, so a parcel above a quarter of a chunk gets
-// memory of its own.
-/** Arguments that came in a frame and are decoded when their turn comes, so that they can be passed on as they are. */
+// Invariant: a chunk lives as long as any message in it, so a parcel above a quarter of a chunk gets its own memory.
+/** Encoded arguments from a frame. They are decoded only when their turn starts, so they can be forwarded unchanged. */
 export class Parcel {
   readonly bytes: Uint8Array
   readonly start: number
@@ -201,27 +198,27 @@ export class Parcel {
     this.end = end
   }
 }
-/** A Parcel with channel ends in it: dropped unread, they must be let go. */
+/** A Parcel that contains channel ends. If it is dropped without being decoded, the ends must be released. */
 export class EndsParcel extends Parcel {}
 
-const CHUNK = 16 * 1024
-/** Below this a loop beats a call to copy. */
-const BY_HAND = 64
+const CHUNK_BYTES = 16 * 1024
+/** Below this many bytes, a loop copies faster than `Uint8Array.set`. */
+const MAX_LOOP_COPY_BYTES = 64
 
 export class Parcels {
-  #chunk = new Uint8Array(CHUNK)
+  #chunk = new Uint8Array(CHUNK_BYTES)
   #used = 0
 
   of(bytes: Uint8Array, start: number, end: number): Parcel {
     const length = end - start
-    if (length > CHUNK / 4) return new Parcel(bytes.slice(start, end), 0, length)
-    if (this.#used + length > CHUNK) {
-      this.#chunk = new Uint8Array(CHUNK)
+    if (length > CHUNK_BYTES / 4) return new Parcel(bytes.slice(start, end), 0, length)
+    if (this.#used + length > CHUNK_BYTES) {
+      this.#chunk = new Uint8Array(CHUNK_BYTES)
       this.#used = 0
     }
     const at = this.#used
     const chunk = this.#chunk
-    if (length < BY_HAND) for (let i = 0; i < length; i++) chunk[at + i] = bytes[start + i]!
+    if (length < MAX_LOOP_COPY_BYTES) for (let i = 0; i < length; i++) chunk[at + i] = bytes[start + i]!
     else chunk.set(bytes.subarray(start, end), at)
     this.#used += length
     return new Parcel(chunk, at, at + length)

@@ -1,10 +1,10 @@
-// The head of a message, as mailboxes and turns have it: the method's number above, how the argument is held below.
+// The head of a queued message: one integer with the method number in the high bits, and these flags in the low bits.
 //
-// Invariant: it says what the argument is, so whoever takes a message looks at nothing else to find out.
+// Invariant: the head alone determines how the message's argument is represented.
 export const ONE_ARGUMENT = 1
-export const MANY_ARGUMENTS = 2 // the argument is an array of them
-export const PARCEL = 4 // the argument is a Parcel: msgpack not yet decoded
-export const ASKED = 8 // `from` is an Asker
-export const TIMED = 16 // the argument is an OwnCall, which may have been cancelled since
-export const UNBOUND = 32 // the argument holds no instance of a class, such as a ref, so any actor could own it
+export const MANY_ARGUMENTS = 2 // The argument is an array of the arguments.
+export const PARCEL = 4 // The argument is a Parcel: msgpack that is not decoded yet.
+export const ASKED = 8 // The message is an ask, and its `from` is an Asker.
+export const TIMED = 16 // The argument is a SelfCall, which may have been cancelled since.
+export const UNBOUND = 32 // The argument holds no class instance, such as a ref, so any actor may own it.
 export const METHOD_SHIFT = 6

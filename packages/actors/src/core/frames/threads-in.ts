@@ -1,37 +1,36 @@
-// Which threads a frame mentions in its words: whose actors it is for and from, and by way of whom it goes. Arguments name
-// threads by texts.
+// Enumerates the thread ids in a frame's header and sections. Threads in the arguments are encoded as strings instead.
 //
-// Invariant: these are the words that runtime/codec/wire-frame.ts translates where the frame comes to another process.
+// Invariant: these are the words that runtime/codec/wire-frame.ts translates when a frame enters another process.
 import * as channel from './channel-frame.ts'
 import * as frame from './frame.ts'
 
-/** Calls `see` with the number of each thread in the frame at word `base`; 0 stands for some that are none. */
-export function eachThread(words: Int32Array, base: number, see: (thread: number) => void): void {
+/** Calls `visit` with each thread id in the frame at word `base`. Unused fields may be reported as thread 0. */
+export function eachThread(words: Int32Array, base: number, visit: (thread: number) => void): void {
   const head = words[base + 1]!
   const flags = (head >>> 8) & 255
   const kind = frame.kindIn(head)
   if (kind === frame.REPLY || kind === frame.FAILURE) return
-  both(words[base + 2]!, see)
-  if (kind === frame.CHANNEL) return ofChannel(words, base, see)
-  if ((flags & frame.ROUTED) !== 0) see(words[base + frame.FIRST_SENDER]!)
+  visitAddressWord(words[base + 2]!, visit)
+  if (kind === frame.CHANNEL) return visitChannelFrame(words, base, visit)
+  if ((flags & frame.ROUTED) !== 0) visit(words[base + frame.FIRST_SENDER]!)
   if (kind !== frame.TELL && kind !== frame.ASK) return
   let at = base + frame.HEADER_WORDS + ((flags & frame.ROUTED) === 0 ? 0 : frame.ROUTED_WORDS)
   if ((flags & frame.SENDER) !== 0) {
-    both(words[at]!, see)
+    visitAddressWord(words[at]!, visit)
     at += frame.SENDER_WORDS
   }
   if ((flags & frame.DEADLINE) !== 0) at++
   if ((flags & frame.CHAIN) === 0) return
   const end = at + 1 + words[at]! * frame.CHAIN_WORDS
-  for (at++; at < end; at += frame.CHAIN_WORDS) both(words[at]!, see)
+  for (at++; at < end; at += frame.CHAIN_WORDS) visitAddressWord(words[at]!, visit)
 }
-/** A word with home and birth. */
-function both(place: number, see: (thread: number) => void): void {
-  see(frame.homeOf(place))
-  see(frame.birthOf(place))
+/** Visits the home thread and the birth thread in an address word. */
+function visitAddressWord(word: number, visit: (thread: number) => void): void {
+  visit(frame.homeOf(word))
+  visit(frame.birthOf(word))
 }
-function ofChannel(words: Int32Array, base: number, see: (thread: number) => void): void {
+function visitChannelFrame(words: Int32Array, base: number, visit: (thread: number) => void): void {
   const op = words[base + 4]! >>> 24
-  if (op === channel.GREET || op === channel.MOVED) see(words[base + 7]!)
-  if (op === channel.BROKEN) see(words[base + 5]!)
+  if (op === channel.GREET || op === channel.MOVED) visit(words[base + 7]!)
+  if (op === channel.BROKEN) visit(words[base + 5]!)
 }

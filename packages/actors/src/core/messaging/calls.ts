@@ -1,25 +1,26 @@
-// What the cores of different threads ask of each other beside messages. Each call is a function of the receiving core;
-// what they are is in core/thread/actor-calls.ts, for actors, and in core/thread/thread-calls.ts.
+// Control calls between the cores of different threads. core/thread/actor-calls.ts and thread-calls.ts define them.
 //
-// Invariants: calls from one thread to another run in the order made; those that are `ordered` also stay behind the
-// user frames sent before them. A call for an actor goes the way of messages, wherever it is. A call that is waited for
-// ends by its reply, or with its thread.
+// Invariants:
+// - Calls from one thread to another run in the order in which they were made.
+// - An `ordered` call also stays behind the user frames that were sent before it.
+// - A call for an actor follows the route of its messages.
+// - An awaited call ends with its reply, or when its target thread is lost.
 import type { Address } from '../actors/address.ts'
 import { Ask } from '../actors/ask.ts'
 import { MailboxFull, SystemClosed } from '../errors.ts'
 import { fenceTo } from '../actors/gate.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
-import { HUB } from '../peers/places.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { HUB } from '../peers/thread-ids.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { MessagingThread } from './thread.ts'
 
-/** A call, as the threads that get it know it. */
+/** The definition of a control call on the receiving thread. */
 export interface Call<Thread> {
-  /** Who may make it: the hub of this process, threads of this node, or those of others, too. */
+  /** The permitted senders: only this process's hub, the threads of this node, or the threads of any node. */
   readonly by: 'hub' | 'node' | 'all'
-  /** What it does: its arguments have been decoded; `from` is the thread that called. */
+  /** Executes the call with its decoded arguments. `from` is the calling thread. */
   readonly run: (core: Thread, args: never, from: number) => unknown
-  /** Whether its reply stays behind the messages that were sent before it. */
+  /** True if the reply must stay behind the messages that were sent before it. */
   readonly repliesInOrder?: boolean
 }
 
@@ -27,7 +28,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   protected readonly core: Thread
   readonly #calls: readonly Call<Thread>[]
   readonly #names: readonly Name[]
-  /** Calls for actors that wait for their reply: how each is made anew. */
+  /** The retry function of each pending actor call that is repeated after a thread is lost. */
   readonly #pending = new Map<Ask, () => Promise<unknown>>()
   constructor(core: Thread, calls: Readonly<Record<Name, Call<Thread>>>) {
     this.core = core
@@ -35,43 +36,41 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     this.#calls = Object.values(calls)
   }
 
-  /** Runs an operation on a thread and waits for what it gives. */
+  /** Runs an operation on a thread, and resolves with its result. */
   ask(thread: number, operation: Name, args: unknown, ordered = false): Promise<unknown> {
     return new Promise(resolve => resolve(this.begin(thread, operation, args, ordered)))
   }
-  /**
-   * The same; throws at once where the call cannot be sent. What it gives becomes the actor's own for whom it is made.
-   */
+  /** Like `ask`, but throws synchronously if the call cannot be sent. The result is decoded for the actor `by`. */
   begin(thread: number, operation: Name, args: unknown, ordered: boolean, by?: Address): Promise<unknown> {
     const { core } = this
     const send = (number: number): boolean => core.outbound.call(thread, this.#number(operation), number, args, ordered)
     return this.#begin(core.systemOf(thread), operation, ordered, by, send)
   }
   /**
-   * Runs an operation where an actor is. `last`: when it fails at last; or how it is called anew after the loss of a
-   * thread by way of which it may have gone, where it does not matter if it runs twice.
+   * Runs an operation on the thread that hosts an actor. `deadlineOrRetry` is either the time at which the call fails,
+   * or, for an idempotent call, a function that repeats it after any thread is lost.
    */
   protected askActor(
     to: Address,
     operation: Name,
     args: unknown,
     ordered: boolean,
-    last: number | (() => Promise<unknown>),
+    deadlineOrRetry: number | (() => Promise<unknown>),
   ): Promise<unknown> {
     const { core } = this
     const known = core.routes.of(to)
     const send = (number: number): boolean =>
       core.outbound.callActor(known, this.#number(operation), number, args, ordered)
-    return new Promise(resolve => resolve(this.#begin(known, operation, ordered, undefined, send, last)))
+    return new Promise(resolve => resolve(this.#begin(known, operation, ordered, undefined, send, deadlineOrRetry)))
   }
-  /** A thread was lost. Whoever waits for an actor that was there has been told. */
-  callAgain(): void {
+  /** Repeats the pending actor calls after a thread was lost. Calls to actors on that thread have already failed. */
+  retryPending(): void {
     const pending = [...this.#pending]
     this.#pending.clear()
-    for (const [ask, again] of pending) {
-      again().then(
+    for (const [ask, retry] of pending) {
+      retry().then(
         value => ask.settle(value),
-        (error: unknown) => ask.fail(this.core.failures.own(error)),
+        (error: unknown) => ask.fail(this.core.failures.toTroupeError(error)),
       )
     }
   }
@@ -81,13 +80,14 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     ordered: boolean,
     by: Address | undefined,
     send: (number: number) => boolean,
-    last?: number | (() => Promise<unknown>),
+    deadlineOrRetry?: number | (() => Promise<unknown>),
   ): Promise<unknown> {
     const { core } = this
-    if (core.over) return Promise.reject(new SystemClosed(`${operation}: the system is closed`))
-    const thread = to.serial > 0 ? core.routes.placeOf(to) : to.home // nobody stands in for a thread itself
-    if (thread >= FIRST_FAR) core.nodes.meet(thread) // its node may be gone
-    if (core.peers.hasLost(thread) && !(to.serial > 0 && core.peers.isOpen(thread))) {
+    if (core.isClosed) return Promise.reject(new SystemClosed(`${operation}: the system is closed`))
+    // A call to a thread is never redirected to its replacement.
+    const thread = to.serial > 0 ? core.routes.threadIdOf(to) : to.home
+    if (thread >= FIRST_REMOTE_THREAD) core.nodes.meet(thread) // The thread's node may already be down.
+    if (core.peers.hasLost(thread) && !(to.serial > 0 && core.peers.awaitsReplacement(thread))) {
       const ended = core.closing
         ? new SystemClosed(`${operation}: the system is closed`)
         : core.nodes.lossOf(thread, what => `${operation}: ${what}`, {})
@@ -101,18 +101,18 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     } finally {
       if (!sent) core.asks.remove(ask)
     }
-    if (sent) return last === undefined ? reply : this.#awaited(ask, reply, last)
-    // only what is ordered can be refused for want of room; what is not finds nobody there
-    if (ordered) throw new MailboxFull(`the way to ${core.places.words(thread)} is full; ${operation} was not sent`)
+    if (sent) return deadlineOrRetry === undefined ? reply : this.#awaited(ask, reply, deadlineOrRetry)
+    // Only an ordered call is refused for lack of room. An unordered one fails only if the thread is lost.
+    if (ordered) throw new MailboxFull(`the way to ${core.places.describe(thread)} is full; ${operation} was not sent`)
     throw core.nodes.lossOf(thread, what => `${operation}: ${what}`, {})
   }
 
-  async #awaited(ask: Ask, reply: Promise<unknown>, last: number | (() => Promise<unknown>)): Promise<unknown> {
+  async #awaited(ask: Ask, reply: Promise<unknown>, deadlineOrRetry: number | (() => Promise<unknown>)): Promise<unknown> {
     const { timers, platform } = this.core
-    if (typeof last === 'function') this.#pending.set(ask, last)
+    if (typeof deadlineOrRetry === 'function') this.#pending.set(ask, deadlineOrRetry)
     else if (!ask.settled) {
-      ask.begun = platform.now()
-      timers.set(ask, (ask.until = last))
+      ask.startedAt = platform.now()
+      timers.set(ask, (ask.until = deadlineOrRetry))
     }
     try {
       return await reply
@@ -124,21 +124,21 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   send(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, false)
   }
-  /** The same behind the messages that were sent there before. It is never refused. */
+  /** Sends a one-way call behind the earlier messages to that thread. It is never refused. */
   sendInOrder(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, true, true)
   }
-  /** For the hub of this process, which does not answer. */
+  /** Sends a one-way call to this process's hub. */
   tellHub(operation: Name, args: unknown): void {
     this.core.outbound.call(HUB, this.#number(operation), -1, args, false)
   }
   protected sendActor(to: Address, operation: Name, args: unknown): void {
     this.core.outbound.callActor(this.core.routes.of(to), this.#number(operation), -1, args, false)
   }
-  /** The same, but behind the messages sent there before, including those that `sender` holds back after a move. */
-  protected sendBehindMessages(any: Address, operation: Name, args: unknown, sender: LiveActor | undefined): void {
+  /** Sends a one-way call to an actor behind all earlier messages, including those that `sender` holds after a move. */
+  protected sendBehindMessages(address: Address, operation: Name, args: unknown, sender: LiveActor | undefined): void {
     const { routes, outbound } = this.core
-    const to = routes.of(any)
+    const to = routes.of(address)
     const holder = fenceTo(sender, to) ?? { hold: (_to, frame) => void routes.dispatch(to, frame, true) }
     outbound.callActor(to, this.#number(operation), -1, args, true, holder)
   }
@@ -146,13 +146,13 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     return this.#names.indexOf(operation)
   }
 
-  /** Whether a frame that came from that thread may ask for this; by whatever ways, and in whose name it says. */
+  /** True if the thread `from`, which delivered the frame, may invoke the operation. The claimed origin is ignored. */
   allows(operation: number, from: number): boolean {
-    const by = this.#calls[operation]?.by // one that there is none of is answered like one that fails
-    return by === 'hub' ? from === HUB : by !== 'node' || from < FIRST_FAR
+    const by = this.#calls[operation]?.by // An unknown operation is allowed here, and fails in `receive`.
+    return by === 'hub' ? from === HUB : by !== 'node' || from < FIRST_REMOTE_THREAD
   }
 
-  /** `args` decodes them, which may fail like the operation itself. */
+  /** Runs a received call and sends its reply. `args` decodes the arguments; a decoding error fails the call. */
   receive(operation: number, number: number, from: number, args: () => unknown): void {
     const { core } = this
     const name = this.#names[operation]!
@@ -164,7 +164,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
       else core.outbound.reply(from, number, value, inOrder)
     }
     const failed = (error: unknown): void => {
-      if (number >= 0) core.failTo(from, number, core.failures.own(error), inOrder)
+      if (number >= 0) core.failTo(from, number, core.failures.toTroupeError(error), inOrder)
       else core.deadLetter(core.systemOf(thread), name, 'unreadable')
     }
     try {

@@ -1,26 +1,28 @@
-// What one thread's core does with a message: copies it for its receiver, finds out where that is, and sends it there.
+// Sends messages: copies a message for its receiver, locates the receiver, and delivers or posts the message.
 //
-// Invariants: a value that reaches an actor, or comes back from one, is a copy of its own (HOUSE rule 3); a message
-// ends as a turn, a failed ask or a dead letter. What a sender that has just moved may not send yet is held.
+// Invariants:
+// - An actor never shares a value with a sender or an asker. Each side has its own copy.
+// - A message ends as a turn, a failed ask or a dead letter.
+// - The messages of a sender that has just moved are held until its earlier ones have arrived.
 import { ActorRef, type Receiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type Asks, type From } from '../actors/ask.ts'
 import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
 import { NotSendable } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
-import type { LiveActor, Unsent } from '../actors/live-actor.ts'
+import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Outbound } from './outbound.ts'
 import type { Peers } from '../peers/peers.ts'
-import { FIRST_FAR, type Limits, type Platform } from '../platform.ts'
+import { FIRST_REMOTE_THREAD, type Limits, type Platform } from '../platform.ts'
 import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
-import { waits } from '../turns/turns.ts'
+import { checkCallChain } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
 import { fenceTo, flush, outboxOf, refuseToWait } from '../actors/gate.ts'
 
-/** What a primitive argument counts for in a mailbox's bytes. */
+/** The bytes that a primitive argument counts against a mailbox's limit. */
 const PRIMITIVE_BYTES = 16
 
 export abstract class Messaging implements Receiver {
@@ -38,12 +40,14 @@ export abstract class Messaging implements Receiver {
   abstract deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
   abstract undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
 
-  /** What messages are copied with; its `bytes` count the last copy. */
+  /** Copies the messages of this thread. Its `bytes` field holds the size of the last copy. */
   readonly #copier = new Copier()
 
   // ── values ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The receiver's own copy of a value. `root` names the value where it cannot travel. */
+  /**
+   * Copies a value for `to`, or for this thread if `to` is undefined. `root` names the value in a NotSendable error.
+   */
   copyFor(value: unknown, to: Receiver | undefined, root?: string): unknown {
     try {
       return this.#copier.copy(value, to ?? this)
@@ -53,7 +57,7 @@ export abstract class Messaging implements Receiver {
     }
   }
 
-  /** What the last copy was like. */
+  /** The estimated size of the last copy, and the number of class instances in it. */
   get copied(): { readonly bytes: number; readonly kinds: number } {
     return this.#copier
   }
@@ -63,7 +67,7 @@ export abstract class Messaging implements Receiver {
   tell(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
     const { cell } = to
     if (cell === undefined || (owner !== undefined && owner.extra !== undefined && owner.extra.holds)) {
-      return this.#tellAway(this.routes.of(to), owner, method, shape, argument)
+      return this.#tellIndirect(this.routes.of(to), owner, method, shape, argument)
     }
     this.#tellHere(to, cell, owner, method, shape, argument)
   }
@@ -78,21 +82,21 @@ export abstract class Messaging implements Receiver {
     let head = (method << METHOD_SHIFT) | shape
     let bytes = PRIMITIVE_BYTES
     if (typeof argument !== 'number' && typeof argument !== 'boolean') {
-      argument = this.#own(argument, cell, shape, to, method)
+      argument = this.#copyArgument(argument, cell, shape, to, method)
       bytes += this.#copier.bytes
       head |= this.#unbound
     }
     cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
-  /** To an actor here, in a turn whose checkpoint comes first. */
-  #tellLater(outbox: Unsent, to: Address, cell: LiveActor, method: number, shape: number, argument: unknown): void {
-    const own = this.#own(argument, cell, shape, to, method)
+  /** Queues a tell for a local actor in the outbox, until the sender's checkpoint is written. */
+  #tellLater(outbox: ActorOutbox, to: Address, cell: LiveActor, method: number, shape: number, argument: unknown): void {
+    const copy = this.#copyArgument(argument, cell, shape, to, method)
     const head = (method << METHOD_SHIFT) | shape | this.#unbound
-    outbox.send(to, cell, head, outbox.owner, own, PRIMITIVE_BYTES + this.#copier.bytes)
+    outbox.send(to, cell, head, outbox.owner, copy, PRIMITIVE_BYTES + this.#copier.bytes)
   }
 
-  /** It is not here, or must not go straight there. */
-  #tellAway(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
+  /** The slow path of a tell: the receiver is remote or moving, or the sender's messages may have to be held. */
+  #tellIndirect(to: Address, owner: LiveActor | undefined, method: number, shape: number, argument: unknown): void {
     const recorded = owner?.extra?.recorded
     if (recorded !== undefined) {
       const args = shape === 0 ? [] : shape === MANY_ARGUMENTS ? (argument as unknown[]) : [argument]
@@ -110,35 +114,35 @@ export abstract class Messaging implements Receiver {
     try {
       sent = this.outbound.tell(to, owner?.address, method, shape, argument, outbox ?? fence)
     } catch (error) {
-      throw this.failures.unsendable(error, root(to, name(), shape), to.id, name(), 'no')
+      throw this.failures.unsendable(error, argumentName(to, name(), shape), to.id, name(), 'no')
     }
     if (!sent) this.deadLetter(to, name(), 'full', argument)
   }
 
-  /** Why nothing can be sent to an actor that is not here, if so. */
+  /** Returns why an actor without a local cell cannot receive messages, or undefined if it may. */
   unreachable(to: Address): 'stopped' | 'lost' | undefined {
     if (to.route === undefined && to.local) return 'stopped'
-    if (this.core.over) return 'lost'
-    if (to.home >= FIRST_FAR) this.nodes.meet(to.home) // its node may be gone
+    if (this.core.isClosed) return 'lost'
+    if (to.home >= FIRST_REMOTE_THREAD) this.nodes.meet(to.home) // The thread's node may already be down.
     if (!this.peers.someLost) return undefined
-    const place = this.routes.placeOf(to)
-    return this.peers.isGone(place) ? 'lost' : undefined
+    const threadId = this.routes.threadIdOf(to)
+    return this.peers.isGone(threadId) ? 'lost' : undefined
   }
 
-  /** An argument as the receiver's own; says which argument it is where it cannot travel. */
-  #own(argument: unknown, cell: LiveActor, shape: number, to: Address, method: number): unknown {
+  /** Copies an argument for its receiver. A NotSendable error names the method and the argument. */
+  #copyArgument(argument: unknown, cell: LiveActor, shape: number, to: Address, method: number): unknown {
     try {
       return this.#copy(argument, cell, shape)
     } catch (error) {
       const name = this.platform.methods.text(method)
-      throw this.failures.unsendable(error, root(to, name, shape), to.id, name, 'no')
+      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
     }
   }
   #copy(argument: unknown, cell: LiveActor, shape: number): unknown {
     const copier = this.#copier
     return shape === MANY_ARGUMENTS ? copier.copyArguments(argument as unknown[], cell) : copier.copy(argument, cell)
   }
-  /** The flag UNBOUND, if the last copy has it. */
+  /** The UNBOUND flag if the last copy contains no class instances; otherwise 0. */
   get #unbound(): number {
     return this.#copier.kinds === 0 ? UNBOUND : 0
   }
@@ -151,11 +155,11 @@ export abstract class Messaging implements Receiver {
     const ask = new Ask(this.core, to, name, owner?.address, turn?.chain)
     const promise = ask.promise()
     const now = this.platform.now()
-    ask.begun = now
+    ask.startedAt = now
     ask.via = ref.via
     if (limits?.onLateReply !== undefined) ask.onLateReply(limits.onLateReply)
     ask.until = now + (limits?.deadline ?? this.limits.askDeadline)
-    // who asks on behalf of an ask waits no longer than that one does
+    // A nested ask must not outlast the ask that the current turn handles.
     const outer = limits?.lasting === true ? undefined : turn?.asker
     if (outer !== undefined && outer.until < ask.until) ask.until = outer.until
     if (limits?.signal !== undefined) ask.follow(limits.signal)
@@ -163,7 +167,7 @@ export abstract class Messaging implements Receiver {
     try {
       this.#send(ask, owner, method, shape, argument)
     } catch (error) {
-      ask.fail(this.failures.unsendable(error, root(to, name, shape), to.id, name, 'no'))
+      ask.fail(this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no'))
     }
     if (!ask.settled) this.timers.set(ask, ask.until)
     return promise
@@ -191,12 +195,14 @@ export abstract class Messaging implements Receiver {
     }
     this.deliver(cell, head, ask, argument, bytes)
   }
-  /** To an actor here, which may be waiting for this very ask. The argument is its own. */
+  /**
+   * Delivers a message to a local actor, or fails an ask that would deadlock. The argument must be the actor's copy.
+   */
   deliver(cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void {
     const chain = (head & ASKED) === 0 ? undefined : (from as Asker).chain
-    const wait = chain === undefined ? 'no' : waits(cell, head >> METHOD_SHIFT, chain)
+    const wait = chain === undefined ? 'no' : checkCallChain(cell, head >> METHOD_SHIFT, chain)
     if (wait === 'no') cell.accept(head, from, argument, bytes)
-    else if (wait === 'beside') cell.acceptAside(head, from, argument, bytes)
+    else if (wait === 'beside') cell.acceptInterleaved(head, from, argument, bytes)
     else {
       const method = this.platform.methods.text(head >> METHOD_SHIFT)
       ;(from as Asker).fail(this.failures.cycle(cell.address, method, chain!))
@@ -204,12 +210,12 @@ export abstract class Messaging implements Receiver {
   }
 
   /**
-   * A message that one actor has got goes on to another: `from` is who sent it, or the ask that waits for the reply. It
-   * goes the way of the tells of `owner`, who forwards it. With `givenBytes`, `owner` gives up the argument, which is
-   * unbound and counts for so many bytes: an actor of this thread gets it without a copy. Throws NotSendable.
+   * Forwards a message that `owner` has received, in order with the owner's tells. `from` is the original sender or the
+   * pending ask. With `givenBytes`, the owner hands over an unbound argument of that size, and a local receiver gets it
+   * without a copy. Throws NotSendable.
    */
-  forward(any: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void {
-    const to = any.cell === undefined ? this.routes.of(any) : any
+  forward(address: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void {
+    const to = address.cell === undefined ? this.routes.of(address) : address
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     if (asker?.settled === true) return this.undeliverable(to, head, from, 'expired', argument)
     const outbox = outboxOf(owner)
@@ -218,12 +224,12 @@ export abstract class Messaging implements Receiver {
     const method = head >> METHOD_SHIFT
     const shape = head & (ONE_ARGUMENT | MANY_ARGUMENTS)
     if (cell !== undefined && (outbox !== undefined || fence === undefined)) {
-      const own = givenBytes === undefined ? this.#own(argument, cell, shape, to, method) : argument
+      const copy = givenBytes === undefined ? this.#copyArgument(argument, cell, shape, to, method) : argument
       const bytes = givenBytes ?? PRIMITIVE_BYTES + this.#copier.bytes
       head |= givenBytes === undefined ? this.#unbound : UNBOUND
-      asker?.goesTo(to)
-      if (outbox === undefined) this.deliver(cell, head, from, own, bytes)
-      else outbox.send(to, cell, head, from, own, bytes)
+      asker?.retarget(to)
+      if (outbox === undefined) this.deliver(cell, head, from, copy, bytes)
+      else outbox.send(to, cell, head, from, copy, bytes)
       return
     }
     const reason = fence === undefined ? this.unreachable(to) : undefined
@@ -233,21 +239,18 @@ export abstract class Messaging implements Receiver {
       held = this.outbound.mail(to, head, from, argument, true)
     } catch (error) {
       const name = this.platform.methods.text(method)
-      throw this.failures.unsendable(error, root(to, name, shape), to.id, name, 'no')
+      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
     }
-    asker?.goesTo(to)
+    asker?.retarget(to)
     const holder = outbox ?? fence
     if (holder !== undefined) holder.hold(to, held)
     else if (!this.routes.dispatch(to, held, false)) this.undeliverable(to, head, from, 'full', argument)
   }
-  /**
-   * An ask of this thread has been forwarded on another one: whoever asks hears of the loss of the thread that has it
-   * now.
-   */
+  /** Retargets a local ask that another thread has forwarded, so that it fails if the new target's thread is lost. */
   forwarded(number: number, to: Address): void {
     const ask = this.asks.find(number)
     if (ask === undefined) return
-    ask.goesTo(this.routes.of(to))
+    ask.retarget(this.routes.of(to))
     if (this.unreachable(ask.target) === 'lost') {
       ask.fail(this.failures.undelivered(ask.target, ask.method, 'lost', 'unknown'))
     }
@@ -259,13 +262,13 @@ export abstract class Messaging implements Receiver {
     if (ask !== undefined) ask.settle(this.copyFor(value, ask.sender?.present, 'the late reply'))
   }
   failTo(thread: number, number: number, error: Error, inOrder = false): void {
-    const own = this.failures.own(error)
-    if (thread === this.platform.thread) this.asks.find(number)?.fail(own)
-    else this.outbound.fail(thread, number, own, inOrder)
+    const copy = this.failures.toTroupeError(error)
+    if (thread === this.platform.thread) this.asks.find(number)?.fail(copy)
+    else this.outbound.fail(thread, number, copy, inOrder)
   }
 }
 
-/** How an argument is named in an error. */
-function root(to: Address, method: string, shape: number): string {
+/** Returns the name of a message's argument in a NotSendable error. */
+function argumentName(to: Address, method: string, shape: number): string {
   return `${to.protocol.name}.${method}: ${shape === MANY_ARGUMENTS ? 'arguments' : 'argument'}`
 }

@@ -1,27 +1,27 @@
-// Messages that may come again: a sender that goes on where another one has stopped does not know which of the last
-// ones have arrived.
+// Deduplicates numbered messages. A sender that resumes after a failover does not know which of its last messages
+// arrived, so it sends them again.
 //
-// Invariant: of each sender an actor gets numbers that only grow, each once. What it has had is a part of it: it moves,
-// and is in its checkpoints.
+// Invariant: an actor accepts each sender's numbers in increasing order, and each number once. The last number per
+// sender moves with the actor, and is part of its checkpoints.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { MANY_ARGUMENTS } from '../frames/message.ts'
 import type { MessagingThread } from './thread.ts'
 
-/** `from`: what the sender is called, whoever speaks for it. */
-export type Numbered = readonly [from: string, number: number, method: string, args: readonly unknown[]]
+/** A message with a sequence number. `from` is the logical sender's name, which survives failover. */
+export type NumberedMessage = readonly [from: string, number: number, method: string, args: readonly unknown[]]
 
-/** One has arrived where its actor is, or was. */
-export function hear(
+/** Delivers a numbered message unless it is a duplicate. If the actor has ended, the message is a dead letter. */
+export function receiveNumbered(
   core: MessagingThread,
   to: Address,
   cell: Cell | undefined,
-  [from, number, method, args]: Numbered,
+  [from, number, method, args]: NumberedMessage,
 ): void {
   if (cell === undefined) return core.deadLetter(to, method, 'stopped')
-  const { more } = cell
-  if ((more.heard?.get(from) ?? 0) >= number) return
-  ;(more.heard ??= new Map()).set(from, number)
-  more.touch()
+  const extra = cell.ensureExtra()
+  if ((extra.lastSequences?.get(from) ?? 0) >= number) return
+  ;(extra.lastSequences ??= new Map()).set(from, number)
+  extra.touch()
   core.tell(cell.address, undefined, core.platform.methods.intern(method), MANY_ARGUMENTS, args)
 }

@@ -1,10 +1,10 @@
-// Writes a thread's frames in its scratch buffer, the arguments first, then what stands before them, and hands them to
-// the platform.
+// Encodes a thread's outgoing frames in one reused scratch buffer, and posts them to the platform.
 //
-// Invariants: nothing of a frame is posted before all of it could be encoded; a user frame that the way refuses is
-// given back to the caller (false), who fails the ask or makes the dead letter. One buffer is reused for every frame;
-// one that a large frame made larger is not kept. Encoding the arguments may run users' code (getters, codecs), and
-// that may send: so all of them are read before the first byte of the frame is written.
+// Invariants:
+// - A frame is posted only after all of it has been encoded.
+// - If a user frame is refused, the method returns false, and the caller fails the ask or reports a dead letter.
+// - Arguments are read completely before the frame is written, because getters and codecs may send messages themselves.
+// - A buffer that grew for a large frame is not kept.
 import type { Address } from '../actors/address.ts'
 import type { Ask, Asker, Chain, From } from '../actors/ask.ts'
 import {
@@ -21,59 +21,59 @@ import { NotSendable, packError, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
 import { type Snapshot, type FenceAnswer, FENCE_KINDS, HANDOFF_WORDS, OFFER } from '../frames/move-frame.ts'
 import { EndsParcel, type HeldFrame, Parcel, wordsOf } from '../frames/frame.ts'
-import type { Holder } from '../actors/live-actor.ts'
-import { PRIMITIVE_BYTES, writePrimitive } from '../values/primitives.ts'
-import { FIRST_FAR, type Packed } from '../platform.ts'
-import { failPassedOn } from './remote-ask.ts'
+import type { FrameHolder } from '../actors/live-actor.ts'
+import { MAX_PRIMITIVE_BYTES, writePrimitive } from '../values/primitives.ts'
+import { FIRST_REMOTE_THREAD, type Packed } from '../platform.ts'
+import { failForwarded } from './remote-ask.ts'
 import type { MessagingThread } from './thread.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 
-/** Room for the longest chain, and behind it for as many hot primitives as there may be. */
-const SCRATCH = 64 * 1024
-/** One that a large frame made larger than this is not kept for the small ones. */
-const KEPT = 1024 * 1024
-const MOST_PRIMITIVES = 24 // the keys of a flat record
+/** The size of the scratch buffer: room for the longest call chain and the maximum number of primitive arguments. */
+const SCRATCH_BYTES = 64 * 1024
+/** A scratch buffer that has grown beyond this size is replaced after use. */
+const MAX_KEPT_SCRATCH_BYTES = 1024 * 1024
+const MAX_PRIMITIVE_ARGUMENTS = 24 // The same limit as for the keys of a flat record.
 
 export class Outbound {
   protected readonly core: MessagingThread
-  protected bytes = new Uint8Array(SCRATCH)
+  protected bytes = new Uint8Array(SCRATCH_BYTES)
   protected words = new Int32Array(this.bytes.buffer)
-  /** Where the arguments end, in bytes. */
+  /** The byte offset at which the encoded arguments end. */
   protected at = 0
   protected count = 0
   protected encoding = frame.PRIMITIVES
   /** The high bits of the target's serial. */
   protected high = 0
   /**
-   * Whether the arguments are for another node, as far as is known: any thread reads them, but what is not in its
-   * dialect is written twice.
+   * True if the arguments are probably for another node, and so use the wire encoding. Any thread can decode either
+   * encoding, but a wrong guess costs a second encoding.
    */
-  protected far = false
-  /** By thread: 1 if a frame for an actor has gone there since `takeAddressed`. */
+  protected isRemote = false
+  /** By thread id: 1 if a frame for an actor has been sent there since the last `takeAddressed`. */
   readonly #addressed = new Uint8Array(65_536)
-  /** The channel that was written about last. */
+  /** The channel of the last channel frame. The next three fields cache its header words. */
   #key = -1
   #keyBirth = 0
   #keyLow = 0
   #keyHigh = 0
-  /** Whether there are channel ends in its value. */
+  /** True if the value of the current channel frame contains channel ends. */
   #ends = false
-  /** Arguments that several get, and what they were packed to for the first one. */
-  #common: { readonly args: unknown; readonly far: boolean; readonly packed: Packed | undefined } | undefined =
+  /** The arguments of the current broadcast, and their cached encoding. */
+  #common: { readonly args: unknown; readonly isRemote: boolean; readonly packed: Packed | undefined } | undefined =
     undefined
 
   constructor(core: MessagingThread) {
     this.core = core
   }
 
-  /** `holder`: takes the frame, where it must not be sent yet. */
+  /** Sends a tell, or gives its frame to `holder` if it must wait. Returns false if the frame is refused. */
   tell(
     to: Address,
     sender: Address | undefined,
     method: number,
     shape: number,
     argument: unknown,
-    holder?: Holder,
+    holder?: FrameHolder,
   ): boolean {
     let flags = this.#isRouted(to, holder) ? frame.ROUTED : 0
     if (sender !== undefined) flags |= frame.SENDER
@@ -84,10 +84,10 @@ export class Outbound {
     return this.#send(to, frame.TELL, flags, holder)
   }
 
-  /** These very arguments are packed once for all that `tell` tells them. They must not change meanwhile. */
-  alike(args: readonly unknown[], tell: () => void): void {
+  /** Runs `tell`, and encodes `args` only once for all the messages that it sends. `args` must not change meanwhile. */
+  broadcast(args: readonly unknown[], tell: () => void): void {
     const before = this.#common
-    this.#common = { args, far: false, packed: undefined }
+    this.#common = { args, isRemote: false, packed: undefined }
     try {
       tell()
     } finally {
@@ -95,11 +95,11 @@ export class Outbound {
     }
   }
 
-  ask(ask: Ask, method: number, shape: number, argument: unknown, holder?: Holder): boolean {
+  ask(ask: Ask, method: number, shape: number, argument: unknown, holder?: FrameHolder): boolean {
     const { target, sender, chain } = ask
     let flags = this.#isRouted(target, holder) ? frame.ROUTED : 0
     if (sender !== undefined) flags |= frame.SENDER
-    if (ask.until - ask.begun <= frame.LONGEST_DEADLINE) flags |= frame.DEADLINE
+    if (ask.until - ask.startedAt <= frame.MAX_DEADLINE_MS) flags |= frame.DEADLINE
     if (chain !== undefined) flags |= frame.CHAIN
     this.argumentsFor(target, (frame.HEADER_WORDS + sectionWords(flags, chain)) * 4, shape, argument)
     const { thread, number } = ask.handle()
@@ -113,8 +113,8 @@ export class Outbound {
     if ((flags & frame.DEADLINE) !== 0) this.words[at++] = Math.ceil(asker!.until)
     if (asker?.chain !== undefined) this.#writeChain(at, asker.chain)
   }
-  /** Whether a frame may have to wait, or take another way than to where the actor was spawned. */
-  #isRouted({ route, home }: Address, holder?: Holder): boolean {
+  /** True if a frame needs a ROUTED section, because it may be held or may not go to the actor's home thread. */
+  #isRouted({ route, home }: Address, holder?: FrameHolder): boolean {
     return route !== undefined || holder !== undefined || this.core.retirements.concern(home)
   }
   #routed(flags: number, from: number): number {
@@ -125,15 +125,15 @@ export class Outbound {
   }
 
   /**
-   * A message as a frame that lasts: out of the mailbox of an actor that has moved, or `own`, as this thread has sent
-   * it itself.
+   * Encodes a message as a HeldFrame. It comes from the mailbox of a moved actor, or with `isOwn` from this thread's
+   * own stream.
    */
-  mail(to: Address, head: number, from: From, argument: unknown, own = false): HeldFrame {
+  mail(to: Address, head: number, from: From, argument: unknown, isOwn = false): HeldFrame {
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
     const sender = asker === undefined ? (from as Address | undefined) : asker.sender
     let flags = frame.ROUTED
     if (sender !== undefined) flags |= frame.SENDER
-    if (asker !== undefined && asker.until - this.core.platform.now() <= frame.LONGEST_DEADLINE) flags |= frame.DEADLINE
+    if (asker !== undefined && asker.until - this.core.platform.now() <= frame.MAX_DEADLINE_MS) flags |= frame.DEADLINE
     if (asker?.chain !== undefined) flags |= frame.CHAIN
     const body = (frame.HEADER_WORDS + sectionWords(flags, asker?.chain)) * 4
     if ((head & PARCEL) !== 0) this.parcel(body, argument as Parcel, (head & MANY_ARGUMENTS) !== 0 ? 2 : 1)
@@ -141,12 +141,12 @@ export class Outbound {
     const handle = asker?.handle()
     this.#sections(flags, handle?.thread ?? this.core.platform.thread, sender, asker)
     this.#target(to, head >> METHOD_SHIFT, handle?.number ?? -1)
-    if (own) this.words[frame.STAMP] = frame.OWN
+    if (isOwn) this.words[frame.STAMP] = frame.OWN
     this.finish(asker === undefined ? frame.TELL : frame.ASK, flags)
     return this.copy()
   }
 
-  /** `inOrder`: it stays behind the user frames before it, and is still never refused. */
+  /** Sends a reply, which is never refused. With `inOrder`, it stays behind earlier user frames. */
   reply(thread: number, number: number, value: unknown, inOrder = false): void {
     this.argumentsTo(thread, frame.HEADER_WORDS * 4, 1, value)
     this.#answer(thread, number, frame.REPLY, inOrder)
@@ -157,7 +157,7 @@ export class Outbound {
     this.#answer(thread, number, frame.FAILURE, inOrder)
   }
 
-  /** A call of another thread's core. Ordered ones stay behind the user frames before them, and may be refused. */
+  /** Sends a control call to a thread. An ordered call stays behind earlier user frames, and may be refused. */
   call(
     thread: number,
     operation: number,
@@ -174,8 +174,8 @@ export class Outbound {
     return this.#post(thread, frame.CALL, 0, !ordered, false, mustDeliver)
   }
 
-  /** A call for an actor, wherever it is: it goes the way of messages. */
-  callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean, holder?: Holder): boolean {
+  /** Sends a control call for an actor along the route of its messages. */
+  callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean, holder?: FrameHolder): boolean {
     const flags = frame.ADDRESSED | (this.#isRouted(to, holder) ? frame.ROUTED : 0)
     this.packed((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args)
     this.#routed(flags, this.core.platform.thread)
@@ -183,7 +183,7 @@ export class Outbound {
     return this.#send(to, frame.CALL, flags, holder, !ordered)
   }
 
-  /** What threads say about an actor that moves, or about themselves: `of` undefined. */
+  /** Sends a HANDOFF frame about the actor `of`, or about the whole thread if `of` is undefined. */
   handoff(
     thread: number,
     of: Address | undefined,
@@ -191,24 +191,24 @@ export class Outbound {
     ticket: number,
     epoch: number,
     about: number,
-    more?: { kind?: FenceAnswer; value?: unknown; ordered?: boolean },
+    options?: { kind?: FenceAnswer; value?: unknown; ordered?: boolean },
   ): void {
-    const value = more?.value
+    const value = options?.value
     const shape = value === undefined ? 0 : Array.isArray(value) ? MANY_ARGUMENTS : ONE_ARGUMENT
     this.arguments(HANDOFF_WORDS * 4, shape, value)
-    this.#handoff(of, op, ticket, epoch, about, FENCE_KINDS.indexOf(more?.kind ?? 'way'))
-    this.#say(thread, more?.ordered !== true)
+    this.#handoff(of, op, ticket, epoch, about, FENCE_KINDS.indexOf(options?.kind ?? 'way'))
+    this.#postHandoff(thread, options?.ordered !== true)
   }
-  /** An actor that is to go to a thread. */
+  /** Sends an OFFER frame with an actor's snapshot to the target thread of a move. */
   offer(thread: number, of: Address, ticket: number, epoch: number, { rest, sealed, state }: Snapshot): void {
     const size = state.end - state.start
     const at = HANDOFF_WORDS * 4
-    this.reserve(at + size + (sealed?.length ?? rest.length * PRIMITIVE_BYTES))
+    this.reserve(at + size + (sealed?.length ?? rest.length * MAX_PRIMITIVE_BYTES))
     this.bytes.set(state.bytes.subarray(state.start, state.end), at)
     if (sealed === undefined) this.arguments(at + size, MANY_ARGUMENTS, rest)
     else this.parcel(at + size, new Parcel(sealed, 0, sealed.length), 2)
     this.#handoff(of, OFFER, ticket, epoch, this.core.platform.thread, size)
-    this.#say(thread, true)
+    this.#postHandoff(thread, true)
   }
   #handoff(of: Address | undefined, op: number, ticket: number, epoch: number, about: number, last: number): void {
     const words = this.words
@@ -221,7 +221,7 @@ export class Outbound {
     words[frame.FIRST_SENDER] = about
     words[8] = last
   }
-  #say(thread: number, system: boolean): void {
+  #postHandoff(thread: number, system: boolean): void {
     this.finish(frame.HANDOFF, frame.ROUTED)
     this.core.platform.post(thread, this.bytes, this.words[0]!, system, false, true)
     this.shrink()
@@ -260,10 +260,13 @@ export class Outbound {
     }
     return this.#post(thread, frame.CHANNEL, flags, system, alone)
   }
-  /** What stands in the scratch buffer goes to an actor; false where it is refused. `system`: ahead of messages. */
-  #send(to: Address, kind: number, flags: number, holder?: Holder, system = false): boolean {
+  /**
+   * Sends the frame in the scratch buffer to an actor. Returns false if it is refused. A `system` frame may overtake
+   * messages.
+   */
+  #send(to: Address, kind: number, flags: number, holder?: FrameHolder, system = false): boolean {
     if ((flags & frame.ROUTED) === 0) {
-      const home = this.core.peers.standIn(to.home)
+      const home = this.core.peers.lastReplacement(to.home)
       this.#addressed[home] = 1
       return this.#post(home, kind, flags, system)
     }
@@ -277,15 +280,15 @@ export class Outbound {
       this.core.routes.toHome(to, this.copy())
       return true
     }
-    const way = route.send()
-    if (way < 0 || way === route.self) return this.#kept(this.core.routes.waits(route, way, this.copy(), system))
+    const threadId = route.send()
+    if (threadId < 0 || threadId === route.self) return this.#settleEnds(this.core.routes.deliverOrHold(route, threadId, this.copy(), system))
     this.words[frame.STAMP] = route.stamp
-    this.#addressed[way] = 1
-    const sent = this.core.platform.post(way, this.bytes, this.words[0]!, system)
+    this.#addressed[threadId] = 1
+    const sent = this.core.platform.post(threadId, this.bytes, this.words[0]!, system)
     this.shrink()
-    return this.#kept(sent)
+    return this.#settleEnds(sent)
   }
-  #kept(sent: boolean): boolean {
+  #settleEnds(sent: boolean): boolean {
     if (this.encoding !== frame.PACKED) return sent
     const { entries } = this.core.channels
     if (sent) entries.begin()
@@ -303,12 +306,12 @@ export class Outbound {
     this.finish(kind, flags)
     const posted = this.core.platform.post(thread, this.bytes, this.words[0]!, system, alone, mustDeliver)
     this.shrink()
-    return this.#kept(posted)
+    return this.#settleEnds(posted)
   }
 
   #target(to: Address, method: number, number: number): void {
     const words = this.words
-    words[2] = frame.placeWord(to)
+    words[2] = frame.addressWord(to)
     words[3] = to.serial
     this.high = frame.serialHigh(to.serial)
     words[4] = frame.methodWord(to.protocol.number, method)
@@ -317,7 +320,7 @@ export class Outbound {
 
   #writeSender(at: number, sender: Address): number {
     const words = this.words
-    words[at] = frame.placeWord(sender)
+    words[at] = frame.addressWord(sender)
     words[at + 1] = sender.serial
     words[at + 2] = frame.protocolWord(sender)
     return at + frame.SENDER_WORDS
@@ -330,7 +333,7 @@ export class Outbound {
     let entry: Chain | undefined = chain
     for (let left = count; left > 0; left--) {
       const { actor, turn, method, outer }: Chain = entry!
-      words[at] = frame.placeWord(actor)
+      words[at] = frame.addressWord(actor)
       words[at + 1] = actor.serial
       words[at + 2] = frame.protocolWord(actor)
       words[at + 3] = turn
@@ -354,19 +357,19 @@ export class Outbound {
     return copy
   }
   protected shrink(): void {
-    if (this.bytes.length > KEPT) this.resize(SCRATCH)
+    if (this.bytes.length > MAX_KEPT_SCRATCH_BYTES) this.resize(SCRATCH_BYTES)
   }
 
-  /** Writes arguments that came in a frame, as they are. */
+  /** Writes arguments that are still encoded, without decoding them. */
   protected parcel(at: number, { bytes, start, end }: Parcel, count: number): void {
-    this.core.channels.entries.begin() // none of this thread's ends is in it
+    this.core.channels.entries.begin() // Reset the tracking: a parcel contains no channel ends of this thread.
     this.reserve(at + end - start)
     this.bytes.set(bytes.subarray(start, end), at)
     this.at = at + end - start
     this.encoding = frame.PACKED
     this.count = count
   }
-  /** Writes the arguments at byte `at`: by hand where all are small primitives, else through the codec. */
+  /** Writes the arguments at byte `at`: directly if all are small primitives, and otherwise through the codec. */
   protected arguments(at: number, shape: number, argument: unknown): void {
     this.encoding = frame.PRIMITIVES
     this.count = 0
@@ -374,31 +377,31 @@ export class Outbound {
     if (shape === 0) return
     if (shape !== MANY_ARGUMENTS) return this.argument(at, argument)
     const list = argument as unknown[]
-    for (const one of list) {
-      const end = list.length > MOST_PRIMITIVES ? -1 : writePrimitive(one, this.bytes, this.at)
+    for (const item of list) {
+      const end = list.length > MAX_PRIMITIVE_ARGUMENTS ? -1 : writePrimitive(item, this.bytes, this.at)
       if (end < 0) return this.packed(at, list, 2)
       this.at = end
     }
     this.count = list.length
   }
 
-  /** In the dialect of where the actor was last known to be. */
+  /** Writes the arguments in the encoding for the actor's last known thread. */
   protected argumentsFor({ route, home }: Address, at: number, shape: number, argument: unknown): void {
-    this.argumentsTo(route?.place ?? home, at, shape, argument)
+    this.argumentsTo(route?.threadId ?? home, at, shape, argument)
   }
-  /** The same for a thread: another node's gets them in the dialect that it reads. */
+  /** Writes the arguments in the encoding for a thread: the wire encoding if the thread is on another node. */
   protected argumentsTo(thread: number, at: number, shape: number, argument: unknown): void {
-    const before = this.far
-    this.far = thread >= FIRST_FAR
+    const before = this.isRemote
+    this.isRemote = thread >= FIRST_REMOTE_THREAD
     try {
       this.arguments(at, shape, argument)
     } finally {
-      this.far = before
+      this.isRemote = before
     }
   }
 
   protected argument(at: number, value: unknown): void {
-    if (typeof value === 'object' && value !== null && !this.far) return this.#object(at, value)
+    if (typeof value === 'object' && value !== null && !this.isRemote) return this.#object(at, value)
     const end = writePrimitive(value, this.bytes, at)
     if (end < 0) return this.packed(at, value)
     this.at = end
@@ -406,7 +409,7 @@ export class Outbound {
     this.encoding = frame.PRIMITIVES
   }
 
-  /** One object for a thread of this process: as a flat record, if it is one. */
+  /** Writes one object for a thread of this process, as a flat record if possible. */
   #object(at: number, value: object): void {
     const { platform, channels } = this.core
     if (this.#common?.args === value) return this.packed(at, value)
@@ -420,7 +423,7 @@ export class Outbound {
       throw error
     }
     if (typeof result !== 'number') return this.#copyIn(at, result, 1)
-    // A getter has sent something so large that the buffer was replaced.
+    // A getter sent a message so large that the buffer was replaced.
     if (bytes !== this.bytes) this.bytes.set(bytes.subarray(at, result), at)
     this.at = result
     this.count = 1
@@ -434,7 +437,7 @@ export class Outbound {
     const length = end - start
     this.reserve(at + length)
     const to = this.bytes
-    // a short body is copied faster by hand
+    // A loop is faster for a short body.
     if (length < 64) for (let i = 0; i < length; i++) to[at + i] = bytes[start + i]!
     else to.set(bytes.subarray(start, end), at)
     this.at = at + length
@@ -442,16 +445,16 @@ export class Outbound {
     this.count = count
   }
 
-  /** Channel ends in a value that cannot be packed are not given away. */
+  /** Encodes a value. If that fails, the channel ends in the value are not transferred. */
   protected pack(value: unknown): Packed {
     const { platform, channels } = this.core
     const common = this.#common
     const isCommon = common !== undefined && common.args === value
     channels.entries.begin()
-    if (isCommon && common.packed !== undefined && common.far === this.far) return common.packed
+    if (isCommon && common.packed !== undefined && common.isRemote === this.isRemote) return common.packed
     try {
-      const packed = this.far ? platform.codec.packWire(value) : platform.codec.pack(value)
-      if (isCommon && !channels.entries.gave) this.#common = { args: value, far: this.far, packed: lasting(packed) }
+      const packed = this.isRemote ? platform.codec.packWire(value) : platform.codec.pack(value)
+      if (isCommon && !channels.entries.gave) this.#common = { args: value, isRemote: this.isRemote, packed: copyPacked(packed) }
       return packed
     } catch (error) {
       channels.entries.undo()
@@ -459,36 +462,36 @@ export class Outbound {
     }
   }
 
-  /** Sends a frame that lasts; `system`: nobody refuses it. False where it is refused, as it is not `kept`. */
-  send(to: number, own: HeldFrame, stamp: number, system: boolean, kept = true): boolean {
-    wordsOf(own)[frame.STAMP] = stamp
-    return this.#postOwn(to, own, own, system, kept)
+  /** Sends a held frame. Returns false if it is refused, which cannot happen with `system` or `mustDeliver`. */
+  send(to: number, held: HeldFrame, stamp: number, system: boolean, mustDeliver = true): boolean {
+    wordsOf(held)[frame.STAMP] = stamp
+    return this.#postHeld(to, held, held, system, mustDeliver)
   }
-  /** Whether it can be said to another node shows only here, when its sender has long gone on. */
-  #postOwn(to: number, own: HeldFrame, bytes: Uint8Array, system: boolean, kept: boolean): boolean {
+  /** Posts a held frame. If it cannot be encoded for another node, the original sender is notified asynchronously. */
+  #postHeld(to: number, held: HeldFrame, bytes: Uint8Array, system: boolean, mustDeliver: boolean): boolean {
     this.#addressed[to] = 1
     try {
-      return this.core.platform.post(to, bytes, own.length, system, false, kept)
+      return this.core.platform.post(to, bytes, held.length, system, false, mustDeliver)
     } catch (error) {
       if (!(error instanceof NotSendable)) throw error
-      failPassedOn(this.core, own, error)
+      failForwarded(this.core, held, error)
       return true
     }
   }
-  /** Sends a frame that was held, by way of the scratch buffer: a view of each one would cost more than the copy. */
-  resend(thread: number, own: HeldFrame, stamp: number): void {
-    this.reserve(own.length)
-    this.bytes.set(own)
+  /** Sends a held frame through the scratch buffer. Copying is cheaper than creating a typed view of each frame. */
+  resend(thread: number, held: HeldFrame, stamp: number): void {
+    this.reserve(held.length)
+    this.bytes.set(held)
     const words = this.words
     words[frame.STAMP] = stamp
-    // others' frames are passed on as system frames; a fence, in whose name it may be, must stay behind this thread's
-    // own
+    // Frames from other threads are forwarded as system frames. A fence must stay behind this thread's own messages,
+    // whichever thread it belongs to.
     const fence = frame.kindIn(words[1]!) === frame.HANDOFF
-    const passedOn = !fence && wordsOf(own)[frame.STAMP] !== frame.OWN
-    this.#postOwn(thread, own, this.bytes, passedOn, true)
+    const passedOn = !fence && wordsOf(held)[frame.STAMP] !== frame.OWN
+    this.#postHeld(thread, held, this.bytes, passedOn, true)
     this.shrink()
   }
-  /** Sends a frame on as it is. */
+  /** Forwards a frame unchanged, as a system frame. */
   pass(thread: number, bytes: Uint8Array, start: number, length: number): void {
     this.reserve(length)
     this.bytes.set(bytes.subarray(start, start + length))
@@ -496,11 +499,11 @@ export class Outbound {
     this.core.platform.post(thread, this.bytes, length, true)
     this.shrink()
   }
-  /** Counts as a frame for an actor on that thread. */
+  /** Records that a frame for an actor has been sent to the thread. */
   markAddressed(thread: number): void {
     this.#addressed[thread] = 1
   }
-  /** Whether a frame for an actor has gone to that thread since this was last asked. */
+  /** Returns whether a frame for an actor has been sent to the thread since the last call, and resets the flag. */
   takeAddressed(thread: number): boolean {
     const was = this.#addressed[thread] === 1
     this.#addressed[thread] = 0
@@ -518,11 +521,11 @@ export class Outbound {
   }
 }
 
-/** The codec writes over what it has packed. */
-function lasting({ bytes, start, end }: Packed): Packed {
+/** Copies packed bytes out of the codec's buffer, which the next value overwrites. */
+function copyPacked({ bytes, start, end }: Packed): Packed {
   return { bytes: new Uint8Array(bytes.subarray(start, end)), start: 0, end: end - start }
 }
-/** How many words stand between the header and the arguments of an ask. */
+/** Returns the number of words in the optional sections between a frame's header and its arguments. */
 function sectionWords(flags: number, chain: Chain | undefined): number {
   const routed = (flags & frame.ROUTED) === 0 ? 0 : frame.ROUTED_WORDS
   const sender = (flags & frame.SENDER) === 0 ? 0 : frame.SENDER_WORDS
@@ -530,5 +533,5 @@ function sectionWords(flags: number, chain: Chain | undefined): number {
   return routed + sender + deadline + (chain === undefined ? 0 : 1 + entriesOf(chain) * frame.CHAIN_WORDS)
 }
 function entriesOf(chain: Chain): number {
-  return Math.min(chain.length, frame.LONGEST_CHAIN)
+  return Math.min(chain.length, frame.MAX_CHAIN_ENTRIES)
 }

@@ -1,7 +1,6 @@
-// An ask as its message sees it on another thread than its asker's: the thread that waits, and the number of the ask
-// there.
+// An ask that arrived in a frame, identified by the asking thread and the ask's number there.
 //
-// Invariant: it is answered once. It may have come back to the thread that asked, as actors move.
+// Invariant: a RemoteAsk is answered once. Because actors move, it may end up on the thread that asked.
 import type { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
@@ -35,11 +34,14 @@ export class RemoteAsk implements Asker {
     this.until = until
   }
   begin(): void {}
-  /** An actor here is where its asker believes it: on the thread of whoever was asked. Of any other it is told. */
-  goesTo(to: Address): void {
+  /**
+   * Notifies the asker that its ask was forwarded. A local target needs no notice: the asker already watches this
+   * thread.
+   */
+  retarget(to: Address): void {
     const { outbound, platform, asks } = this.#core
     if (this.settled || to.cell !== undefined) return
-    if (this.#thread === platform.thread) asks.find(this.#number)?.goesTo(to)
+    if (this.#thread === platform.thread) asks.find(this.#number)?.retarget(to)
     else outbound.handoff(this.#thread, to, FORWARDED, this.#number, 0, platform.thread)
   }
   handle(): { thread: number; number: number } {
@@ -49,7 +51,7 @@ export class RemoteAsk implements Asker {
     if (this.settled) return
     this.settled = true
     const { outbound, failures, asks, platform } = this.#core
-    // one that has come back to where it was asked
+    // The ask has come back to the thread that sent it.
     if (this.#thread === platform.thread) return asks.forReply(this.#number)?.reply(value, from)
     try {
       outbound.reply(this.#thread, this.#number, value)
@@ -65,8 +67,8 @@ export class RemoteAsk implements Asker {
   }
 }
 
-/** An ask that this thread has passed on, and that may be lost: who has asked first may not know where it has gone. */
-export function failFirst(core: MessagingThread, words: Int32Array, base: number, { id }: Address): void {
+/** Fails an ask that this thread forwarded to a lost node. The original asker may not know that it went there. */
+export function failOriginalAsk(core: MessagingThread, words: Int32Array, base: number, { id }: Address): void {
   if ((words[base + 1]! & (frame.ROUTED << 8)) === 0) return
   const asker = words[base + frame.FIRST_SENDER]!
   if (asker === core.platform.thread || core.peers.hasLost(asker)) return
@@ -75,12 +77,12 @@ export function failFirst(core: MessagingThread, words: Int32Array, base: number
   core.failTo(asker, words[base + 5]!, new NodeLost(`${id}.${method}: it was under way by a node that is gone`, about))
 }
 
-/** A frame was passed on to another node, which could not take it: whoever has sent it first is told. */
-export function failPassedOn(core: MessagingThread, own: HeldFrame, error: NotSendable): void {
-  const words = wordsOf(own)
+/** Reports a dead letter, and fails the original ask, for a frame that could not be encoded for another node. */
+export function failForwarded(core: MessagingThread, held: HeldFrame, error: NotSendable): void {
+  const words = wordsOf(held)
   const to = core.inbound.target(words, 0)
   const operation = words[4]! & 0xffff
-  const method = isMessage(own) ? core.platform.methods.text(operation) : `call ${operation}`
+  const method = isMessage(held) ? core.platform.methods.text(operation) : `call ${operation}`
   core.deadLetter(to, method, 'unreadable')
   const number = words[5]!
   if (number < 0) return

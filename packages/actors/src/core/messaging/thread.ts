@@ -1,7 +1,7 @@
-// What messages need of their thread, on the way to wherever their actor is.
+// The services that messaging needs from its thread.
 //
-// The thread itself (core/thread/core.ts) implements it: this room knows no more of it.
-import type { Address, Whereabouts } from '../actors/address.ts'
+// Core (core/thread/core.ts) implements this interface. This folder uses nothing else of it.
+import type { Address, ActorLocation } from '../actors/address.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Outbound } from './outbound.ts'
@@ -10,36 +10,33 @@ import type { TurnThread } from '../turns/thread.ts'
 export interface MessagingThread extends TurnThread {
   readonly core: MessagingThread
   readonly outbound: Outbound
-  /** `inOrder`: the failure stays behind the messages that were sent to that thread before. */
+  /** Fails the ask with this number on a thread. With `inOrder`, the failure stays behind earlier messages. */
   failTo(thread: number, number: number, error: Error, inOrder?: boolean): void
   readonly inbound: TurnThread['inbound'] & {
-    /** Whom a frame is for. */
+    /** Returns the address of the actor that a frame targets. */
     target(words: Int32Array, base: number): Address
-    /** A frame that was on its way, or held, and is for an actor here. */
-    takeIn(own: HeldFrame, cell: LiveActor): void
+    /** Delivers a held frame to a local actor. */
+    takeIn(held: HeldFrame, cell: LiveActor): void
   }
   readonly routes: TurnThread['routes'] & {
     /**
-     * A frame of this thread's own that does not leave it now. False when too much waits already. `kept`: it may not be
-     * refused.
+     * Takes a frame of this thread that is not posted now, because it must wait or its actor is local. Returns false if
+     * too many frames wait, unless `mustDeliver` is set.
      */
-    waits(known: Whereabouts, way: number, own: HeldFrame, kept: boolean): boolean
-    /** To where the actor was spawned, or who has inherited that. */
-    toHome(to: Address, own: HeldFrame): boolean
+    deliverOrHold(known: ActorLocation, threadId: number, held: HeldFrame, mustDeliver: boolean): boolean
+    /** Sends a frame to the actor's home thread, or to that thread's replacement. */
+    toHome(to: Address, held: HeldFrame): boolean
   }
   readonly nodes: TurnThread['nodes'] & {
-    /** Something is for a thread of another node: whether that can still be sent. */
+    /** Registers a remote thread before sending to it. Returns whether frames can still be sent there. */
     meet(thread: number): boolean
   }
   readonly retirements: {
-    /**
-     * Whether whoever answers for an actor's home is about to end, or is not known: then it is not written to as to
-     * others.
-     */
+    /** True if the thread responsible for `home` is retiring or unknown, so frames for it must take the routed path. */
     concern(home: number): boolean
   }
   readonly channels: {
-    /** Channel ends that a value gives away, while it is packed: `undo` where it does not go after all. */
+    /** Tracks the channel ends that a value transfers while it is packed. Call `undo` if the value is not sent. */
     readonly entries: { begin(): void; readonly gave: boolean; undo(): void }
   }
 }

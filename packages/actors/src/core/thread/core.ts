@@ -1,7 +1,9 @@
-// The core of one thread: everything an actor needs that is not its own, put together. Knows no clock, no I/O and no
-// other thread but through its Platform.
+// The core of one thread: creates and connects all the services that its actors share. It reaches the clock, I/O and
+// other threads only through its Platform.
 //
-// Invariants: dead letters of one slice that are alike are counted, not listed. What was lost stays lost.
+// Invariants:
+// - Similar dead letters within one slice are counted, not listed.
+// - A thread that is marked as lost never comes back.
 import { Address } from '../actors/address.ts'
 import { type Asker, Asks, type From } from '../actors/ask.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
@@ -29,13 +31,13 @@ import { Takeover } from '../failover/takeover.ts'
 import { Inbound } from './inbound.ts'
 import { Mailbox } from '../turns/mailbox.ts'
 import { Messaging } from '../messaging/messaging.ts'
-import type { Farewell } from '../cluster/farewell.ts'
+import type { LastHandoff } from '../cluster/last-handoff.ts'
 import { Names } from '../cluster/names.ts'
 import { Nodes } from '../cluster/nodes.ts'
 import { Offloads } from '../offload/runs.ts'
 import { Outbound } from '../messaging/outbound.ts'
 import { Peers } from '../peers/peers.ts'
-import { NOBODY, Places } from '../peers/places.ts'
+import { NOBODY, ThreadIds } from '../peers/thread-ids.ts'
 import type { Limits } from '../platform.ts'
 import type { ThreadPlatform } from './platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
@@ -53,13 +55,13 @@ import { Alarm, Timers } from '../timers.ts'
 import { Turn } from '../turns/turn.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { identify } from '../actors/keys.ts'
-import { meantBy } from '../groups/routed-message.ts'
+import { userTargetOf } from '../groups/routed-message.ts'
 
 const POOLED_MAILBOXES = 1024
-/** Of up to 2 MB each. */
-const POOLED_LARGE = 4
+/** The number of large mailboxes to keep in the pool. Each can take up to 2 MB. */
+const POOLED_LARGE_MAILBOXES = 4
 
-/** Gives the value of a request's header, by its name in lower case. */
+/** Returns the value of a request header, given its lowercase name. */
 export type HeaderOf = (name: string) => string | null | undefined
 export type TraceHeaders = { readonly [name in 'traceparent' | 'tracestate' | 'baggage']?: string }
 
@@ -74,7 +76,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly inbound = new Inbound(this)
   readonly outbound = new Outbound(this)
   readonly calls = new ActorCalls(this)
-  readonly places: Places
+  readonly places: ThreadIds
   readonly peers: Peers
   readonly nodes = new Nodes(this)
   readonly takeover = new Takeover(this)
@@ -98,32 +100,32 @@ export class Core extends Messaging implements BalanceThread {
   readonly failures = new Failures(this)
   readonly behaviors = new Behaviors(this)
   readonly upgrades = new Upgrades(this)
-  readonly farewells = new Map<string, Farewell>()
+  readonly farewells = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
   readonly #systems = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []
   readonly #large: Mailbox[] = []
-  /** The turn that the next handler runs in. */
+  /** The reusable Turn object in which the next handler runs. */
   spare = new Turn()
   readonly closeStages = new CloseStages(this)
   cutOffByLeave: readonly CutOff[] = []
-  /** The last stage of the close has begun: no actor may start. */
+  /** True once the last stage of the close has started. No actor may start after that. */
   closing = false
-  /** It is closed: no answer comes any more, so nothing is waited for. */
-  over = false
-  /** This node leaves the cluster: nobody may come here from others; and then nothing may begin here any more. */
+  /** True once the system is closed, so no further reply can arrive. */
+  isClosed = false
+  /** True while this node leaves the cluster: it accepts no actors from other nodes. Once `retired`, it starts none. */
   leaving = false
   retired = false
-  /** How many promises have been piped here that have not settled; whose actors may be elsewhere by now. */
+  /** The number of unsettled promises piped on this thread. Their actors may have moved since. */
   piping = 0
-  /** The thread may end, as the system has closed, or in order, as another has taken its place. */
+  /** Called when the thread may end: after a close, or with `inOrder` after a replacement has taken over. */
   onEnd: (inOrder: boolean) => void = () => {}
   #closed: (() => void) | undefined = undefined
 
   constructor(platform: ThreadPlatform, limits: Limits) {
     super()
     this.platform = platform
-    this.places = new Places(platform.node)
+    this.places = new ThreadIds(platform.node)
     this.peers = new Peers(platform.thread)
     this.limits = limits
     this.deadLetters = new DeadLetters(platform)
@@ -134,7 +136,7 @@ export class Core extends Messaging implements BalanceThread {
     this.routes = this.makeRoutes()
     this.handoffs = this.makeHandoffs()
   }
-  /** A test may break them. */
+  /** Creates the routing table. Tests override this and `makeHandoffs` to inject faults. */
   protected makeRoutes(): Routes {
     return new Routes(this)
   }
@@ -142,7 +144,7 @@ export class Core extends Messaging implements BalanceThread {
     return new Handoffs(this)
   }
 
-  /** As a receiver of values: refs in them are bound to no actor. */
+  /** The core itself. As a Receiver, it leaves the refs in a value without an owner. */
   get core(): Core {
     return this
   }
@@ -150,21 +152,21 @@ export class Core extends Messaging implements BalanceThread {
     return undefined
   }
 
-  // ── what threads agree on ─────────────────────────────────────────────────────────────────────────────────────
+  // ── addresses and tracing ──────────────────────────────────────────────────────────────────────────────────────
 
   address(protocol: Protocol, home: number, birth: number, serial: number): Address {
     if (this.routes.size > 0) {
       const known = this.routes.find(home, birth, serial)
-      if (known !== undefined) return learned(known, protocol)
+      if (known !== undefined) return withNewestProtocol(known, protocol)
     }
     if (home === this.platform.thread) {
       const found = this.directory.reach(protocol, birth, serial)
-      if (found !== undefined) return learned(found, protocol)
+      if (found !== undefined) return withNewestProtocol(found, protocol)
     }
     return new Address(protocol, home, birth, serial)
   }
 
-  /** The core of a thread, as the target of calls. */
+  /** Returns the pseudo-address of a thread's core, the target of calls to that thread. */
   systemOf(thread: number): Address {
     let address = this.#systems.get(thread)
     if (address === undefined)
@@ -173,8 +175,7 @@ export class Core extends Messaging implements BalanceThread {
   }
 
   /**
-   * Calls `send` as part of the trace that a request's headers name, where this thread follows any
-   * (metrics/traced-core.ts).
+   * Calls `send` within the trace that a request's headers name, if this thread has tracing (metrics/traced-core.ts).
    */
   inTrace<T>(_header: HeaderOf, send: () => T): T {
     return send()
@@ -183,23 +184,23 @@ export class Core extends Messaging implements BalanceThread {
   traceHeaders(): TraceHeaders {
     return {}
   }
-  /** Exports the spans that this thread still has. Never rejects. */
+  /** Exports this thread's remaining spans. Never rejects. */
   async flushSpans(): Promise<void> {}
-  /** The same call for later, as part of the trace that it belongs to now. */
+  /** Binds `send` to the current trace, so that it can be called later. */
   deferred(send: () => void): () => void {
     return send
   }
 
-  /** A promise that code gets to wait for; a simulation notes who does. */
+  /** Returns a promise that user code will await. A simulation overrides this to record what is awaited. */
   noted<T>(promise: Promise<T>, _what: string): Promise<T> {
     return promise
   }
 
-  // ── what is done to actors ──────────────────────────────────────────────────────────────────────────────────
+  // ── operations on actors ───────────────────────────────────────────────────────────────────────────────────────
 
   stop(address: Address, drain: boolean, by?: LiveActor): Promise<void> {
     if (by === undefined) return this.calls.stop(address, drain)
-    const thread = this.routes.placeOf(address)
+    const thread = this.routes.threadIdOf(address)
     return this.calls.stop(address, drain).then(() => this.calls.afterMessagesFrom(thread, by as Cell))
   }
   /** Moves an actor, wherever it is; rejects with MoveFailed, ActorStopped, ThreadLost or SystemClosed. */
@@ -210,47 +211,47 @@ export class Core extends Messaging implements BalanceThread {
     return this.calls.ready(address)
   }
 
-  // ── what could not be delivered ───────────────────────────────────────────────────────────────────────────────
+  // ── undeliverable messages ─────────────────────────────────────────────────────────────────────────────────────
 
   deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void {
-    const meant = meantBy(this, to, method, argument)
+    const meant = userTargetOf(this, to, method, argument)
     this.deadLetters.add(to.id, meant.method, reason, undefined, meant.key)
   }
 
-  /** Ends a message that cannot be handled: its ask fails, and it is a dead letter. */
+  /** Reports a message as a dead letter, and fails its ask if it has one. */
   undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void {
-    const meant = meantBy(this, to, this.platform.methods.text(head >> METHOD_SHIFT), argument)
+    const meant = userTargetOf(this, to, this.platform.methods.text(head >> METHOD_SHIFT), argument)
     const method = handlerIn(meant.method)
     if (reason !== 'doubt') this.deadLetters.add(to.id, method, reason, undefined, meant.key)
     if ((head & ASKED) !== 0) (from as Asker).fail(this.failures.undelivered(to, method, reason))
   }
 
-  /** An actor has stopped. */
+  /** Removes an actor that has stopped from this thread's tables. */
   removed(cell: Cell): void {
     this.closeStages.untrack(cell)
     this.directory.remove(cell)
     this.routes.finished(cell.address)
     this.checkClosed()
   }
-  /** An actor has left for another thread. */
+  /** Removes an actor that has moved to another thread, and updates its local parent and children. */
   left(cell: Cell): void {
     const { address, extra, parent } = cell
     this.closeStages.untrack(cell)
     this.directory.remove(cell)
     for (const child of extra?.children() ?? []) unlink(cell, child)
-    const elder = parent && this.directory.at(parent)
-    if (elder !== undefined) {
-      unlink(elder, cell)
-      ;(elder.more.away ??= new Map()).set(address.id, address)
+    const parentCell = parent && this.directory.at(parent)
+    if (parentCell !== undefined) {
+      unlink(parentCell, cell)
+      ;(parentCell.ensureExtra().remoteChildren ??= new Map()).set(address.id, address)
     }
     this.checkClosed()
   }
-  /** One has come from another thread; nothing goes straight into its mailbox yet. */
+  /** Registers an actor that has moved here. Messages do not go straight into its mailbox yet. */
   arrived(cell: Cell): void {
     this.directory.add(cell)
     cell.address.cell = undefined
   }
-  /** Looks whether the last actor has gone that it waits for to be closed. */
+  /** Completes a pending close if no actor is left on this thread, or arriving at it. */
   checkClosed(): void {
     if (this.closing && this.directory.size === 0 && this.handoffs.arrivals.size === 0) this.#closed?.()
   }
@@ -265,8 +266,8 @@ export class Core extends Messaging implements BalanceThread {
   }
 
   /**
-   * `reason`: why it ended, where this thread knows; `inOrder`: it had given all away that it had. What is sent there
-   * waits until it is known who inherits.
+   * Handles the end of another thread. `reason` is the cause, if known. `inOrder` means that the thread had handed off
+   * all its work. Frames for the thread wait until its replacement is known.
    */
   lostThread(thread: number, reason?: unknown, inOrder = false): void {
     while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)
@@ -278,11 +279,11 @@ export class Core extends Messaging implements BalanceThread {
     this.nodes.losses.lost(thread)
     this.retirements.lost(thread)
     this.feeds.lost()
-    if (this.closing) this.heir(thread, NOBODY)
+    if (this.closing) this.setReplacement(thread, NOBODY)
   }
-  /** Another thread stands in for a lost one, or NOBODY does. */
-  heir(lost: number, heir: number): void {
-    this.takeover.inherited(lost, heir)
+  /** Records the thread that takes over from a lost one, or that no thread does. */
+  setReplacement(lost: number, replacement: number): void {
+    this.takeover.onReplaced(lost, replacement)
     this.replacements.changed()
   }
 
@@ -293,16 +294,16 @@ export class Core extends Messaging implements BalanceThread {
     this.platform.emit('log', { ...identify(cell.address), level, text, data: this.failures.portable(data) })
   }
 
-  /** All other threads that have not ended. */
+  /** Returns the ids of this node's other threads that have not ended. */
   others(): number[] {
     const others: number[] = []
-    for (let thread = 0; thread < this.platform.lives; thread++) {
+    for (let thread = 0; thread < this.platform.threadIdCount; thread++) {
       if (thread !== this.platform.thread && !this.peers.hasLost(thread)) others.push(thread)
     }
     return others
   }
 
-  /** Runs something in so many ms; gives how to prevent it. */
+  /** Calls `run` after `ms`. Returns a function that cancels the call. */
   later(ms: number, run: () => void): () => void {
     const alarm = new Alarm(run)
     this.timers.set(alarm, this.platform.now() + ms)
@@ -324,19 +325,19 @@ export class Core extends Messaging implements BalanceThread {
   takeMailbox(): Mailbox {
     return this.#large.pop() ?? this.#mailboxes.pop() ?? this.newMailbox()
   }
-  /** Takes back an empty mailbox. A few large ones are kept too, so that a burst need not grow one anew each time. */
+  /** Returns an empty mailbox to the pool. A few large ones are kept, so that each burst need not grow a new one. */
   giveMailbox(mailbox: Mailbox): void {
     if (mailbox.small) {
       if (this.#mailboxes.length < POOLED_MAILBOXES) this.#mailboxes.push(mailbox)
-    } else if (this.#large.length < POOLED_LARGE) this.#large.push(mailbox)
+    } else if (this.#large.length < POOLED_LARGE_MAILBOXES) this.#large.push(mailbox)
   }
-  /** The spare turn stays open: the next handler gets a new one. */
+  /** Allocates a new spare turn, because the current one stays open. */
   keepSpare(): void {
     this.spare = new Turn()
   }
 }
 
-function learned(address: Address, protocol: Protocol): Address {
+function withNewestProtocol(address: Address, protocol: Protocol): Address {
   if (address.protocol !== protocol) address.learn(protocol)
   return address
 }

@@ -1,7 +1,7 @@
-// Reads frames that came for this thread.
+// Decodes and dispatches the frames that arrive at this thread.
 //
-// Invariants: `bytes` and `words` are lent for the call only, so what waits is copied out: hot primitives are decoded
-// at once, other arguments wait as msgpack (a Parcel) until their turn.
+// Invariant: `bytes` and `words` are valid only during the call, so anything that is queued is copied out. Small
+// primitives are decoded at once. Other arguments stay encoded, in a Parcel, until their turn.
 import type { Address } from '../actors/address.ts'
 import { type Ask, Chain, type From } from '../actors/ask.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
@@ -15,17 +15,17 @@ import { routeOf } from '../moving/live-route.ts'
 import { readHandoff } from '../moving/moves.ts'
 import { EndsParcel, type HeldFrame, Parcel, Parcels, routedCopy, wordsOf } from '../frames/frame.ts'
 import { readPrimitive, readPrimitives } from '../values/primitives.ts'
-import { failFirst, RemoteAsk } from '../messaging/remote-ask.ts'
-import { waits } from '../turns/turns.ts'
+import { failOriginalAsk, RemoteAsk } from '../messaging/remote-ask.ts'
+import { checkCallChain } from '../turns/turns.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 
 export class Inbound {
   readonly #core: Core
   readonly #parcels = new Parcels()
   readonly #channelFrame = new ChannelFrame()
-  /** Whom the last message was for. */
+  /** The target of the last frame. The next three fields hold its address words, for a quick comparison. */
   #last: Address | undefined = undefined
-  #lastPlace = 0
+  #lastAddressWord = 0
   #lastLow = 0
   #lastHigh = 0
 
@@ -33,7 +33,7 @@ export class Inbound {
     this.#core = core
   }
 
-  /** Takes in the frame at byte `start` of a memory seen as bytes and as words, sent by thread `from`. */
+  /** Handles the frame at byte `start`, sent by the thread `from`. `bytes` and `words` view the same memory. */
   receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const { barriers } = this.#core
     if (barriers.raised !== undefined && barriers.holds(bytes, start, length, from)) return
@@ -46,7 +46,7 @@ export class Inbound {
       case frame.ASK: {
         const address = this.target(words, base)
         if (!this.#isHere(address, bytes, words, start, from)) return
-        const cell = address.cell ?? address.route?.taker
+        const cell = address.cell ?? address.route?.receivingCell
         if (cell === undefined && this.#core.groups.arrives(address, bytes, words, start, from)) return
         return this.#message(bytes, words, base, end, from, kind === frame.ASK, address, cell)
       }
@@ -58,42 +58,39 @@ export class Inbound {
         return this.#handoff(bytes, words, base, end, from)
     }
     const ask = this.#core.asks.forReply(words[base + 5]!)
-    if (ask === undefined) return // it has ended meanwhile: by deadline, abort, or its actor's end
+    if (ask === undefined) return // The ask has already ended: by its deadline, an abort, or its sender's stop.
     const body = start + frame.HEADER_WORDS * 4
     if ((head & 3) === frame.PACKED) this.#answer(ask, kind, bytes, body, end)
-    else ask.settle(((head >>> 2) & 63) === 0 ? undefined : this.#one(head, bytes, body))
+    else ask.settle(((head >>> 2) & 63) === 0 ? undefined : this.#readSingle(head, bytes, body))
   }
 
-  /**
-   * Whether a frame is for an actor here, or one that this thread knows to be gone; if not, it has been passed on, or
-   * waits.
-   */
+  /** True if the frame's actor is local, or is known to have ended. Otherwise the frame has been forwarded or held. */
   #isHere(address: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     const { routes, takeover } = this.#core
-    if (address.route !== undefined) return routes.arrives(address, bytes, words, start, from)
+    if (address.route !== undefined) return routes.routeIncoming(address, bytes, words, start, from)
     if (address.cell !== undefined) return true
     if (takeover.keepsUnknown(address, () => routedCopy(bytes, words, start, from))) return false
-    return address.local || routes.arrives(address, bytes, words, start, from)
+    return address.local || routes.routeIncoming(address, bytes, words, start, from)
   }
 
-  /** A frame that was on its way, or held, and is for an actor here. */
-  takeIn(own: HeldFrame, cell: LiveActor): void {
-    this.#lasting(own, cell.address, cell)
+  /** Delivers a held frame to a local actor. */
+  takeIn(held: HeldFrame, cell: LiveActor): void {
+    this.#dispatchHeld(held, cell.address, cell)
   }
-  /** One whose actor has ended meanwhile, in order or with its thread. */
-  undeliverable(own: HeldFrame, reason: Undelivered = 'stopped'): void {
-    const to = this.target(wordsOf(own), 0)
-    if (!this.#core.groups.takeOver(to, own)) this.#lasting(own, to, undefined, reason)
+  /** Handles a held frame whose actor has stopped, or was lost with its thread. */
+  undeliverable(held: HeldFrame, reason: Undelivered = 'stopped'): void {
+    const to = this.target(wordsOf(held), 0)
+    if (!this.#core.groups.takeOver(to, held)) this.#dispatchHeld(held, to, undefined, reason)
   }
-  #lasting(own: HeldFrame, address: Address, cell: LiveActor | undefined, reason?: Undelivered): void {
-    const words = wordsOf(own)
+  #dispatchHeld(held: HeldFrame, address: Address, cell: LiveActor | undefined, reason?: Undelivered): void {
+    const words = wordsOf(held)
     const head = words[1]!
-    const end = own.length - frame.unusedIn(head)
+    const end = held.length - frame.unusedIn(head)
     const kind = frame.kindIn(head)
     const { thread } = this.#core.platform
-    if (kind === frame.CALL) this.#called(own, words, 0, end, thread)
-    else if (kind === frame.HANDOFF) this.#met(words, 0, address)
-    else this.#message(own, words, 0, end, thread, kind === frame.ASK, address, cell, reason)
+    if (kind === frame.CALL) this.#runCall(held, words, 0, end, thread)
+    else if (kind === frame.HANDOFF) this.#fenceReached(words, 0, address)
+    else this.#message(held, words, 0, end, thread, kind === frame.ASK, address, cell, reason)
   }
 
   #call(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
@@ -103,20 +100,20 @@ export class Inbound {
       return this.#core.deadLetter(this.#core.systemOf(platform.thread), `call ${operation}`, 'unknown')
     }
     if (addressedTo(words, base) && !this.#isHere(this.target(words, base), bytes, words, base << 2, from)) return
-    this.#called(bytes, words, base, end, from)
+    this.#runCall(bytes, words, base, end, from)
   }
-  #called(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
+  #runCall(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
     if (addressedTo(words, base)) {
       const address = this.target(words, base)
       const cell = this.#core.directory.at(address)
       const route = routeOf(address)
       const { arrivals, departures } = this.#core.handoffs
-      const own = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
-      if (cell?.status === 'leaving' && departures.defers(cell, own())) return
-      if (route?.phase === 'arriving' && arrivals.defers(route, own)) return
+      const held = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
+      if (cell?.status === 'leaving' && departures.defers(cell, held())) return
+      if (route?.phase === 'arriving' && arrivals.defers(route, held)) return
     }
     const routed = (words[base + 1]! & (frame.ROUTED << 8)) !== 0
-    // what is asked of a thread itself is nobody's who has passed it on
+    // A call to a thread is never forwarded, so its sender is `from`.
     const first = routed && addressedTo(words, base) ? words[base + frame.FIRST_SENDER]! : from
     const body = (base + frame.HEADER_WORDS + (routed ? frame.ROUTED_WORDS : 0)) * 4
     const { calls, platform } = this.#core
@@ -134,15 +131,15 @@ export class Inbound {
       if (routes.isBack(address, kind, words[base + frame.FIRST_SENDER]!, words[base + 5]!)) return
       if (!this.#isHere(address, bytes, words, base << 2, from)) return
       const route = routeOf(address)
-      const own = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
-      if (route?.phase === 'arriving' && handoffs.arrivals.defers(route, own)) return
-      return this.#met(words, base, address)
+      const held = (): HeldFrame => routedCopy(bytes, words, base << 2, from)
+      if (route?.phase === 'arriving' && handoffs.arrivals.defers(route, held)) return
+      return this.#fenceReached(words, base, address)
     }
     handoffs.receive(readHandoff(this.#core, address, bytes, words, base, end, from))
   }
-  #met(words: Int32Array, base: number, address: Address): void {
+  #fenceReached(words: Int32Array, base: number, address: Address): void {
     const kind = FENCE_KINDS[words[base + 8]!] as FenceKind
-    this.#core.routes.met(address, kind, words[base + frame.FIRST_SENDER]!, words[base + 5]!)
+    this.#core.routes.answerFence(address, kind, words[base + frame.FIRST_SENDER]!, words[base + 5]!)
   }
 
   #channel(bytes: Uint8Array, words: Int32Array, base: number, end: number, from: number): void {
@@ -154,12 +151,12 @@ export class Inbound {
     const at = (base + CHANNEL_WORDS + (message.claimAt < 0 ? 0 : CLAIM_WORDS)) * 4
     let value: unknown
     if ((head & 3) === frame.PACKED) value = new ((flags & ENDS) === 0 ? Parcel : EndsParcel)(bytes, at, end)
-    else if (((head >>> 2) & 63) !== 0) value = this.#one(head, bytes, at)
+    else if (((head >>> 2) & 63) !== 0) value = this.#readSingle(head, bytes, at)
     const { outbound, channels } = this.#core
     channels.receive(message, value, to => outbound.pass(to, bytes, base * 4, words[base]!))
   }
 
-  /** Decoding may run users' codecs, which may fail, or not be known on this thread. */
+  /** Decodes a reply or failure, and settles the ask. A user's codec may throw, or be unknown on this thread. */
   #answer(ask: Ask, kind: number, bytes: Uint8Array, start: number, end: number): void {
     const core = this.#core
     let answer: unknown
@@ -174,8 +171,8 @@ export class Inbound {
   }
 
   /**
-   * A frame that its thread can no longer read: a message becomes a dead letter; asks of this thread have been failed
-   * by then.
+   * Handles a frame that came back because its thread is lost. A message becomes a dead letter. This thread's own asks
+   * have already failed.
    */
   returned(words: Int32Array, start: number): void {
     const base = start >> 2
@@ -189,7 +186,7 @@ export class Inbound {
     if (kind !== frame.TELL && kind !== frame.ASK) return
     const to = this.target(words, base)
     core.deadLetter(to, core.platform.methods.text(words[base + 4]! & 0xffff), 'lost', argumentsOf(words, base))
-    if (kind === frame.ASK) failFirst(core, words, base, to)
+    if (kind === frame.ASK) failOriginalAsk(core, words, base, to)
   }
 
   #message(
@@ -230,7 +227,7 @@ export class Inbound {
     const mailHead = (method << METHOD_SHIFT) | (asked ? ASKED : 0)
     const reason = why ?? (core.peers.answersForLost(address.home) ? 'lost' : 'stopped')
     if (cell === undefined) return core.undeliverable(address, mailHead, source, reason, argumentsOf(words, base))
-    const wait = chain === undefined ? 'no' : waits(cell, method, chain)
+    const wait = chain === undefined ? 'no' : checkCallChain(cell, method, chain)
     if (wait === 'cycle')
       return (source as RemoteAsk).fail(core.failures.cycle(address, core.platform.methods.text(method), chain!))
     this.#deliver(bytes, head, at, end, mailHead, source, cell, wait === 'beside')
@@ -255,44 +252,44 @@ export class Inbound {
       size = end - at * 4 + 16
     } else if (count === 1) {
       mailHead |= ONE_ARGUMENT
-      argument = this.#one(head, bytes, at * 4)
+      argument = this.#readSingle(head, bytes, at * 4)
       size = end - at * 4 + 16
     } else if (count > 1) {
       mailHead |= MANY_ARGUMENTS
       argument = readPrimitives(bytes, at * 4, count)
     }
-    if (beside) cell.acceptAside(mailHead, source, argument, size)
+    if (beside) cell.acceptInterleaved(mailHead, source, argument, size)
     else cell.accept(mailHead, source, argument, size)
   }
 
-  #one(head: number, bytes: Uint8Array, at: number): unknown {
+  #readSingle(head: number, bytes: Uint8Array, at: number): unknown {
     return (head & 3) === frame.FLAT ? this.#core.platform.codec.readFlat(bytes, at) : readPrimitive(bytes, at)
   }
 
   target(words: Int32Array, base: number): Address {
-    const place = words[base + 2]!
+    const addressWord = words[base + 2]!
     const low = words[base + 3]!
     const high = frame.targetHigh(words[base + 1]!)
     const last = this.#last
-    // most frames come in streams to one actor
-    const isLast = place === this.#lastPlace && low === this.#lastLow && high === this.#lastHigh
+    // Most frames come in runs to the same actor.
+    const isLast = addressWord === this.#lastAddressWord && low === this.#lastLow && high === this.#lastHigh
     if (isLast && last !== undefined && last.cell !== undefined) return last
     const core = this.#core
     const protocol = core.behaviors.protocol(words[base + 4]! >>> 16)
-    this.#lastPlace = place
+    this.#lastAddressWord = addressWord
     this.#lastLow = low
     this.#lastHigh = high
     const serial = frame.serialOf(high, low)
-    return (this.#last = core.address(protocol, frame.homeOf(place), frame.birthOf(place), serial))
+    return (this.#last = core.address(protocol, frame.homeOf(addressWord), frame.birthOf(addressWord), serial))
   }
 
   #address(words: Int32Array, at: number): Address {
-    const place = words[at]!
+    const addressWord = words[at]!
     const known = words[at + 2]!
     const serial = frame.serialOf(frame.highOf(known), words[at + 1]!)
     const core = this.#core
     const protocol = core.behaviors.protocol(frame.protocolOf(known))
-    return core.address(protocol, frame.homeOf(place), frame.birthOf(place), serial)
+    return core.address(protocol, frame.homeOf(addressWord), frame.birthOf(addressWord), serial)
   }
 
   #chain(words: Int32Array, at: number): Chain | undefined {
@@ -306,7 +303,7 @@ export class Inbound {
   }
 }
 
-/** The arguments of a tell or an ask that has several, valid as long as its frame: for its dead letter. */
+/** Returns the arguments of a message that has several, for its dead letter. They are valid as long as the frame. */
 function argumentsOf(words: Int32Array, base: number): Parcel | unknown[] | undefined {
   const head = words[base + 1]!
   const count = (head >>> 2) & 63
@@ -318,7 +315,7 @@ function argumentsOf(words: Int32Array, base: number): Parcel | unknown[] | unde
   return new Parcel(bytes, at * 4, base * 4 + words[base]! - frame.unusedIn(head))
 }
 
-/** Whether a call is for an actor. */
+/** True if a call frame targets an actor rather than a thread. */
 function addressedTo(words: Int32Array, base: number): boolean {
   return (words[base + 1]! & (frame.ADDRESSED << 8)) !== 0
 }

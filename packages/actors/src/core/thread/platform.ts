@@ -1,17 +1,17 @@
-// A thread and the world around it: all that it needs of that, and all that is needed of it.
+// The complete interfaces between a thread's core and its platform, in both directions.
 import type { Core } from './core.ts'
 import type { Loader } from '../behaviors/thread.ts'
 import type { Offloading } from '../offload/queue.ts'
 import type { Platform } from '../platform.ts'
 
-/** What every part of a thread may ask for, and what single rooms do. */
+/** The full platform of a thread: the common services, code loading, and the thread pool for `run`. */
 export interface ThreadPlatform extends Platform, Loader {
   readonly offloading: Offloading
 }
 
 /**
- * What a platform has to do with its thread: it brings frames, news of other threads, time and turns, and looks whether
- * anything is awaited.
+ * The parts of a core that its platform uses to deliver frames, report lost threads, run timers and turns, and check
+ * for pending work.
  */
 export type ServedThread = Pick<
   Core,

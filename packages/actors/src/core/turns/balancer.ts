@@ -1,15 +1,15 @@
-// What the scheduler and spawning know of eager balancing (core/balance/eager.ts), which moves actors between two
-// batches of turns.
+// The interface through which the scheduler and spawning use the eager balancer (core/balance/eager.ts), which moves
+// actors between batches of turns.
 //
-// Invariant: a thread has a balancer only if its system has asked for one. Without it, a batch costs one test more.
+// Invariant: a thread has a balancer only if its system enables one. Without it, a batch costs one extra check.
 import type { Protocol } from '../behaviors/protocol.ts'
 import type { Cell } from './cell.ts'
 
 export interface Balancer {
-  /** Takes the place of `cell.run()`. If it runs no batch, it moves the actor away or queues it again later. */
+  /** Replaces `cell.run()`. Runs a batch of turns, moves the actor away, or queues it again later. */
   run(cell: Cell): void
-  /** The thread for a new actor that has no parent and was given no place. */
-  place(protocol: Protocol): number
-  /** An actor has moved to this thread. `epoch` counts its moves. */
+  /** Chooses the thread for a new actor that has no parent and no explicit placement. */
+  chooseThread(protocol: Protocol): number
+  /** Notifies the balancer that an actor has moved to this thread. `epoch` counts the actor's moves. */
   arrived(cell: Cell, epoch: number): void
 }

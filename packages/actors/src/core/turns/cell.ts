@@ -1,20 +1,20 @@
-// A running actor: identity, state, mailbox, and the turns that it is in.
+// A running actor: its address, state, mailbox and open turns. turns.ts runs the turns, and
+// core/supervision/lifecycle.ts starts, restarts and stops the actor. Rarely used fields are in Extra.
 //
-// Invariants: a message that arrives is taken in, or its ask fails, or it becomes a dead letter: nothing else. Queues
-// wait for turns: `aside` (messages that may run beside a waiting turn), `side` and `sideAside` (the actor's own timers
-// and notices, bounded by their number and never refused), and the mailbox. The cell is queued with the scheduler
-// exactly when it has something that can run now. How turns run is in turns.ts, how an actor starts and faults in
-// core/supervision/lifecycle.ts, how it stops in core/supervision/lifecycle.ts; what only few actors have is in Extra,
-// so that idle ones stay small.
+// Invariants:
+// - An arriving message is queued, fails its ask, or becomes a dead letter.
+// - Messages wait in the mailbox, or in the interleaved queue if they may run during a suspended turn.
+// - The actor's own timers and notices wait in the two system queues, which never refuse an entry.
+// - The cell is in the scheduler's queue exactly when it has something that can run now.
 import type { Address } from '../actors/address.ts'
 import type { Asker, From } from '../actors/ask.ts'
 import { InvalidCall, type TroupeError } from '../errors.ts'
 import { Extra } from './extra.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
-import type { Mailbox, Taken } from './mailbox.ts'
-import type { Loaded } from '../behaviors/protocol.ts'
+import type { Mailbox, TakenMessage } from './mailbox.ts'
+import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import { OwedReplies } from './owed-replies.ts'
-import type { OwnCall } from './own-calls.ts'
+import type { SelfCall } from './self-calls.ts'
 import type { TreeLevel } from './spawn-tree.ts'
 import type { TurnThread } from './thread.ts'
 import type { Turn, TurnContext } from './turn.ts'
@@ -22,9 +22,16 @@ import { MANY_ARGUMENTS, METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import * as turns from './turns.ts'
 
 /**
- * expected: messages came before the spawn did. placed: not begun yet. starting: until `started` has settled. waiting:
- * for its restart. leaving: for another thread, and begins no turn. arriving: from another thread, not live yet. moved:
- * live elsewhere. stopping: no more messages are taken. stopped: gone.
+ * The lifecycle phase of an actor.
+ * - `expected`: messages arrived before the spawn did.
+ * - `placed`: the actor is spawned, but has not started.
+ * - `starting`: its `started` hook has not settled.
+ * - `waiting`: it waits for its restart.
+ * - `leaving`: it is moving to another thread, and starts no turn.
+ * - `arriving`: it is moving here, and does not run yet.
+ * - `moved`: it runs on another thread.
+ * - `stopping`: it accepts no more messages.
+ * - `stopped`: it has ended.
  */
 export type Status =
   | 'expected'
@@ -38,7 +45,7 @@ export type Status =
   | 'stopping'
   | 'stopped'
 
-/** Stands where a cell's state does before its first life and between two. */
+/** The placeholder for a cell's state before its first incarnation, and between two incarnations. */
 export const NO_STATE: unique symbol = Symbol('no state')
 
 export class Cell implements LiveActor {
@@ -46,27 +53,27 @@ export class Cell implements LiveActor {
   readonly address: Address
   status: Status
   queued = false
-  /** Undefined until the behavior is loaded. */
-  loaded: Loaded | undefined
+  /** The actor's behavior; undefined until it is loaded. */
+  loaded: LoadedBehavior | undefined
   state: unknown = NO_STATE
   mailbox: Mailbox | undefined = undefined
-  /** The turn that holds the actor; during the synchronous part of any turn, that one. */
+  /** The open exclusive turn. While any handler runs synchronously, this is that handler's turn. */
   turn: Turn | undefined = undefined
   context: TurnContext | undefined = undefined
   turns = 0
-  /** Whether it stays where it is until somebody moves it, by the word of whoever spawned or moved it. */
+  /** True if rebalancing must not move the actor. The code that spawned or last moved it sets this. */
   pinned: boolean | undefined = undefined
   init: unknown
   parent: Address | undefined
-  /** Its birth in the vault; 0: none. */
+  /** The handle of the actor's spawn record in the vault; 0 if it has none. */
   record = 0
-  /** Told when the actor has started, or why it could not. */
+  /** Called when the actor has started, or with the error that prevented its start. */
   onStart: ((error: TroupeError | undefined) => void) | undefined = undefined
   extra: Extra | undefined = undefined
-  /** Its siblings, in its parent's list (extra.ts). */
-  elder: Cell | undefined = undefined
-  younger: Cell | undefined = undefined
-  /** Its depth in the tree that it was spawned in, if any. */
+  /** The actor's neighbors in its parent's list of children (extra.ts). */
+  olderSibling: Cell | undefined = undefined
+  newerSibling: Cell | undefined = undefined
+  /** The actor's level in its spawn tree, if it belongs to one (spawn-tree.ts). */
   level: TreeLevel | undefined = undefined
 
   constructor(core: TurnThread, address: Address, status: Status, init: unknown, parent: Address | undefined) {
@@ -78,47 +85,45 @@ export class Cell implements LiveActor {
     this.parent = parent
   }
 
-  /**
-   * The turn that what the actor sends now belongs to, as far as it can be known: several may be open beside each
-   * other.
-   */
+  /** The turn that a message sent now belongs to. Undefined if several turns are suspended, so that it is ambiguous. */
   get current(): Turn | undefined {
     const { turn } = this
-    const beside = this.extra?.beside
+    const beside = this.extra?.concurrentTurns
     if (beside === undefined || beside.size === 0) return turn
-    // the spare turn is one that runs at this moment; of those that wait, it can be known only where there is one
+    // The spare turn is running right now. A suspended turn can be identified only if it is the only open one.
     if (turn !== undefined) return turn === this.core.spare ? turn : undefined
     return beside.size === 1 ? beside.values().next().value : undefined
   }
   get isLeaving(): boolean {
     const { status, extra } = this
     if (status === 'stopped' || status === 'moved') return true
-    return (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.beside?.size
+    return (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.concurrentTurns?.size
   }
-  /** Its turn of that number, if it is still open. */
+  /** Returns the actor's turn with this serial, if it is still open. */
   openTurn(serial: number): Turn | undefined {
     if (this.turn?.serial === serial) return this.turn
-    for (const turn of this.extra?.beside ?? []) if (turn.serial === serial) return turn
+    for (const turn of this.extra?.concurrentTurns ?? []) if (turn.serial === serial) return turn
     return undefined
   }
-  /** As a receiver of values: the refs in them become this actor's. */
+  /** The cell itself. As a Receiver, it becomes the owner of the refs in the values that are copied for it. */
   get cell(): Cell {
     return this
   }
-  get more(): Extra {
+  /** Returns `extra`, and allocates it on first use. */
+  ensureExtra(): Extra {
     return (this.extra ??= new Extra())
   }
 
   // ── messages in ─────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A user's message. The argument must already be this actor's own. */
+  /** Queues a user message, subject to the mailbox's limits. The argument must already be this actor's copy. */
   accept(head: number, from: From, argument: unknown, bytes: number): void {
     const { extra, loaded } = this
     if (this.status === 'stopped' || this.status === 'stopping' || (extra !== undefined && extra.draining)) {
       return this.core.undeliverable(this.address, head, from, 'stopped', argument)
     }
     if (loaded !== undefined && loaded.interleaves && loaded.methods[head >> METHOD_SHIFT]?.interleave === true) {
-      return this.acceptAside(head, from, argument, bytes)
+      return this.acceptInterleaved(head, from, argument, bytes)
     }
     const mailbox = (this.mailbox ??= this.core.takeMailbox())
     const limits = loaded ?? this.core.limits
@@ -130,59 +135,62 @@ export class Cell implements LiveActor {
     if (!this.queued && this.turn === undefined) this.core.scheduler.enqueue(this)
   }
 
-  /** A message that may run beside a turn that waits, and so must not wait behind those that may not. */
-  acceptAside(head: number, from: From, argument: unknown, bytes: number): void {
-    const aside = (this.more.aside ??= this.core.newMailbox())
+  /** Queues a message that may run during a suspended turn, so it must not wait behind the mailbox. */
+  acceptInterleaved(head: number, from: From, argument: unknown, bytes: number): void {
+    const queue = (this.ensureExtra().interleavedQueue ??= this.core.newMailbox())
     const limits = this.loaded ?? this.core.limits
-    if (aside.count >= limits.capacity || (aside.bytes + bytes > limits.bytes && aside.count > 0)) {
-      if (!this.#makeRoom(aside, head, from, argument, bytes)) return
+    if (queue.count >= limits.capacity || (queue.bytes + bytes > limits.bytes && queue.count > 0)) {
+      if (!this.#makeRoom(queue, head, from, argument, bytes)) return
     }
-    aside.push(head, from, argument, bytes)
+    queue.push(head, from, argument, bytes)
     this.core.scheduler.enqueue(this)
   }
 
-  /** A call of one of its own handlers that the system makes. Never refused. */
+  /** Queues a system-generated call to one of the actor's handlers. It is never refused. */
   notify(method: number, args: unknown[]): void {
     this.#callSelf((method << METHOD_SHIFT) | MANY_ARGUMENTS, args)
   }
-  /** The same for one that it may cancel until its turn: a timer that is due, the end of an actor that it watches. */
-  remind(call: OwnCall): void {
+  /** Queues a due timer or a watch notice. The actor can cancel the call until its turn starts. */
+  remind(call: SelfCall): void {
     this.#callSelf((call.method << METHOD_SHIFT) | MANY_ARGUMENTS | TIMED, call)
   }
   #callSelf(head: number, argument: unknown): void {
     if (this.status === 'stopped' || this.status === 'stopping') return
-    const { more } = this
+    const extra = this.ensureExtra()
     const interleaves = this.loaded!.methods[head >> METHOD_SHIFT]?.interleave === true
-    const side = interleaves ? (more.sideAside ??= this.core.newMailbox()) : (more.side ??= this.core.newMailbox())
-    side.push(head, undefined, argument, 0)
+    const queue = interleaves ? (extra.interleavedSystemQueue ??= this.core.newMailbox()) : (extra.systemQueue ??= this.core.newMailbox())
+    queue.push(head, undefined, argument, 0)
     this.core.scheduler.enqueue(this)
   }
 
-  /** Makes room as the behavior says; false when the new message is the one that goes. */
+  /** Applies the behavior's overflow policy to a full queue. Returns false if the new message is refused. */
   #makeRoom(queue: Mailbox, head: number, from: From, argument: unknown, bytes: number): boolean {
     const { loaded, status } = this
-    // what was taken in before a move is taken in after it, whatever its bytes are as a frame
+    // A message that was accepted before a move must be accepted after it, even if its encoded size is larger.
     if (status === 'arriving' || status === 'moved') return true
     if (loaded === undefined || loaded.overflow !== 'dropOldest') {
       this.refuse(head, from, argument)
       return false
     }
-    const oldest: Taken = { head: 0, from: undefined, argument: undefined }
+    const oldest: TakenMessage = { head: 0, from: undefined, argument: undefined }
     while (queue.count > 0 && (queue.count >= loaded.capacity || queue.bytes + bytes > loaded.bytes)) {
       queue.take(oldest)
       this.refuse(oldest.head, oldest.from, oldest.argument)
     }
     return true
   }
-  /** The message has no room. */
+  /** Rejects a message because the mailbox is full. */
   refuse(head: number, from: From, argument?: unknown): void {
     if (this.extra?.intake !== undefined) this.extra.intake.refused++
     this.core.undeliverable(this.address, head, from, 'full', argument)
   }
 
-  /** Only a child can be ended for being idle, so other actors keep no list. */
+  /**
+   * Records a deferred reply that the actor owes. Only a child can be stopped for being idle, so only children track
+   * it.
+   */
   owesReply(thread: number, ask: number): void {
-    if (this.parent !== undefined) (this.more.owedReplies ??= new OwedReplies()).add(thread, ask)
+    if (this.parent !== undefined) (this.ensureExtra().owedReplies ??= new OwedReplies()).add(thread, ask)
   }
   gaveReply(thread: number, ask: number): void {
     this.extra?.owedReplies?.delete(thread, ask)
@@ -190,14 +198,14 @@ export class Cell implements LiveActor {
 
   // ── turns ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The scheduler gives it its time. */
+  /** Runs a batch of the actor's turns, after starting it if needed. The scheduler calls this. */
   run(): void {
     if (this.status === 'placed') this.#start()
     else if (this.status !== 'running') this.core.lifecycle.proceed(this)
     turns.run(this)
   }
   #start(): void {
-    // Its first turns follow at once, so its start must not queue it for them.
+    // The first turns follow at once, so the start must not queue the actor for them.
     this.queued = true
     try {
       this.core.lifecycle.proceed(this)
@@ -206,22 +214,22 @@ export class Cell implements LiveActor {
     }
     this.core.scheduler.countStart()
   }
-  /** A handler threw something that is no Refusal; whoever asked is told. */
+  /** Handles a handler that threw something other than a Refusal. Fails the ask, and applies supervision. */
   fault(error: unknown, method: string, asker: Asker | undefined): void {
     this.core.lifecycle.fault(this, error, method, asker)
   }
-  /** The turn has taken longer than its limit. */
+  /** Handles a turn that has exceeded its time limit. */
   expire(turn: Turn): void {
     if (!turn.ended) this.core.lifecycle.expire(this, turn)
   }
-  /** Sees to what was asked of it beside messages; true when no turn may begin now. */
+  /** Handles pending control requests, such as a stop or a move. Returns true if no turn may start now. */
   attend(): boolean {
     return this.core.lifecycle.attend(this)
   }
   requestStop(): void {
     this.core.lifecycle.requestStop(this, false)
   }
-  /** The number of one of its handlers; throws when there is none of that name. */
+  /** Returns the method number of one of the actor's handlers. Throws InvalidCall if it has none of that name. */
   methodNamed(name: string): number {
     const { id } = this.address
     const number = this.loaded!.protocol.methods.get(name) ?? this.core.feeds.methodNamed(name)

@@ -1,7 +1,7 @@
-// What an actor keeps for a successor on another thread, where its behavior has checkpoints: when that is written, and
-// what its turns have sent meanwhile. core/failover/checkpoints.ts writes it.
+// The checkpoint state of an actor: when the next checkpoint is due, and the messages that wait for it.
+// core/failover/checkpoints.ts writes the checkpoints, from which another thread can revive the actor.
 //
-// Invariant: it is that of one life, on this thread; with the next one comes another.
+// Invariant: a Checkpoint object belongs to one incarnation on one thread.
 import type { Cell } from './cell.ts'
 import { Outbox } from './outbox.ts'
 import { TimerNode } from '../timers.ts'
@@ -10,17 +10,17 @@ const NOTHING = new Uint8Array(0)
 
 export class Checkpoint extends TimerNode {
   readonly cell: Cell
-  /** ms from a change to the checkpoint that has it; 0: with each turn. */
+  /** The maximum ms between a change and its checkpoint. 0 means a checkpoint after each turn. */
   readonly within: number
   readonly outbox: Outbox | undefined
-  /** Its record in the vault; 0 before the first. */
+  /** The handle of the checkpoint's record in the vault; 0 before the first checkpoint. */
   record = 0
-  /** Whether timers or watches have changed since they were packed. */
+  /** True if the actor's timers or watches have changed since they were last packed. */
   stale = true
-  /** These, as they were packed last; and whether calls of its own waited then. */
-  things: Uint8Array = NOTHING
+  /** The timers and watches as last packed. The next field is true if system calls were queued at that time. */
+  runtimeState: Uint8Array = NOTHING
   calls = false
-  /** The time has come, and a turn was open. */
+  /** True if the checkpoint fell due while a turn was open. */
   overdue = false
 
   constructor(cell: Cell, within: number) {

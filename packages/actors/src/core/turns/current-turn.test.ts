@@ -4,7 +4,7 @@ import type { Cell } from './cell.ts'
 import { ASKED, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { Platform } from '../platform.ts'
 import { Scheduler } from './scheduler.ts'
-import { notedTurn, TURN_WORDS } from './current-turn.ts'
+import { readPublishedTurn, TURN_WORDS } from './current-turn.ts'
 
 const addressOf = (number: number, home: number, birth: number, serial: number): Address =>
   ({ protocol: { number }, home, birth, serial }) as unknown as Address
@@ -16,14 +16,14 @@ function scheduled() {
   const platform = { now: () => 0, wake: () => {}, turnWords } as unknown as Platform
   const scheduler = new Scheduler(platform, () => {})
   const seen: unknown[] = []
-  const look = () => void seen.push(notedTurn(words, 3))
+  const look = () => void seen.push(readPublishedTurn(words, 3))
   const run = (address: Address, run: () => void) => {
     const cell = { queued: false, address, run } as unknown as Cell
     scheduler.enqueue(cell)
     scheduler.run(Infinity)
     return cell
   }
-  return { scheduler, seen, look, run, now: () => notedTurn(words, 3) }
+  return { scheduler, seen, look, run, now: () => readPublishedTurn(words, 3) }
 }
 
 test('the words tell of the turn that runs, and of none between slices', () => {
@@ -44,7 +44,7 @@ test('the words tell of the turn that runs, and of none between slices', () => {
 })
 
 test('words that nobody has written tell of no turn', () => {
-  expect(notedTurn(new Int32Array(TURN_WORDS), 0)).toBe(undefined)
+  expect(readPublishedTurn(new Int32Array(TURN_WORDS), 0)).toBe(undefined)
 })
 
 test('a hook in the middle of another actor’s turn is noted, and then that turn again', () => {

@@ -1,65 +1,66 @@
-// Which turn a thread is in the middle of, in a few words that another thread can read while this one is stuck.
+// Publishes a thread's current turn in four shared words, so that another thread can report where it is stuck.
 //
-// Invariants: they are plain stores of what is at hand, one for each turn and three more when another actor comes,
-// since they are on the way of every message. So they are only to be read while the thread stands still. Between
-// slices, and while code runs that the scheduler has not begun (what comes behind an `await`), they say that there is
-// none.
+// Invariants:
+// - The words are written with plain stores, because they are on the path of every message: one per turn, and three
+//   more when the actor changes. So they are reliable only while the thread is stalled.
+// - The words show no turn between slices, and in code that resumes after an `await`.
 import { Address } from '../actors/address.ts'
 import type { ActorId } from '../errors.ts'
-import { birthOf, highOf, homeOf, placeWord, protocolOf, protocolWord, serialOf } from '../frames/frame.ts'
+import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../frames/frame.ts'
 import { METHOD_SHIFT } from '../frames/message.ts'
 import type { TurnThread } from './thread.ts'
 
 export const TURN_WORDS = 4
 export const METHOD = 0
 const PROTOCOL = 1
-const PLACE = 2
+const ADDRESS = 2
 const SERIAL = 3
 
-/** Instead of a message's head: no turn; or a function that is no handler, by its place in `hooks`. */
+/** The METHOD word while no turn runs. Lower values identify a hook by its index in `hooks`. */
 export const NO_TURN = -1
 export const hooks = ['state', 'started', 'stopping', 'body'] as const
 export type Hook = (typeof hooks)[number]
-/** What the word says during a hook. */
+/** Returns the METHOD word for a running hook. */
 export const hookWord = (hook: Hook): number => NO_TURN - 1 - hooks.indexOf(hook)
 
-/** Whose turns come next. */
-export function noteActor(words: Int32Array, address: Address): void {
+/** Publishes the actor whose turns run next. */
+export function publishActor(words: Int32Array, address: Address): void {
   words[PROTOCOL] = protocolWord(address)
-  words[PLACE] = placeWord(address)
+  words[ADDRESS] = addressWord(address)
   words[SERIAL] = address.serial
 }
 
-/** A turn as the words tell of it. */
-export interface NotedTurn {
+/** A turn as decoded from the shared words. */
+export interface PublishedTurn {
   readonly protocol: number
   readonly home: number
   readonly birth: number
   readonly serial: number
-  /** Of the table of names that all threads share, or a hook's name. */
+  /** A method number from the shared name table, or the name of a hook. */
   readonly method: number | Hook
 }
 
-/** The turn that the words from `at` on tell of; undefined when they say that there is none. */
-export function notedTurn(words: Int32Array, at: number): NotedTurn | undefined {
+/** Decodes the turn from the shared words at index `at`. Returns undefined if no turn is running. */
+export function readPublishedTurn(words: Int32Array, at: number): PublishedTurn | undefined {
   const head = words[at + METHOD]!
-  const place = words[at + PLACE]!
+  const threads = words[at + ADDRESS]!
   const known = words[at + PROTOCOL]!
   const serial = serialOf(highOf(known), words[at + SERIAL]!)
-  if (head === NO_TURN || serial === 0) return undefined // or nobody has written them yet: serials begin with 1
+  // Serials start at 1, so 0 means that the words were never written.
+  if (head === NO_TURN || serial === 0) return undefined
   return {
     protocol: protocolOf(known),
-    home: homeOf(place),
-    birth: birthOf(place),
+    home: homeOf(threads),
+    birth: birthOf(threads),
     serial,
     method: head >= 0 ? head >> METHOD_SHIFT : hooks[NO_TURN - 1 - head]!,
   }
 }
 
-/** Whose turn it is, as users know it. */
-export function whose(
+/** Returns the actor id and method name of a published turn, for reports to users. */
+export function describeTurn(
   { behaviors, platform }: TurnThread,
-  turn: NotedTurn | undefined,
+  turn: PublishedTurn | undefined,
 ): { actor: ActorId | undefined; method: string | undefined } {
   if (turn === undefined) return { actor: undefined, method: undefined }
   const { protocol, home, birth, serial, method } = turn

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { Address } from '../actors/address.ts'
 import { Cell } from './cell.ts'
 import { Directory } from './directory.ts'
-import { Places } from '../peers/places.ts'
+import { ThreadIds } from '../peers/thread-ids.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import type { TurnThread } from './thread.ts'
 
@@ -18,7 +18,7 @@ function open(thread = 0) {
   } as unknown as TurnThread
   return { world, core, directory: new Directory(core) }
 }
-const protocol = { name: 'it', core: { platform: { thread: 0 }, places: new Places(undefined) } } as unknown as Protocol
+const protocol = { name: 'it', core: { platform: { thread: 0 }, places: new ThreadIds(undefined) } } as unknown as Protocol
 
 test('addresses are numbered by the thread they are for; one that was not used is given again', () => {
   const { directory } = open()

@@ -1,33 +1,31 @@
-// Which actors this thread hosts.
+// The table of the actors that this thread hosts.
 //
-// Threads of other nodes have high numbers (core/actors/address.ts), so what is kept by number is in a table for each
-// kind.
-//
-// Invariants: an actor is here from its spawn, or the first message to it, until it has stopped. Spawns from one thread
-// onto another are numbered and come in that order, so of an unknown actor it is known without any tombstone whether it
-// has not come yet (its number is above the highest seen) or has gone.
+// Invariants:
+// - An actor is in the directory from its spawn, or its first message, until it has stopped.
+// - Spawns from one thread onto another are numbered, and arrive in order. So no tombstones are needed: an unknown
+//   actor has yet to arrive if its serial is above the highest one seen, and has ended otherwise.
 import { Address } from '../actors/address.ts'
 import { Cell } from './cell.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { Serials } from '../actors/serials.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { TurnThread } from './thread.ts'
 
-/** What a thread has had to do with another one's spawns. */
-class Births {
-  /** Its actors that are here, by serial. */
+/** The record of the spawns between this thread and one other thread. */
+class SpawnRecord {
+  /** The local actors that the other thread has spawned, by serial. */
   readonly here = new Serials<Address>()
-  /** The highest serial whose spawn has come from there. */
+  /** The highest serial of a spawn that has arrived from the other thread. */
   highest = 0
-  /** How many this thread has spawned there. */
+  /** The number of actors that this thread has spawned on the other thread. */
   spawned = 0
 }
 
 export class Directory {
   readonly #core: TurnThread
-  /** By thread, of this node and of others. */
-  readonly #near: Births[] = []
-  readonly #far = new Map<number, Births>()
+  /** The spawn records by thread id: an array for this node, and a map for the high ids of remote threads. */
+  readonly #local: SpawnRecord[] = []
+  readonly #remote = new Map<number, SpawnRecord>()
   size = 0
 
   constructor(core: TurnThread) {
@@ -35,28 +33,28 @@ export class Directory {
     this.#of(core.platform.threads - 1)
   }
 
-  #of(thread: number): Births {
+  #of(thread: number): SpawnRecord {
     const known = this.#known(thread)
     if (known !== undefined) return known
-    if (thread < FIRST_FAR) {
-      // threads that take the places of others have higher numbers
-      while (this.#near.length <= thread) this.#near.push(new Births())
-      return this.#near[thread]!
+    if (thread < FIRST_REMOTE_THREAD) {
+      // Replacement threads have higher ids, so the array grows.
+      while (this.#local.length <= thread) this.#local.push(new SpawnRecord())
+      return this.#local[thread]!
     }
-    const births = new Births()
-    this.#far.set(thread, births)
-    return births
+    const record = new SpawnRecord()
+    this.#remote.set(thread, record)
+    return record
   }
-  #known(thread: number): Births | undefined {
-    return thread < FIRST_FAR ? this.#near[thread] : this.#far.get(thread)
+  #known(thread: number): SpawnRecord | undefined {
+    return thread < FIRST_REMOTE_THREAD ? this.#local[thread] : this.#remote.get(thread)
   }
 
-  /** The address of the next actor that this thread spawns on `home`. */
+  /** Allocates the address of the next actor that this thread spawns on `home`. */
   next(protocol: Protocol, home: number): Address {
     const serial = ++this.#of(home).spawned
     return new Address(protocol, home, this.#core.platform.thread, serial)
   }
-  /** The actor whose address was given last is not spawned after all: nobody may ever wait for it there. */
+  /** Returns the most recently allocated address after a failed spawn, so that `home` never waits for that serial. */
   takeBack({ home }: Address): void {
     this.#of(home).spawned--
   }
@@ -64,9 +62,9 @@ export class Directory {
   add(cell: Cell): void {
     const { address } = cell
     address.cell = cell
-    const births = this.#of(address.birth)
-    if (address.home === this.#core.platform.thread) births.here.add(address.serial, address)
-    else this.#core.routes.keep(address)
+    const record = this.#of(address.birth)
+    if (address.home === this.#core.platform.thread) record.here.add(address.serial, address)
+    else this.#core.routes.addCanonical(address)
     this.size++
     this.#core.platform.hosts(1)
   }
@@ -80,13 +78,13 @@ export class Directory {
     this.#core.platform.hosts(-1)
   }
 
-  /** The spawn of this actor has come. */
+  /** Records that the spawn with this serial has arrived. */
   arrived(birth: number, serial: number): void {
-    const births = this.#of(birth)
-    if (serial > births.highest) births.highest = serial
+    const record = this.#of(birth)
+    if (serial > record.highest) record.highest = serial
   }
 
-  /** An actor that is live on this thread, by its address; only this directory, and who moves actors, put one there. */
+  /** Returns the cell of an actor that runs on this thread. Only the directory and moves attach cells to addresses. */
   at({ present }: Address): Cell | undefined {
     return present as Cell | undefined
   }
@@ -95,19 +93,21 @@ export class Directory {
     return this.#known(birth)?.here.get(serial)
   }
 
-  /** An actor of this thread; one whose spawn is still on its way gets a cell that keeps what comes for it. */
+  /**
+   * Finds an actor whose home is this thread. If its spawn is still in flight, creates a cell that queues its messages.
+   */
   reach(protocol: Protocol, birth: number, serial: number): Address | undefined {
     const found = this.find(birth, serial)
     if (found !== undefined || birth === this.#core.platform.thread || serial <= (this.#known(birth)?.highest ?? 0))
       return found
-    if (this.#core.peers.hasLost(birth)) return undefined // with the spawn that it had not sent yet
+    if (this.#core.peers.hasLost(birth)) return undefined // The spawn was lost with its thread.
     const address = new Address(protocol, this.#core.platform.thread, birth, serial)
     this.add(new Cell(this.#core, address, 'expected', undefined, undefined))
     return address
   }
 
   *[Symbol.iterator](): Iterator<Cell> {
-    for (const { here } of [...this.#near, ...this.#far.values()]) {
+    for (const { here } of [...this.#local, ...this.#remote.values()]) {
       for (const address of here.values()) {
         const cell = this.at(address)
         if (cell !== undefined) yield cell

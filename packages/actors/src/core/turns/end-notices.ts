@@ -1,14 +1,16 @@
-// The calls that tell an actor of another one's end: the handler of a watch, and piped results that come meanwhile.
-// They wait here until the messages that arrived before them have had their turns.
+// Delays the notice of another actor's end until the messages that arrived before it have had their turns. Piped
+// results that arrive meanwhile wait behind the notice.
 //
-// Invariants: a call that waits here takes no room in the mailbox, so it is never refused or dropped. It waits for no
-// more turns than there were messages ahead of it. A call of an interleaving handler never waits for a mailbox that
-// another turn holds up: that turn may be waiting for this very call.
+// Invariants:
+// - A waiting call takes no room in the mailbox, so it is never refused or dropped.
+// - A call waits for no more turns than there were messages ahead of it.
+// - An interleaving call never waits for a mailbox that another turn blocks, because that turn may be awaiting the
+//   call.
 import type { Cell } from './cell.ts'
 import type { Mailbox } from './mailbox.ts'
-import type { Watch } from './own-calls.ts'
+import type { Watch } from './self-calls.ts'
 
-/** What a piped promise has given. */
+/** The handler call for a piped promise that has been fulfilled. */
 export interface PipedResult {
   readonly method: number
   readonly args: unknown[]
@@ -17,7 +19,7 @@ export interface PipedResult {
 interface Notice {
   /** Undefined for a barrier, which only holds back the piped results behind it. */
   readonly call: Watch | PipedResult | undefined
-  /** It is due once so many messages have left the mailbox, and the interleaved queue. */
+  /** The notice is due once this many messages have left the mailbox. `interleaved` is the same for that queue. */
   mailbox: number
   interleaved: number
   next: Notice | undefined
@@ -52,48 +54,48 @@ export class EndNotices {
     this.#cell = cell
   }
 
-  /** Puts the call behind the messages that wait at this moment. */
+  /** Queues the call behind the messages that are waiting now. */
   add(call: Notice['call']): void {
     const { mailbox, extra, loaded } = this.#cell
     const interleaves = call !== undefined && loaded!.methods[call.method]?.interleave === true
     ;(interleaves ? this.#interleaving : this.#exclusive).push({
       call,
       mailbox: this.#takenFromMailbox + (mailbox?.count ?? 0),
-      interleaved: this.#takenFromInterleaved + (extra!.aside?.count ?? 0),
+      interleaved: this.#takenFromInterleaved + (extra!.interleavedQueue?.count ?? 0),
       next: undefined,
     })
   }
 
-  /** The mailbox of an actor that moves arrives after its notices. This puts them behind it again. */
+  /** Puts the notices behind the queued messages again. A moving actor's mailbox arrives after its notices. */
   moveBehindMessages(): void {
     const { mailbox, extra } = this.#cell
     for (const notice of [...this.#exclusive, ...this.#interleaving]) {
       notice.mailbox = this.#takenFromMailbox + (mailbox?.count ?? 0)
-      notice.interleaved = this.#takenFromInterleaved + (extra!.aside?.count ?? 0)
+      notice.interleaved = this.#takenFromInterleaved + (extra!.interleavedQueue?.count ?? 0)
     }
   }
 
-  /** A message has left one of the actor's queues for its turn. */
+  /** Counts a message that has left one of the actor's queues for its turn, and releases the notices that are due. */
   taken(queue: Mailbox): void {
     if (queue === this.#cell.mailbox) this.#takenFromMailbox++
-    else if (queue === this.#cell.extra!.aside) this.#takenFromInterleaved++
+    else if (queue === this.#cell.extra!.interleavedQueue) this.#takenFromInterleaved++
     this.release()
   }
 
-  /** Hands the calls that are due to the actor's own queues. */
+  /** Moves the calls that are due into the actor's system queues. */
   release(): void {
     const { turn, extra } = this.#cell
     this.#releaseFrom(this.#exclusive, false)
     // An actor that is about to move takes nothing from its mailbox while any turn is open.
-    const isHeldUp = turn !== undefined || extra!.readers > 0 || (extra!.departing && Boolean(extra!.beside?.size))
+    const isHeldUp = turn !== undefined || extra!.readers > 0 || (extra!.departing && Boolean(extra!.concurrentTurns?.size))
     this.#releaseFrom(this.#interleaving, isHeldUp)
     if (this.#exclusive.first === undefined && this.#interleaving.first === undefined) extra!.endNotices = undefined
   }
   #releaseFrom(queue: NoticeQueue, passesMailbox: boolean): void {
     const cell = this.#cell
     for (let notice = queue.first; notice !== undefined; notice = queue.first) {
-      // Dropped messages are not counted as taken, so an empty queue also makes it due.
-      if (notice.interleaved > this.#takenFromInterleaved && cell.extra!.aside?.count) return
+      // Dropped messages are not counted as taken, so an empty queue also makes a notice due.
+      if (notice.interleaved > this.#takenFromInterleaved && cell.extra!.interleavedQueue?.count) return
       if (notice.mailbox > this.#takenFromMailbox && cell.mailbox?.count && !passesMailbox) return
       queue.shift()
       const { call } = notice
@@ -103,26 +105,27 @@ export class EndNotices {
     }
   }
 
-  /** The calls that wait, for a snapshot. */
+  /** The waiting calls, for a snapshot. */
   get calls(): (Watch | PipedResult)[] {
     return [...this.#exclusive, ...this.#interleaving].flatMap(({ call }) => call ?? [])
   }
 }
 
-/** A watched actor has ended. */
+/** Queues the call of a watch whose actor has ended, behind the watcher's waiting messages. */
 export function queueEnd(cell: Cell, watch: Watch): void {
-  const { more, status } = cell
-  if (status === 'running' && more.endNotices === undefined && !hasMessages(cell)) return cell.remind(watch)
-  ;(more.endNotices ??= new EndNotices(cell)).add(watch)
+  const { status } = cell
+  const extra = cell.ensureExtra()
+  if (status === 'running' && extra.endNotices === undefined && !hasMessages(cell)) return cell.remind(watch)
+  ;(extra.endNotices ??= new EndNotices(cell)).add(watch)
   if (status === 'running') cell.core.scheduler.enqueue(cell)
 }
 
-/** A promise is about to tell the actor of an end. If the actor pipes it, the result must not overtake messages. */
+/** Adds a barrier before a promise reports an end to the actor, so that a piped result cannot overtake messages. */
 export function holdPipedResults(cell: Cell): void {
-  if (hasMessages(cell)) (cell.more.endNotices ??= new EndNotices(cell)).add(undefined)
+  if (hasMessages(cell)) (cell.ensureExtra().endNotices ??= new EndNotices(cell)).add(undefined)
 }
 
-/** A piped promise is fulfilled. It may derive from one that tells of an end, so it never overtakes a notice. */
+/** Queues the result of a piped promise. It may derive from a promise of an end, so it never overtakes a notice. */
 export function queuePipedResult(cell: Cell, method: number, args: unknown[]): void {
   const notices = cell.extra?.endNotices
   if (notices === undefined) return cell.notify(method, args)
@@ -131,5 +134,5 @@ export function queuePipedResult(cell: Cell, method: number, args: unknown[]): v
 }
 
 function hasMessages({ mailbox, extra }: Cell): boolean {
-  return (mailbox?.count ?? 0) + (extra?.aside?.count ?? 0) > 0
+  return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) > 0
 }

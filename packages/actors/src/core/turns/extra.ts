@@ -1,54 +1,56 @@
-// What only some actors have: children, watchers, timers, turns beside each other, a name, a stop on its way. Made when
-// first needed, so that an idle actor without any of it stays small. Each actor of a key has one, so the fields that
-// few actors set are in a second object, made when one of them is set.
+// The state that only some actors have, such as children, watchers, timers, concurrent turns or a name. It is allocated
+// on first use, so a plain idle actor stays small. Every keyed actor has an Extra, so the rarest fields are in a second
+// lazily allocated object.
 //
-// Invariants: `attention` is set while anything here must be looked at before the next turn. Local children are known
-// by their address, those on other threads by id, as each ref to them has an address of its own.
+// Invariants:
+// - `attention` is set while anything here must be handled before the next turn.
+// - Local children are linked by cell. Remote children are keyed by id, because each ref has its own Address object.
 import type { Cell } from './cell.ts'
 import type { Address } from '../actors/address.ts'
-import type { EffectRecorder, SenderFence, Sending } from '../actors/live-actor.ts'
+import type { EffectRecorder, SenderFence, SendState } from '../actors/live-actor.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { EndNotices } from './end-notices.ts'
 import type { OwedReplies } from './owed-replies.ts'
-import type { Followed, Hears } from './followed.ts'
+import type { ActorFeed, ActorSubscriptions } from './actor-feed.ts'
 import type { ActorId, TroupeError } from '../errors.ts'
 import type { Intake } from './intake.ts'
 import type { Mailbox } from './mailbox.ts'
-import type { UserTimer, Watch } from './own-calls.ts'
+import type { UserTimer, Watch } from './self-calls.ts'
 import type { Pipe } from './pipes.ts'
 import type { KeyedGroup, RoutedRef } from '../actors/keyed-ref.ts'
 import type { Turn } from './turn.ts'
 import type { Waits } from './waits.ts'
 import type { Watchers } from './watchers.ts'
 
-// ── children ─────────────────────────────────────────────────────────────────────────────────────────────────
-// Those of an actor on its own thread: a doubly linked list through their cells, as a Set would cost more than the
-// cell's own part in the directory, and a million children are no rare case.
+// ── children ─────────────────────────────────────────────────────────────────────────────────────────────────────
+// An actor's local children form a doubly linked list through their cells. A Set would cost more than a cell's entry in
+// the directory, and a million children are not unusual.
 //
-// Invariants: a cell is in the list of its parent from its spawn until it has stopped, and in no other; the parent's
-// `extra.firstChild` is the youngest.
+// Invariants:
+// - A cell is in its parent's list, and in no other, from its spawn until it has stopped.
+// - The parent's `extra.firstChild` is the newest child.
 export function link(parent: Cell, child: Cell): void {
-  const { more } = parent
-  const elder = more.firstChild
-  child.elder = elder
-  if (elder !== undefined) elder.younger = child
-  more.firstChild = child
+  const extra = parent.ensureExtra()
+  const older = extra.firstChild
+  child.olderSibling = older
+  if (older !== undefined) older.newerSibling = child
+  extra.firstChild = child
 }
 
 export function unlink(parent: Cell, child: Cell): void {
-  const { elder, younger } = child
-  if (elder !== undefined) elder.younger = younger
-  if (younger !== undefined) younger.elder = elder
-  else if (parent.extra?.firstChild === child) parent.extra.firstChild = elder
-  child.elder = child.younger = undefined
+  const { olderSibling: older, newerSibling: newer } = child
+  if (older !== undefined) older.newerSibling = newer
+  if (newer !== undefined) newer.olderSibling = older
+  else if (parent.extra?.firstChild === child) parent.extra.firstChild = older
+  child.olderSibling = child.newerSibling = undefined
 }
 
-/** That somebody wants an actor to move. */
+/** A pending request to move an actor to the thread `to`. */
 export interface MoveRequest {
   readonly to: number
-  /** By the common clock: when it must have been done. */
+  /** The move's deadline, in ms of the shared clock. */
   readonly until: number
-  /** Balancing wants it, and no program has asked. So the state must arrive unchanged. */
+  /** True if rebalancing requested the move rather than the program. The state must then arrive unchanged. */
   readonly isAutomatic: boolean
   readonly done: (error: TroupeError | undefined) => void
 }
@@ -56,68 +58,68 @@ export interface MoveRequest {
 /** The body of a goroutine (core/context/goroutine-run.ts). */
 interface Body {
   begin(): void
-  /** It is asked to stop. */
+  /** Asks the goroutine to stop. */
   interrupt(): void
-  /** Its actor has stopped; with an error, where that is why. */
+  /** Called after the goroutine's actor has stopped. `error` is the cause of the stop, if there is one. */
   finish(error: TroupeError | undefined): void
 }
 
 const NONE: readonly number[] = []
 
-// What waits for a turn, in the order in which it comes first where there is something of each: the actor's own calls
-// that may run beside a waiting turn, its others, and messages.
-export const OWN_BESIDE = 0
+// The three kinds of queued work, served round-robin: interleaved system calls (0), other system calls (1), messages
+// (2).
+export const INTERLEAVED_SYSTEM_CALLS = 0
 export const MESSAGES = 2
 export const KINDS = 3
 
 /** The fields of Extra that few actors set, and that a plain turn does not read. */
 class RareFields {
-  /** Children on other threads. */
-  away: Map<ActorId, Address> | undefined = undefined
-  /** By the watched actor's id. */
+  /** The actor's children on other threads, by id. */
+  remoteChildren: Map<ActorId, Address> | undefined = undefined
+  /** The actor's watches, by the watched actor's id. */
   watching: Map<ActorId, Watch> | undefined = undefined
   timers: Map<number, UserTimer> | undefined = undefined
-  timersMade = 0
-  /** Promises whose values its handlers are to be called with, by their numbers, which are among those of timers. */
+  timerCount = 0
+  /** The pending pipes, by number. Pipes and timers share one counter. */
   pipes: Map<number, Pipe> | undefined = undefined
-  /** From when on its context counts what has elapsed, once it does. */
+  /** The clock time from which `ctx.elapsed()` counts. Its first call sets it. */
   origin: number | undefined = undefined
   name: string | undefined = undefined
   hasCalledItself = false
-  /** Others have copies of its keys' actors, which merge: these begin turns also where their node does not count. */
+  /** True if this router's actors have replicas that merge, so they may run while their node has no lease. */
   merges = false
-  /** It belongs to its node: it does not leave with the others, and ends last (core/cluster/retire.ts). */
+  /** True if the actor is pinned to its node: it is not drained, and stops last (core/cluster/retire.ts). */
   resident = false
-  /** It serves others, so a close stops it only after their `stopping` hooks. */
+  /** True if the actor serves other actors, so a close stops it only after their `stopping` hooks. */
   stopsLast = false
-  /** Set where the actor is a goroutine. */
+  /** The goroutine's runner, if the actor is a goroutine. */
   run: Body | undefined = undefined
-  /** Whom it follows. */
-  hears: Hears | undefined = undefined
-  /** By sender: the number of the last message that it has had of those that may come again. */
-  heard: Map<string, number> | undefined = undefined
-  /** When its restarts were, as far as they count, oldest first (core/supervision/strategy.ts). */
+  /** The actor's subscriptions to other actors' feeds. */
+  subscriptions: ActorSubscriptions | undefined = undefined
+  /** By sender: the number of the last numbered message received, for deduplication (core/messaging/once.ts). */
+  lastSequences: Map<string, number> | undefined = undefined
+  /** The times of the restarts that count towards the limit, oldest first (core/supervision/strategy.ts). */
   restarts = NONE
-  /** It has been revived without a checkpoint: what it had begun before has ended. */
-  reborn = false
-  /** How many lives have ended. */
-  lives = 0
-  /** The state that the last one had, until the next one has its own. */
-  before: unknown = undefined
-  /** How often it has moved, while it has no route. */
+  /** True if the actor was revived without a checkpoint, so its earlier children and timers are not restored. */
+  revivedFresh = false
+  /** The number of the actor's incarnations that have ended. */
+  endedIncarnations = 0
+  /** The final state of the previous incarnation, kept until the next one has built its state. */
+  previousState: unknown = undefined
+  /** The actor's number of moves. It is stored here only while the actor has no route. */
   epoch = 0
-  /** Where it is to move, the first first. */
+  /** The pending move requests, oldest first. */
   moves: MoveRequest[] | undefined = undefined
   onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
-  /** Set while a host wants it to stop if it is idle. Gets whether it stops. */
+  /** Set while a host has asked the actor to stop if it is idle. The callback receives whether it stops. */
   idleStop: ((stops: boolean) => void) | undefined = undefined
-  /** The ids of its children on other threads that had no work when they were last asked. */
+  /** The ids of the remote children that had no work when they were last checked. */
   idleChildren: Set<string> | undefined = undefined
   owedReplies: OwedReplies | undefined = undefined
 }
 
-/** Reads and writes each of the rare fields as its own. It allocates them when the first one gets another value. */
+/** Exposes each rare field as an accessor. It allocates RareFields when a field first gets a non-default value. */
 class WithRareFields {
   #rare: RareFields | undefined = undefined
 
@@ -135,50 +137,52 @@ class WithRareFields {
   }
 }
 
-export class Extra extends (WithRareFields as unknown as new () => RareFields) implements Sending {
+export class Extra extends (WithRareFields as unknown as new () => RareFields) implements SendState {
   attention = false
-  /** Messages that may run beside a waiting turn. */
-  aside: Mailbox | undefined = undefined
-  /** The actor's own timers and notices. */
-  side: Mailbox | undefined = undefined
-  /** Those of them that may run beside a waiting turn. */
-  sideAside: Mailbox | undefined = undefined
-  /** Those of them that tell of an end, while they wait behind messages. */
+  /** The queue of messages that may run during a suspended turn. */
+  interleavedQueue: Mailbox | undefined = undefined
+  /** The queue of system calls: the actor's own timers, watch notices and piped results. */
+  systemQueue: Mailbox | undefined = undefined
+  /** The queue of system calls whose handlers are interleaving. */
+  interleavedSystemQueue: Mailbox | undefined = undefined
+  /** The notices of other actors' ends that still wait behind earlier messages. */
   endNotices: EndNotices | undefined = undefined
-  /** Set where it says itself how many asks may wait. */
+  /** Set if the actor adjusts at run time how many asks may wait in its mailbox. */
   intake: Intake | undefined = undefined
-  /** Whether nothing waits beside the mailbox. */
+  /** True if the interleaved queue and both system queues are empty. */
   get empty(): boolean {
-    return !this.aside?.count && !this.side?.count && !this.sideAside?.count
+    return !this.interleavedQueue?.count && !this.systemQueue?.count && !this.interleavedSystemQueue?.count
   }
-  /** Which kind has had the last turn, and which one is to have the next: each of them has its turn. */
+  /**
+   * The kind of work that had the last turn, and the kind chosen for the next one. The kinds are served round-robin.
+   */
   last = MESSAGES
   chosen = MESSAGES
-  /** Open turns of interleaving and readonly handlers. */
-  beside: Set<Turn> | undefined = undefined
+  /** The open turns of interleaving and readonly handlers. */
+  concurrentTurns: Set<Turn> | undefined = undefined
   readers = 0
 
   firstChild: Cell | undefined = undefined
-  /** Who hears of this actor's end. */
+  /** The actors to notify when this actor ends. */
   watchers: Watchers | undefined = undefined
 
-  /** The ref with a route that leads to it, where it has one: what it gives as its own. */
+  /** The keyed ref that addresses this actor, if it has one. `ctx.self` returns it. */
   as: RoutedRef | undefined = undefined
-  /** It begins turns only where its node counts (core/groups/lease-gate.ts). */
+  /** True if the actor may start turns only while its node holds a lease (core/groups/lease-gate.ts). */
   leased = false
-  /** The group that it is this thread's way to, if it is one (core/groups/groups.ts). */
+  /** The group that this actor is the thread's proxy for, if any (core/groups/groups.ts). */
   group: KeyedGroup | undefined = undefined
-  /** Set where a host runs its turns: it does nothing by itself. */
+  /** Set if a host runs the actor's turns and records their effects. */
   recorded: EffectRecorder | undefined = undefined
-  /** What it has said, and who follows it. */
-  feed: Followed | undefined = undefined
-  /** It moves as soon as its turns have ended. */
+  /** The actor's feed: its emitted events and its subscribers. */
+  feed: ActorFeed | undefined = undefined
+  /** True if the actor will move as soon as its open turns have ended. */
   departing = false
-  /** It has just moved here. */
+  /** Set just after the actor has moved here, until its earlier messages have arrived. */
   senderFence: SenderFence | undefined = undefined
-  /** What its successor on another thread would go on with, where its behavior has checkpoints. */
+  /** The actor's checkpoint state, if its behavior uses checkpoints. */
   checkpoint: Checkpoint | undefined = undefined
-  /** Whether what it sends may have to wait. */
+  /** True if the actor's outgoing messages may have to be held back. */
   get holds(): boolean {
     const { senderFence, checkpoint, recorded } = this
     return (
@@ -187,38 +191,38 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields) i
       (checkpoint !== undefined && checkpoint.outbox !== undefined)
     )
   }
-  /** Its timers or watches are others now, or it has begun to count time. */
+  /** Marks the checkpoint as stale, after a change to the actor's timers, watches or elapsed-time origin. */
   touch(): void {
     if (this.checkpoint !== undefined) this.checkpoint.stale = true
   }
-  /** What its code waits for at channels. */
+  /** The channel operations and sleeps that the actor's code is waiting for. */
   waits: Waits | undefined = undefined
   stopping = false
   draining = false
-  /** Of its own calls, those that a drain still waits for; -1 while there are messages. */
+  /** The number of system calls that a drain must still run; -1 while messages remain. */
   owed = -1
   /**
-   * Whether a drain is over: its messages are handled, and what was due by then. Timers that go on would keep it for
-   * ever.
+   * True if a drain has handled all messages, and the system calls that were due by then. Later ones do not count,
+   * because a periodic timer would keep the drain going forever.
    */
   isDrained(mailbox: Mailbox | undefined): boolean {
-    if (mailbox?.count || this.aside?.count) return false
-    if (this.owed < 0) this.owed = (this.side?.count ?? 0) + (this.sideAside?.count ?? 0)
-    return this.owed === 0 || this.empty // a life that has ended took its own calls with it
+    if (mailbox?.count || this.interleavedQueue?.count) return false
+    if (this.owed < 0) this.owed = (this.systemQueue?.count ?? 0) + (this.interleavedSystemQueue?.count ?? 0)
+    return this.owed === 0 || this.empty // A restart discards the queued system calls.
   }
 
-  /** Those on this thread, eldest first. */
+  /** Returns the actor's local children, oldest first. */
   children(): Cell[] {
     const children: Cell[] = []
-    for (let child = this.firstChild; child !== undefined; child = child.elder) children.push(child)
+    for (let child = this.firstChild; child !== undefined; child = child.olderSibling) children.push(child)
     return children.reverse()
   }
 
   open(turn: Turn): void {
-    ;(this.beside ??= new Set()).add(turn)
+    ;(this.concurrentTurns ??= new Set()).add(turn)
     if (turn.method.readonly) this.readers++
   }
   close(turn: Turn): void {
-    if (this.beside?.delete(turn) && turn.method.readonly) this.readers--
+    if (this.concurrentTurns?.delete(turn) && turn.method.readonly) this.readers--
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import { Intake } from './intake.ts'
-import { Mailbox, type Taken } from './mailbox.ts'
+import { Mailbox, type TakenMessage } from './mailbox.ts'
 
 const [LIMITED, OTHER] = [1, 2]
 const [ask, tell, otherAsk] = [
@@ -17,7 +17,7 @@ test('a limit refuses the asks of its handler that wait behind it, and keeps all
   for (const [n, head] of [ask, tell, ask, tell, otherAsk, ask].entries()) mailbox.push(head, undefined, n, 10 ** n)
   intake.limit(2)
   expect([refused, mailbox.bytes]).toEqual([[ask, ask], 11_011])
-  const one: Taken = { head: 0, from: undefined, argument: undefined }
+  const one: TakenMessage = { head: 0, from: undefined, argument: undefined }
   expect(Array.from({ length: mailbox.count }, () => (mailbox.take(one), one.argument))).toEqual([0, 1, 3, 4])
 
   expect([ask, tell, otherAsk].map(head => intake.admits(head, 2))).toEqual([false, true, true])

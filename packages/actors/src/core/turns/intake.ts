@@ -1,11 +1,12 @@
-// How many asks of one handler an actor lets into its mailbox for now, where it knows better than a fixed capacity does. An
-// ask that is refused there costs least, and its sender hears of it at once.
+// An adjustable limit on how many asks for one handler may wait in an actor's mailbox. Refusing an ask on arrival is
+// cheapest, and notifies its sender at once.
 //
-// Invariants: other messages wait up to the mailbox's capacity: a tell has nobody to hear a refusal. What stays keeps its
-// order.
+// Invariants:
+// - Other messages are limited only by the mailbox's capacity, because the sender of a tell cannot see a refusal.
+// - The messages that remain keep their order.
 import type { From } from '../actors/ask.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
-import type { Mailbox, Taken } from './mailbox.ts'
+import type { Mailbox, TakenMessage } from './mailbox.ts'
 
 interface Owner {
   readonly mailbox: Mailbox | undefined
@@ -13,9 +14,9 @@ interface Owner {
 }
 
 export class Intake {
-  /** How many messages have found no room, by this limit or by the mailbox's own. */
+  /** The number of messages refused by this limit or by the mailbox's capacity. */
   refused = 0
-  #most = Infinity
+  #max = Infinity
   readonly #owner: Owner
   readonly #method: number
 
@@ -23,27 +24,27 @@ export class Intake {
     this.#owner = owner
     this.#method = method
   }
-  /** Whether that message may wait behind so many. */
+  /** True if the message with this head may be queued behind `ahead` other messages. */
   admits(head: number, ahead: number): boolean {
-    return ahead < this.#most || (head & ASKED) === 0 || head >> METHOD_SHIFT !== this.#method
+    return ahead < this.#max || (head & ASKED) === 0 || head >> METHOD_SHIFT !== this.#method
   }
-  /** Refuses asks that have so many messages ahead of them: those that wait, and those that come from now on. */
-  limit(most: number): void {
-    this.#most = most
+  /** Sets the limit. Refuses each ask, queued or future, that has at least `max` messages ahead of it. */
+  limit(max: number): void {
+    this.#max = max
     const { mailbox } = this.#owner
-    if (mailbox === undefined || mailbox.count <= most) return
-    const one: Taken = { head: 0, from: undefined, argument: undefined }
-    const refused: Taken[] = []
+    if (mailbox === undefined || mailbox.count <= max) return
+    const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
+    const refused: TakenMessage[] = []
     let kept = 0
     for (let left = mailbox.count; left > 0; left--) {
       const { bytes } = mailbox
-      mailbox.take(one)
-      if (this.admits(one.head, kept)) {
-        mailbox.push(one.head, one.from, one.argument, bytes - mailbox.bytes)
+      mailbox.take(message)
+      if (this.admits(message.head, kept)) {
+        mailbox.push(message.head, message.from, message.argument, bytes - mailbox.bytes)
         kept++
-      } else refused.push({ ...one })
+      } else refused.push({ ...message })
     }
-    // only now that it is in order again: who is refused may send something at once
+    // Refuse only after the mailbox is in order again, because a refused sender may send at once.
     for (const { head, from } of refused) this.#owner.refuse(head, from)
   }
 }

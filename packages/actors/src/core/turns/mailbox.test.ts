@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { From } from '../actors/ask.ts'
-import { Mailbox, type Taken } from './mailbox.ts'
+import { Mailbox, type TakenMessage } from './mailbox.ts'
 
 interface Message {
   head: number
@@ -12,7 +12,7 @@ interface Message {
 const message = fc.record({ head: fc.nat(2 ** 30), argument: fc.anything(), bytes: fc.nat(10_000) })
 /** Null takes a message out. */
 const steps = fc.array(fc.oneof(message, message, fc.constant(null)), { maxLength: 400 })
-const nothing = (): Taken => ({ head: 0, from: undefined, argument: undefined })
+const nothing = (): TakenMessage => ({ head: 0, from: undefined, argument: undefined })
 
 test('first in, first out; count and bytes are those of what waits', () => {
   fc.assert(

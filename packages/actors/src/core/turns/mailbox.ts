@@ -1,24 +1,26 @@
-// The messages that wait for one actor: a growing ring of slots, four to a message (head, from, argument, bytes), so
-// that a message costs no object of its own. An idle actor has no mailbox: they are pooled by the thread.
+// An actor's message queue: a growing ring buffer with four slots per message (head, from, argument, bytes), so that a
+// message needs no object. Idle actors return their mailboxes to the thread's pool.
 //
-// Invariants: slots outside [head, head + count) are undefined, so nothing is kept alive; `bytes` is the sum of the
-// waiting messages' bytes. The bounds are the cell's to check, before `push`.
+// Invariants:
+// - Unused slots hold no references, so the mailbox keeps nothing alive.
+// - `bytes` is the sum of the queued messages' sizes.
+// - The mailbox enforces no limit. The cell checks the limits before `push`.
 import type { From } from '../actors/ask.ts'
 
-/** A message taken out of a mailbox: whoever takes it gives the object that it is written to. */
-export interface Taken {
+/** The caller-supplied object into which `take` writes a message. */
+export interface TakenMessage {
   head: number
   from: From
   argument: unknown
 }
 
 const STRIDE = 4
-const SMALLEST = 4 * STRIDE
+const MIN_SLOTS = 4 * STRIDE
 
 export class Mailbox {
-  #slots: unknown[] = new Array<unknown>(SMALLEST).fill(undefined)
+  #slots: unknown[] = new Array<unknown>(MIN_SLOTS).fill(undefined)
   #first = 0
-  #mask = SMALLEST - 1
+  #mask = MIN_SLOTS - 1
   count = 0
   bytes = 0
 
@@ -34,8 +36,8 @@ export class Mailbox {
     this.bytes += bytes
   }
 
-  /** Takes the oldest message into `into`; there must be one. */
-  take(into: Taken): void {
+  /** Moves the oldest message into `into`. The mailbox must not be empty. */
+  take(into: TakenMessage): void {
     const slots = this.#slots
     const at = this.#first
     into.head = slots[at] as number
@@ -48,11 +50,11 @@ export class Mailbox {
     this.count--
   }
 
-  /** The head of the oldest message; there must be one. */
+  /** Returns the head of the oldest message. The mailbox must not be empty. */
   peek(): number {
     return this.#slots[this.#first] as number
   }
-  /** The sender of the oldest message; there must be one. */
+  /** Returns the sender of the oldest message. The mailbox must not be empty. */
   peekFrom(): From {
     return this.#slots[this.#first + 1] as From
   }
@@ -66,9 +68,9 @@ export class Mailbox {
     return false
   }
 
-  /** Whether it is small enough to be kept in a pool. */
+  /** True if the ring buffer is small enough for the pool of ordinary mailboxes. */
   get small(): boolean {
-    return this.#mask < 64 * SMALLEST
+    return this.#mask < 64 * MIN_SLOTS
   }
 
   #grow(): void {

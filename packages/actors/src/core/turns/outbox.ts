@@ -1,21 +1,22 @@
-// What the turns of an actor with checkpoint 'turn' have sent, and nobody may see before the checkpoint at their end.
+// Holds the outgoing messages of an actor with `checkpoint: 'turn'` until the turn's checkpoint is written.
 //
-// Invariants: what is in it leaves in the order in which it came, and before anything else that the actor sends; none
-// of it stays once no turn is open. What the turn may wait for takes it along: an ask, a wait at a channel, for a
-// goroutine, for room; and so do a stop, a spawn on another thread, whose number must not come late, and what does not
-// fit any more. Values are copied when they are sent, as always.
+// Invariants:
+// - Entries leave in order, and before anything that the actor sends later. The outbox is empty when no turn is open.
+// - An operation that the turn may await flushes the outbox early: an ask, or a wait for a channel, goroutine or room.
+// - So do a stop, a remote spawn (whose serial must not be delayed), and a full outbox.
+// - Values are copied when the handler sends them, as usual.
 import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import type { Cell } from './cell.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { From } from '../actors/ask.ts'
-import type { LiveActor, Unsent } from '../actors/live-actor.ts'
+import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
 
-/** As much as may wait for another thread. */
-const MOST = 65_536
-const MOST_BYTES = 16 * 1024 * 1024
+/** The outbox's limits, the same as those of the queue to another thread. */
+const MAX_ENTRIES = 65_536
+const MAX_BYTES = 16 * 1024 * 1024
 
-export class Outbox implements Unsent {
+export class Outbox implements ActorOutbox {
   readonly #owner: Cell
   #waiting: (() => void)[] = []
   #bytes = 0
@@ -27,18 +28,18 @@ export class Outbox implements Unsent {
   get owner(): Address {
     return this.#owner.address
   }
-  /** Whether what the actor sends now belongs to a turn. */
+  /** True while the actor has an open turn, so its messages must go into the outbox. */
   get open(): boolean {
     const { turn, extra } = this.#owner
-    return turn !== undefined || (extra!.beside !== undefined && extra!.beside.size > 0)
+    return turn !== undefined || (extra!.concurrentTurns !== undefined && extra!.concurrentTurns.size > 0)
   }
 
   add(bytes: number, send: () => void): void {
     this.#waiting.push(send)
     this.#bytes += bytes
-    if (this.#waiting.length >= MOST || this.#bytes >= MOST_BYTES) this.release()
+    if (this.#waiting.length >= MAX_ENTRIES || this.#bytes >= MAX_BYTES) this.release()
   }
-  /** A message for an actor that is here; the argument is its own. */
+  /** Queues a message for a local actor. The argument must already be the receiver's copy. */
   send(to: Address, cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void {
     const owner = this.#owner
     const { core } = owner
@@ -47,26 +48,26 @@ export class Outbox implements Unsent {
       try {
         this.#send(to, core.outbound.mail(to, head, from, argument, true))
       } catch {
-        core.undeliverable(to, head, from, 'unreadable') // a codec of the user's has failed only now
+        core.undeliverable(to, head, from, 'unreadable') // A user's codec failed while encoding the message.
       }
     })
     this.add(bytes, sent)
   }
-  /** One for an actor elsewhere. */
-  hold(to: Address, own: HeldFrame): void {
-    this.add(own.length, () => this.#send(to, own))
+  /** Queues an encoded message for an actor on another thread. */
+  hold(to: Address, held: HeldFrame): void {
+    this.add(held.length, () => this.#send(to, held))
   }
 
-  #send(any: Address, own: HeldFrame): void {
+  #send(address: Address, held: HeldFrame): void {
     const { core } = this.#owner
-    const to = core.routes.of(any)
+    const to = core.routes.of(address)
     const fence = fenceTo(this.#owner, to)
-    if (fence !== undefined) return fence.hold(to, own)
-    const reason = core.unreachable(to) ?? (core.routes.dispatch(to, own, false) ? undefined : 'full')
-    if (reason !== undefined) core.inbound.undeliverable(own, reason)
+    if (fence !== undefined) return fence.hold(to, held)
+    const reason = core.unreachable(to) ?? (core.routes.dispatch(to, held, false) ? undefined : 'full')
+    if (reason !== undefined) core.inbound.undeliverable(held, reason)
   }
 
-  /** Sends what is there. */
+  /** Sends all queued messages, in order. */
   release(): void {
     while (this.#waiting.length > 0) {
       const waiting = this.#waiting

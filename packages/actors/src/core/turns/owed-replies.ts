@@ -1,14 +1,14 @@
-// The late replies that an actor holds and has not given yet. An actor that owes one is not idle.
+// The deferred replies that an actor holds and has not sent yet. An actor that owes a reply is not idle.
 //
-// Invariant: it holds the newest MAX_TRACKED_REPLIES. A reply that is handed on, or whose asker gives up, leaves only
-// when an idle check finds that out, and most actors are never checked.
+// Invariant: only the newest MAX_TRACKED_REPLIES are kept. The bound is needed because a reply that is passed on, or
+// whose asker gives up, is removed only by an idle check, and most actors are never checked.
 
 const MAX_TRACKED_REPLIES = 64
-/** The numbers of asks are below this. */
+/** The exclusive upper bound of ask numbers. */
 const ASK_NUMBERS = 2 ** 31
 
 export class OwedReplies {
-  /** The asker's thread and the number of its ask, as one number. Oldest first. */
+  /** Each entry combines the asker's thread id and the ask's number. The oldest comes first. */
   readonly #keys = new Set<number>()
 
   get size(): number {
@@ -21,7 +21,7 @@ export class OwedReplies {
   delete(thread: number, ask: number): void {
     this.#keys.delete(thread * ASK_NUMBERS + ask)
   }
-  /** The numbers of the asks, by the thread that waits for them. */
+  /** Returns the ask numbers, grouped by the asking thread. */
   byThread(): Map<number, number[]> {
     const groups = Map.groupBy(this.#keys, key => Math.floor(key / ASK_NUMBERS))
     return new Map([...groups].map(([thread, keys]) => [thread, keys.map(key => key % ASK_NUMBERS)]))

@@ -1,39 +1,41 @@
-// What an actor has piped, until its promise has settled: on this thread, or on one that the actor has left since.
+// Tracks the promises that an actor has passed to `ctx.pipe`. A promise stays on its thread when the actor moves.
 //
-// Invariant: each ends once: by what its promise gives, or, where the thread of that is lost first, as a fault. So no
-// actor waits for one in vain.
+// Invariant: each pipe ends once, with its promise's outcome, or with a fault if the promise's thread is lost first. So
+// no actor waits forever for a lost promise.
 import type { Cell } from './cell.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 
 export interface Pipe {
-  /** Where the promise is. */
+  /** The thread that holds the promise. */
   readonly thread: number
-  /** The handler that is to be called. */
+  /** The name of the handler to call with the result. */
   readonly method: string
 }
-/** As it goes to another thread, or node. */
+/** A pipe as plain data, for a move. */
 export type PipeData = [number: number, thread: ThreadNumber, method: string]
 
-/** Gives its number. */
-export function begin({ more, core }: Cell, method: string): number {
-  const number = ++more.timersMade
-  ;(more.pipes ??= new Map()).set(number, { thread: core.platform.thread, method })
+/** Registers a pipe to the handler `method`, and returns the pipe's number. */
+export function begin(cell: Cell, method: string): number {
+  const { core } = cell
+  const extra = cell.ensureExtra()
+  const number = ++extra.timerCount
+  ;(extra.pipes ??= new Map()).set(number, { thread: core.platform.thread, method })
   return number
 }
-/** Its promise has settled. Undefined: nobody waits for that any more. */
+/** Removes and returns a pipe. Returns undefined if it has already ended. */
 export function end({ extra }: Cell, number: number): Pipe | undefined {
   const pipe = extra?.pipes?.get(number)
   extra?.pipes?.delete(number)
   return pipe
 }
-/** The same where word of it comes from elsewhere. What has begun in a life ends with it. */
-export function pipeOf(cell: Cell, lives: number, number: number): Pipe | undefined {
-  return (cell.extra?.lives ?? 0) === lives ? end(cell, number) : undefined
+/** Removes and returns a pipe whose result arrived in a call. Returns undefined if its incarnation has ended. */
+export function pipeOf(cell: Cell, incarnation: number, number: number): Pipe | undefined {
+  return (cell.extra?.endedIncarnations ?? 0) === incarnation ? end(cell, number) : undefined
 }
-/** Ends those whose promises were on threads that are lost. */
+/** Faults the actor for each pipe whose promise was on a lost thread. */
 export function endLost(cell: Cell): void {
   const { core, extra, address, status } = cell
-  if (extra?.pipes === undefined || status === 'leaving') return // wherever it is next, it is looked at again
+  if (extra?.pipes === undefined || status === 'leaving') return // The check runs again wherever the actor ends up.
   for (const [number, { thread, method }] of [...extra.pipes]) {
     if (!core.peers.hasLost(thread) || end(cell, number) === undefined) continue
     const text = (what: string): string =>

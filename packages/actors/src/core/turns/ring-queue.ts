@@ -1,7 +1,8 @@
-// A first-in, first-out queue in a ring that grows, so that adding and taking allocate nothing.
+// A FIFO queue in a growing ring buffer, so that `push` and `shift` normally allocate nothing.
 //
-// Invariants: the ring's length is a power of two. Slots that hold no item are undefined, so the queue keeps nothing
-// alive that has left it.
+// Invariants:
+// - The buffer's length is a power of two.
+// - Unused slots are undefined, so the queue keeps no removed item alive.
 
 export class RingQueue<T> {
   #slots: (T | undefined)[]
@@ -33,7 +34,7 @@ export class RingQueue<T> {
     return item
   }
 
-  /** The item that has `index` items ahead of it. */
+  /** Returns the item at position `index`, where 0 is the oldest. */
   at(index: number): T {
     return this.#slots[(this.#first + index) & (this.#slots.length - 1)]!
   }

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { Cell } from './cell.ts'
 import type { Platform } from '../platform.ts'
 import type { Sampler } from '../balance/sampling.ts'
-import { BATCH, Scheduler } from './scheduler.ts'
+import { MAX_BATCH_TURNS, Scheduler } from './scheduler.ts'
 
 /** Whose turns these are is noted, and does not matter here. */
 const address = { protocol: { number: 1 }, home: 0, birth: 0, serial: 1 }
@@ -33,7 +33,7 @@ class World {
         address,
         run: () => {
           let turns = 0
-          while (actor.left > 0 && turns < BATCH) {
+          while (actor.left > 0 && turns < MAX_BATCH_TURNS) {
             actor.left--
             turns++
             this.time += this.cost
@@ -50,16 +50,16 @@ class World {
 
 test('one with much to do lets the others have their turn after a batch', () => {
   const world = new World()
-  const [busy, other] = [world.actor('busy', 3 * BATCH), world.actor('other', 1)]
+  const [busy, other] = [world.actor('busy', 3 * MAX_BATCH_TURNS), world.actor('other', 1)]
   world.scheduler.enqueue(busy.cell)
   world.scheduler.enqueue(other.cell)
   expect(world.scheduler.run(Infinity)).toBe(false)
-  expect(world.log).toEqual([`busy ${BATCH}`, 'other 1', `busy ${BATCH}`, `busy ${BATCH}`])
+  expect(world.log).toEqual([`busy ${MAX_BATCH_TURNS}`, 'other 1', `busy ${MAX_BATCH_TURNS}`, `busy ${MAX_BATCH_TURNS}`])
 })
 
 test('an actor is queued once; the platform is woken for the first one, and not while it runs', () => {
   const world = new World()
-  const [one, two] = [world.actor('one', 2 * BATCH), world.actor('two', 1)]
+  const [one, two] = [world.actor('one', 2 * MAX_BATCH_TURNS), world.actor('two', 1)]
   for (let i = 0; i < 3; i++) world.scheduler.enqueue(one.cell)
   world.scheduler.enqueue(two.cell)
   expect([world.wakes, world.scheduler.ready]).toEqual([1, 2])
@@ -110,7 +110,7 @@ test('only one that has run alone is suspected', () => {
   world.scheduler.enqueue(two.cell)
   world.scheduler.run(Infinity)
   expect(world.scheduler.suspect).toBe(undefined)
-  world.scheduler.settled()
+  world.scheduler.clearSuspect()
   world.scheduler.enqueue(two.cell)
   world.scheduler.run(Infinity)
   expect(world.scheduler.suspect).toBe(two.cell)

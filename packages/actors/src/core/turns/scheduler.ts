@@ -1,37 +1,40 @@
-// Which actor's turn it is: one queue of the actors that have something to do, each served for a batch of turns, then
-// put at the end again. The actors of a large tree that have not started share one place in it (spawn-tree.ts).
+// The run queue of a thread. Each runnable actor gets a batch of turns, and then goes to the back of the queue. The
+// unstarted actors of a large spawn tree share one entry (spawn-tree.ts).
 //
-// Invariants: a cell is in the queue at most once (`cell.queued`); every cell that can run is in it. The platform says
-// until when a slice lasts, so that timers, sockets and other threads' frames are served; it is measured between turns.
-// A batch ends after BATCH turns, so that a full mailbox delays the next actor by no more than those. While `sampling`,
-// the turn that begins next is looked at, and the clock right behind it.
+// Invariants:
+// - Every runnable cell is in the queue exactly once (`cell.queued`).
+// - The platform limits each time slice, so that timers, sockets and frames are served. The limit is checked between
+//   turns.
+// - A batch has at most MAX_BATCH_TURNS turns, which bounds how long a full mailbox delays the next actor.
+// - While `sampling` is set, the next turn is measured, and the clock is read right after it.
 import type { Balancer } from './balancer.ts'
 import type { Cell } from './cell.ts'
 import type { Platform } from '../platform.ts'
 import { RingQueue } from './ring-queue.ts'
 import { levelBelow, SpawnTree } from './spawn-tree.ts'
 import type { Turn, TurnContext } from './turn.ts'
-import { type Hook, hookWord, METHOD, NO_TURN, noteActor, TURN_WORDS } from './current-turn.ts'
+import { type Hook, hookWord, METHOD, NO_TURN, publishActor, TURN_WORDS } from './current-turn.ts'
 
 export type { Hook }
 
-/** Turns of one actor before the next one's. */
-export const BATCH = 64
+/** The maximum number of consecutive turns of one actor. */
+export const MAX_BATCH_TURNS = 64
 /**
- * Turns between two looks at the clock, which costs about as much as a turn; 1 as soon as turns turn out to be long.
+ * The number of turns between two clock reads, each of which costs about one turn. If the turns between two reads took
+ * more than LONG_INTERVAL_MS, the clock is read after every turn.
  */
-const LOOK = 16
-const LONG = 0.25
-/** In a long queue, a tree gets one start for this many other entries. Parents need turns to end their branches. */
+const TURNS_PER_CLOCK_READ = 16
+const LONG_INTERVAL_MS = 0.25
+/** In a long queue, a tree gets one start per this many other entries. Parents need turns to end their branches. */
 const QUEUED_ACTORS_PER_START = 4
 
-/** Finds out what turns cost (core/balance/sampling.ts). */
+/** Measures the cost of a sample of turns (core/balance/sampling.ts). */
 export interface Sampler {
-  /** Turns to let pass before the next one that is looked at. */
+  /** The number of turns to skip before the next measured one. */
   until: number
-  /** All turns since it began. */
+  /** The total number of turns since sampling started. */
   turns: number
-  /** The turn that begins is the one to look at; and it has returned. */
+  /** Called when a measured turn starts. `end` is called when its handler has returned. */
   begin(cell: Cell, turn: Turn): void
   end(now: number): void
 }
@@ -40,30 +43,30 @@ export class Scheduler {
   readonly #platform: Platform
   readonly #queue = new RingQueue<Cell | SpawnTree>(64)
   #ready = 0
-  /** The tree whose batch runs. It is not in the queue meanwhile. */
+  /** The tree whose batch is running. It is not in the queue meanwhile. */
   #servedTree: SpawnTree | undefined = undefined
   #until = 0
-  #look = LOOK
-  /** Turns from the last look to the next one, and those of them that are left. */
-  #span = LOOK
-  #untilLook = LOOK
+  #turnsPerRead = TURNS_PER_CLOCK_READ
+  /** The number of turns between the last clock read and the next. The next field counts those that remain. */
+  #span = TURNS_PER_CLOCK_READ
+  #untilRead = TURNS_PER_CLOCK_READ
   #starts = 0
   #running = false
   #sole: Cell | undefined = undefined
   #several = false
-  /** The clock as of its last look: late by at most LOOK turns while turns run. */
+  /** The time of the last clock read. While turns run, it is at most TURNS_PER_CLOCK_READ turns old. */
   now = 0
-  /** Finds out what actors cost, where somebody wants to know. */
+  /** Measures the cost of actors' turns, while sampling is enabled. */
   sampler: Sampler | undefined = undefined
   sampling = false
-  /** Moves actors between batches, if the system has asked for that. */
+  /** Moves actors between batches, if the system enables eager balancing. */
   balancer: Balancer | undefined = undefined
-  /** Runs when a slice ends: what was put off to then. */
+  /** The callback that runs deferred work at the end of each slice. */
   readonly #after: () => void
   readonly #words: Int32Array
-  /** What they say of the message, where that is known to be so. */
-  #noted = NO_TURN
-  /** The words of the turns that hooks have interrupted, reused from one hook to the next. */
+  /** A cache of the published METHOD word, which avoids redundant stores. */
+  #published = NO_TURN
+  /** The saved turn words of the turns that hooks have interrupted, by depth. The arrays are reused. */
   readonly #outerWords: Int32Array[] = []
   #hookDepth = 0
 
@@ -78,11 +81,11 @@ export class Scheduler {
   get running(): boolean {
     return this.#running
   }
-  /** How many actors wait for their turn. */
+  /** The number of actors that wait for a turn. */
   get ready(): number {
     return this.#ready
   }
-  /** The actors that wait for their turn, in the order of the queue. Those of a tree come shallowest first. */
+  /** Yields the waiting actors in queue order. The actors of a tree come shallowest first. */
   *waiting(): Iterable<Cell> {
     for (let index = 0; index < this.#queue.count; index++) {
       const entry = this.#queue.at(index)
@@ -108,25 +111,25 @@ export class Scheduler {
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
 
-  /** Runs turns until none is ready or the clock says `until`; true when more are ready. */
+  /** Runs turns until no actor is runnable or the clock reaches `until`. Returns true if runnable actors remain. */
   run(until: number): boolean {
     const queue = this.#queue
     this.#running = true
     this.now = this.#platform.now()
     this.#until = until
-    if (this.sampler === undefined) this.#untilLook = this.#look
-    else this.#lookAfter(this.#span - this.#untilLook, this.sampler)
+    if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
+    else this.#planClockRead(this.#span - this.#untilRead, this.sampler)
     try {
       while (queue.count > 0) {
         const entry = queue.shift()
-        // A check of the object's shape, where `instanceof` would walk its prototypes.
+        // A shape check is faster than `instanceof`, which walks the prototype chain.
         if ('address' in entry) this.#serve(entry)
         else this.#serveTree(entry)
         if (this.now >= until) break
       }
     } finally {
       this.#running = false
-      this.#words[METHOD] = this.#noted = NO_TURN
+      this.#words[METHOD] = this.#published = NO_TURN
       this.#after()
     }
     return queue.count > 0
@@ -135,14 +138,14 @@ export class Scheduler {
     this.#ready--
     cell.queued = false
     this.#note(cell)
-    noteActor(this.#words, cell.address)
-    this.#noted = NO_TURN
+    publishActor(this.#words, cell.address)
+    this.#published = NO_TURN
     if (this.balancer === undefined) cell.run()
     else this.balancer.run(cell)
   }
   /** Starts a batch of the tree's actors. The batch grows with the queue, so that busy actors cannot starve a tree. */
   #serveTree(tree: SpawnTree): void {
-    let left = Math.max(BATCH, this.#queue.count / QUEUED_ACTORS_PER_START)
+    let left = Math.max(MAX_BATCH_TURNS, this.#queue.count / QUEUED_ACTORS_PER_START)
     this.#servedTree = tree
     try {
       do this.#serve(tree.take())
@@ -154,12 +157,15 @@ export class Scheduler {
     }
   }
 
-  /** The only actor that has run since `settled`, if there is only one: whose a stray rejection must be. */
+  /**
+   * The actor to blame for an unhandled rejection: the only one that has run since `clearSuspect`, if there is just
+   * one.
+   */
   get suspect(): Cell | undefined {
     return this.#several ? undefined : this.#sole
   }
-  /** What ran until now has no part in what happens next. */
-  settled(): void {
+  /** Forgets which actors have run, so that none of them is blamed for a later unhandled rejection. */
+  clearSuspect(): void {
     this.#sole = undefined
     this.#several = false
   }
@@ -168,62 +174,62 @@ export class Scheduler {
     else if (this.#sole !== cell) this.#several = true
   }
 
-  /** A turn begins, of the actor that was given its time last. `head`: its message's. */
+  /** Publishes the start of a turn of the current actor. `head` is the head of the turn's message. */
   begins(head: number): void {
-    if (head !== this.#noted) this.#words[METHOD] = this.#noted = head
+    if (head !== this.#published) this.#words[METHOD] = this.#published = head
   }
-  /** An actor's state is made, in no turn. */
+  /** Publishes that an actor's `state` function is running, outside of any turn. */
   beginsState(cell: Cell): void {
-    this.#says(cell, 'state')
+    this.#publishHook(cell, 'state')
   }
-  #says({ address }: Cell, hook: Hook): void {
-    noteActor(this.#words, address)
-    this.#words[METHOD] = this.#noted = hookWord(hook)
+  #publishHook({ address }: Cell, hook: Hook): void {
+    publishActor(this.#words, address)
+    this.#words[METHOD] = this.#published = hookWord(hook)
   }
-  /** Runs a hook, perhaps in the middle of somebody's turn. */
+  /** Runs a hook and publishes it as the current turn. It may be nested in another actor's turn. */
   inHook(cell: Cell, hook: Hook, run: (ctx: TurnContext) => unknown): unknown {
     const outer = (this.#outerWords[this.#hookDepth++] ??= new Int32Array(TURN_WORDS))
     copyWords(this.#words, outer)
-    this.#says(cell, hook)
+    this.#publishHook(cell, hook)
     try {
       return run(cell.context!)
     } finally {
       this.#hookDepth--
       copyWords(outer, this.#words)
-      this.#noted = outer[METHOD]!
+      this.#published = outer[METHOD]!
     }
   }
 
-  /** Counts a turn; true when the slice is over. */
+  /** Counts a finished turn. Returns true if the time slice is over. */
   turn(): boolean {
-    if (--this.#untilLook > 0) return false
+    if (--this.#untilRead > 0) return false
     const now = this.#platform.now()
-    this.#look = now - this.now > LONG ? 1 : LOOK
+    this.#turnsPerRead = now - this.now > LONG_INTERVAL_MS ? 1 : TURNS_PER_CLOCK_READ
     this.now = now
-    if (this.sampler === undefined) this.#untilLook = this.#look
-    else this.#lookAfter(this.#span, this.sampler)
+    if (this.sampler === undefined) this.#untilRead = this.#turnsPerRead
+    else this.#planClockRead(this.#span, this.sampler)
     return now >= this.#until
   }
 
-  /** The next turn may be long, so the clock is read right after it. */
+  /** Makes the scheduler read the clock right after the next turn, which may be long. */
   expectLongTurn(): void {
-    this.#span -= this.#untilLook - 1
-    this.#untilLook = 1
+    this.#span -= this.#untilRead - 1
+    this.#untilRead = 1
   }
 
-  /** Counts the start of an actor. A tree that grows in `started` hooks has no turns, and its slice must end, too. */
+  /** Counts an actor's start. A tree that grows in `started` hooks runs no turns, but its slice must still end. */
   countStart(): void {
-    this.#starts = (this.#starts + 1) % LOOK
+    this.#starts = (this.#starts + 1) % TURNS_PER_CLOCK_READ
     if (this.#starts === 0) this.now = this.#platform.now()
   }
 
-  /** Chooses when to look at the clock next; so many turns have passed since that was last done. */
-  #lookAfter(passed: number, sampler: Sampler): void {
+  /** Chooses the next clock read while sampling. `passed` is the number of turns since the previous call. */
+  #planClockRead(passed: number, sampler: Sampler): void {
     sampler.turns += passed
     if (this.sampling && passed > 0) sampler.end(this.now)
     else sampler.until -= passed
     this.sampling = sampler.until <= 0
-    this.#span = this.#untilLook = this.sampling ? 1 : Math.min(this.#look, sampler.until)
+    this.#span = this.#untilRead = this.sampling ? 1 : Math.min(this.#turnsPerRead, sampler.until)
   }
 }
 

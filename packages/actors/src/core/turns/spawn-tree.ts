@@ -1,11 +1,12 @@
-// The order in which the actors of a large tree start: the deepest first. In the order of their spawns, all of a tree
-// would be alive before its first leaf ends. Deepest first, only the current branch and its siblings are.
+// Starts the actors of a large tree deepest first. In spawn order, the whole tree would be alive before its first leaf
+// ends. Deepest first, only the current branch and its siblings are. A tree consists of the children that an actor
+// spawns in its first turns, and their descendants. The children of an older actor, such as a server, begin their own
+// trees, so a large job does not delay the next one.
 //
-// A tree consists of the children that an actor spawns in its first turns, of their children, and so on. The children
-// of an older actor, such as a server, begin trees of their own, so a large job does not delay the next one.
-//
-// Invariants: the actors of one level start in the order of their spawns. No level below `#deepest` has a waiting
-// actor. Now and then the shallowest level goes first, so a branch without an end cannot starve the others.
+// Invariants:
+// - The actors of one level start in spawn order.
+// - No level below `#deepest` has a waiting actor.
+// - The shallowest level periodically goes first, so an endless branch cannot starve the others.
 import type { Cell } from './cell.ts'
 import { RingQueue } from './ring-queue.ts'
 
@@ -36,7 +37,7 @@ export class TreeLevel {
 
 /** The level of a child that `parent` spawns now. Undefined if the child does not belong to the parent's tree. */
 export function levelBelow(parent: Cell): TreeLevel | undefined {
-  // A goroutine has no turns, and may serve for ever.
+  // A goroutine has no turns, and may run forever.
   if (parent.turns >>> 0 > MAX_TURNS_OF_BRANCH || parent.extra?.run !== undefined) return undefined
   const level = (parent.level ??= new SpawnTree().root)
   return (level.below ??= new TreeLevel(level.tree, level))
@@ -46,7 +47,7 @@ export class SpawnTree {
   readonly root: TreeLevel = new TreeLevel(this, undefined)
   /** Whether the tree is in the run queue, or the scheduler is serving it. */
   queued = false
-  /** How many actors wait for their start. */
+  /** The number of the tree's actors that wait for their start. */
   count = 0
   #spawns = 0
   #starts = 0
@@ -74,7 +75,7 @@ export class SpawnTree {
       this.#deepest = level
     }
     const cell = level.waiting.shift()
-    // The actors may live long, and they keep their level alive: a queue that has grown large must not stay with it.
+    // Long-lived actors keep their level alive, so release a queue that has grown large.
     if (level.waiting.count === 0 && level.waiting.capacity > MAX_KEPT_SLOTS) level.waiting = undefined
     this.count--
     return cell

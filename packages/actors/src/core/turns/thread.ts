@@ -1,7 +1,7 @@
-// What an actor at work needs of its thread.
+// The services that a running actor needs from its thread.
 //
-// Invariant: this is all that a cell knows of it. Who starts, moves or saves actors knows more of the same thread, and
-// says so in a file of this name.
+// Invariant: a cell uses its thread only through this interface. The folders that start, move or save actors extend it
+// in their own thread.ts.
 import type { Address } from '../actors/address.ts'
 import type { MovedAddresses } from '../actors/address-book.ts'
 import type { Asker, From } from '../actors/ask.ts'
@@ -24,52 +24,56 @@ export interface TurnThread extends ActorThread {
   readonly lifecycle: Lifecycle
   readonly deadLetters: DeadLetters
   readonly checkpoints: {
-    /** A turn has ended well, or with a Refusal: gives why the checkpoint cannot be made, if so. */
+    /**
+     * Handles the checkpoint after a turn that returned or threw a Refusal. Returns the error if it cannot be written.
+     */
     ended(cell: Cell, readonly: boolean): TroupeError | undefined
-    /** So many ms have passed since a change. */
+    /** Called when the checkpoint interval has passed since a change. */
     dueNow(checkpoint: Checkpoint): void
   }
 
-  /** The turn that the next handler runs in; where that stays open, the one after it gets a new one. */
+  /** The reusable Turn object in which the next handler runs. If that turn stays open, it is replaced. */
   readonly spare: Turn
   keepSpare(): void
-  /** What handlers get as `ctx`: for all turns that hold the actor, or for one that runs beside others. */
+  /** Creates a `ctx`: the one that all exclusive turns share, or with `turn` one for that concurrent turn. */
   contextOf(cell: Cell, turn: Turn | undefined): TurnContext
   newMailbox(): Mailbox
-  /** A used one, where there is any. */
+  /** Returns a mailbox from the pool, or a new one if the pool is empty. */
   takeMailbox(): Mailbox
   giveMailbox(mailbox: Mailbox): void
 
-  /** A call for later, as part of the trace that it belongs to now. */
+  /** Binds `send` to the current trace, so that it can be called later. */
   deferred(send: () => void): () => void
 
-  /** Ends a message that cannot be handled: its ask fails, and it is a dead letter. */
+  /** Reports a message as a dead letter, and fails its ask if it has one. */
   undeliverable(to: Address, head: number, from: From, reason: Undelivered, argument?: unknown): void
-  /** To an actor here, which may be waiting for this very ask. The argument is its own. */
+  /**
+   * Delivers a message to a local actor, or fails an ask that would deadlock. The argument must be the actor's copy.
+   */
   deliver(cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void
-  /** Why nothing can be sent to an actor that is not here, if so. */
+  /** Returns why an actor without a local cell cannot receive messages, or undefined if it may. */
   unreachable(to: Address): 'stopped' | 'lost' | undefined
   readonly routes: MovedAddresses & {
-    /** Sends a frame that has waited; false where it is refused, as it is not `kept`. */
-    dispatch(to: Address, own: HeldFrame, kept?: boolean): boolean
+    /** Sends a held frame along the actor's route. Returns false if it is refused, which `mustDeliver` prevents. */
+    dispatch(to: Address, held: HeldFrame, mustDeliver?: boolean): boolean
   }
   readonly outbound: {
-    /** A message as a frame that lasts; `own`: this thread has sent it itself. */
-    mail(to: Address, head: number, from: From, argument: unknown, own?: boolean): HeldFrame
+    /** Encodes a message as a HeldFrame. `isOwn` marks it as part of this thread's own message stream. */
+    mail(to: Address, head: number, from: From, argument: unknown, isOwn?: boolean): HeldFrame
   }
-  readonly inbound: { undeliverable(own: HeldFrame, reason?: Undelivered): void }
+  readonly inbound: { undeliverable(held: HeldFrame, reason?: Undelivered): void }
 }
 
-/** How an actor starts, faults and stops (core/supervision). */
+/** The operations that start, supervise and stop an actor (core/supervision). */
 export interface Lifecycle {
-  /** A cell that is not running gets its time. */
+  /** Advances the lifecycle of a scheduled cell whose status is not `running`. */
   proceed(cell: Cell): void
-  /** A handler threw something that is no Refusal; whoever asked is told. */
+  /** Handles a handler that threw something other than a Refusal. Fails the ask, and applies supervision. */
   fault(cell: Cell, error: unknown, method: string, asker: Asker | undefined): void
-  /** A turn has taken longer than its limit. */
+  /** Handles a turn that has exceeded its time limit. */
   expire(cell: Cell, turn: Turn): void
-  /** Sees to what was asked of it beside messages; true when no turn may begin now. */
+  /** Handles pending control requests, such as a stop or a move. Returns true if no turn may start now. */
   attend(cell: Cell): boolean
-  /** Stops it after its current turn, or after its mailbox. */
+  /** Stops the actor after its current turn, or with `drain` after its mailbox is empty. */
   requestStop(cell: Cell, drain: boolean): void
 }

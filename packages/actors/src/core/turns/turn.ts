@@ -1,45 +1,47 @@
-// One handler run: from the message taken to the handler's promise settled.
+// A turn: one run of a handler, from taking the message until the handler's promise settles.
 //
-// Invariants: a thread has one spare turn that synchronous handlers use one after the other; a handler that returns a
-// promise keeps its turn and the thread makes a new spare. An open turn is in its cell (`turn`, or `beside` for those
-// that run beside others) and is a node of the timers until its limit. Once `ended`, whatever its handler does is void.
+// Invariants:
+// - Synchronous handlers reuse the thread's spare Turn. A handler that returns a promise keeps it, and the thread
+//   allocates a new spare.
+// - An open turn is stored in its cell (`turn`, or `concurrentTurns`), and is a timer for its own time limit.
+// - Once a turn has `ended`, nothing that its handler does has any effect.
 import { type Asker, Chain, type From } from '../actors/ask.ts'
 import { Address } from '../actors/address.ts'
 import type { Cell } from './cell.ts'
-import type { Taken } from './mailbox.ts'
+import type { TakenMessage } from './mailbox.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { TimerNode } from '../timers.ts'
 import { ASKED, MANY_ARGUMENTS } from '../frames/message.ts'
 
-/** What handlers get as `ctx`, as its turns see it (core/context/context.ts). */
+/** The part of a handler's `ctx` that turns use (core/context/context.ts). */
 export interface TurnContext {
-  /** Its turn, or its actor's life, is over. */
-  readonly over: boolean
+  /** True once the context's turn, or its actor's incarnation, has ended. */
+  readonly isEnded: boolean
   end(): void
-  /** The same, while a handler may still run: its signal tells it. */
+  /** Invalidates the context and aborts its signal, to notify a handler that may still be running. */
   revoke(): void
-  /** Its actor is to end: the signal tells, also whoever looks at it only now. */
+  /** Aborts the signal because the actor is about to stop. Later readers of the signal see the abort too. */
   abort(reason: Error): void
-  /** Aborted when the actor stops, restarts, or its turn is past its limit. */
+  /** Aborted when the actor stops or restarts, or when its turn exceeds its time limit. */
   readonly signal: AbortSignal
 }
 
-export class Turn extends TimerNode implements Taken {
+export class Turn extends TimerNode implements TakenMessage {
   head = 0
   from: From = undefined
   argument: unknown = undefined
-  /** What the argument counts for in a mailbox. */
+  /** The bytes that the argument counts against a mailbox's limit. */
   bytes = 0
   cell!: Cell
   method!: Method
-  /** Counts the actor's turns: with the actor it names this turn in a call chain. */
+  /** The turn's sequence number within its actor. With the actor's address, it identifies the turn in a call chain. */
   serial = 0
   ended = true
-  /** For a hook (started, stopping): what comes after it, with the error it threw, or what it returned. */
+  /** For a hook: the continuation, which receives the error that the hook threw, or its return value. */
   after: ((error: unknown, value: unknown) => void) | undefined = undefined
-  /** What has become of its message, or its reply, before its end. */
+  /** Set if the handler has forwarded the message, or deferred the reply with `ctx.later()`. */
   fate: 'forwarded' | 'later' | undefined = undefined
-  /** Its own context, where the handler may run beside others. */
+  /** The turn's own context, if its handler is interleaving or readonly. */
   context: TurnContext | undefined = undefined
   #chain: Chain | undefined = undefined
 
@@ -50,17 +52,17 @@ export class Turn extends TimerNode implements Taken {
     const from = this.from
     return from instanceof Address ? from : from?.sender
   }
-  /** Who calls, where its message says so: as its first argument. */
+  /** The caller's identity, if the message carries one as its first argument. */
   get caller(): unknown {
     if (!this.method.hasCaller) return undefined
     return (this.head & MANY_ARGUMENTS) !== 0 ? (this.argument as unknown[])[0] : this.argument
   }
-  /** Who waits for what this turn asks: the turn itself, then whoever waits for it. */
+  /** The call chain for asks made in this turn: the turn itself, followed by the turns that wait for it. */
   get chain(): Chain {
     return (this.#chain ??= new Chain(this.cell.address, this.serial, this.method.name, this.asker?.chain))
   }
 
-  /** Its message has been forwarded: from now on nobody waits for this turn, nor for what it asks. */
+  /** Marks the message as forwarded. From now on, the asker waits neither for this turn nor for its asks. */
   forwarded(): void {
     if ((this.head & ASKED) !== 0) this.from = (this.from as Asker).sender
     this.head &= ~ASKED
@@ -68,7 +70,7 @@ export class Turn extends TimerNode implements Taken {
     this.#chain = undefined
   }
 
-  /** Lets go of the message. */
+  /** Releases the message, and resets the turn for reuse. */
   clear(): void {
     this.fate = undefined
     this.from = undefined

@@ -1,31 +1,32 @@
-// How the turns of an actor run: which message may begin, the handler, its promise, its reply.
+// Runs an actor's turns: selects the next message, calls its handler, awaits the result, and sends the reply.
 //
-// Invariants: at most one turn holds the actor, and while it does only interleaving handlers begin; readonly turns run
-// beside each other but not beside one that holds. `cell.turn` is the turn that holds the actor, and during the
-// synchronous part of any turn that one, so that what it sends carries its chain. A turn ends once: by its handler, its
-// limit, or the end of its actor's life; what its handler does after that is void. Messages, timers and piped results
-// take turns: however slow a handler is, none of them keeps the others waiting for ever.
+// Invariants:
+// - At most one exclusive turn is open. While it is, only interleaving handlers start.
+// - Readonly turns run concurrently with each other, but not with an exclusive turn.
+// - `cell.turn` is the exclusive turn, or the turn that is running synchronously, so sends carry the right call chain.
+// - A turn ends once: by its handler, its time limit, or the end of the incarnation. Later effects are ignored.
+// - Messages, timers and piped results are served round-robin, so none of them starves the others.
 import type { Asker, Chain } from '../actors/ask.ts'
 import type { Cell } from './cell.ts'
 import { ROUTE, routedTo } from '../actors/keyed-ref.ts'
-import { type ActorId, Expired, inWords, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
-import { type Extra, KINDS, MESSAGES, OWN_BESIDE } from './extra.ts'
-import { LateReply } from '../actors/late-reply.ts'
+import { type ActorId, Expired, describeValue, Refusal, type TroupeError, TurnEnded } from '../errors.ts'
+import { type Extra, KINDS, MESSAGES, INTERLEAVED_SYSTEM_CALLS } from './extra.ts'
+import { DeferredReply } from '../actors/deferred-reply.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import type { Mailbox } from './mailbox.ts'
-import type { OwnCall } from './own-calls.ts'
+import type { SelfCall } from './self-calls.ts'
 import type { Method } from '../behaviors/protocol.ts'
-import { BATCH, type Hook } from './scheduler.ts'
+import { MAX_BATCH_TURNS, type Hook } from './scheduler.ts'
 import { Turn, type TurnContext } from './turn.ts'
-import { abandon, OVER } from './waits.ts'
+import { abandon, INCARNATION_ENDED } from './waits.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL, TIMED, UNBOUND } from '../frames/message.ts'
 import type { Parcel } from '../frames/frame.ts'
 import { identify } from '../actors/keys.ts'
 
-/** Runs turns until none can begin, or the batch or the slice is over. */
+/** Runs turns until none can start, or the batch or the time slice is over. */
 export function run(cell: Cell): void {
   const { core } = cell
-  for (let left = BATCH; left > 0; left--) {
+  for (let left = MAX_BATCH_TURNS; left > 0; left--) {
     const { extra, mailbox } = cell
     if (cell.status !== 'running') return
     let queue: Mailbox | undefined
@@ -50,7 +51,7 @@ export function run(cell: Cell): void {
   proceed(cell)
 }
 
-/** After a turn: on with the next one, or to rest. */
+/** After a turn: queues the actor again if it has runnable work, and returns an empty mailbox to the pool. */
 export function proceed(cell: Cell): void {
   const { core, extra, mailbox } = cell
   if (cell.status !== 'running') return
@@ -63,30 +64,30 @@ export function proceed(cell: Cell): void {
   if (next(cell) !== undefined) core.scheduler.enqueue(cell)
 }
 
-/** The queue whose oldest message can begin now, beside the turns that are open. */
+/** Returns the queue whose oldest message may start now, given the open turns. */
 function next(cell: Cell): Mailbox | undefined {
   const { extra, mailbox } = cell
   if (extra !== undefined) {
-    if (!extra.empty) return nextInLine(cell, extra)
+    if (!extra.empty) return nextRoundRobin(cell, extra)
     extra.chosen = MESSAGES
   }
   return ready(cell, mailbox)
 }
 /**
- * The same where the actor's own calls wait: the first that can begin, counted from behind the kind that had the last
- * turn.
+ * Picks the next queue if there is more than the mailbox: round-robin, starting after the kind that had the last turn.
  */
-function nextInLine(cell: Cell, extra: Extra): Mailbox | undefined {
+function nextRoundRobin(cell: Cell, extra: Extra): Mailbox | undefined {
   let waitsForReaders = false
   for (let step = 1; step <= KINDS; step++) {
     const kind = (extra.last + step) % KINDS
     let queue: Mailbox | undefined
     if (kind === MESSAGES) {
-      queue = ready(cell, extra.aside) ?? ready(cell, cell.mailbox)
-      // a message that must run alone waits until nobody reads: new readers would keep it waiting
+      queue = ready(cell, extra.interleavedQueue) ?? ready(cell, cell.mailbox)
+      // An exclusive message waits for the open readonly turns. Start no new ones from the system queue, or it would
+      // starve.
       waitsForReaders = queue === undefined && cell.turn === undefined && (cell.mailbox?.count ?? 0) > 0
-    } else if (kind === OWN_BESIDE) queue = ready(cell, extra.sideAside)
-    else if (!waitsForReaders) queue = ready(cell, extra.side)
+    } else if (kind === INTERLEAVED_SYSTEM_CALLS) queue = ready(cell, extra.interleavedSystemQueue)
+    else if (!waitsForReaders) queue = ready(cell, extra.systemQueue)
     if (queue === undefined) continue
     extra.chosen = kind
     return queue
@@ -99,7 +100,7 @@ function ready(cell: Cell, queue: Mailbox | undefined): Mailbox | undefined {
 
 function mayBegin(cell: Cell, queue: Mailbox): boolean {
   const { extra, turn } = cell
-  const alone = extra === undefined || extra.beside === undefined || extra.beside.size === 0
+  const alone = extra === undefined || extra.concurrentTurns === undefined || extra.concurrentTurns.size === 0
   if (turn === undefined && alone) return true
   const method = cell.loaded!.methods[queue.peek() >> METHOD_SHIFT]
   if (method?.interleave === true) return true
@@ -124,9 +125,9 @@ function begin(cell: Cell, turn: Turn): void {
   const held = cell.turn
   if (cell.extra !== undefined) cell.extra.last = cell.extra.chosen
   open(cell, turn, method)
-  const own = method.interleave || method.readonly
-  const ctx = own ? (turn.context = core.contextOf(cell, turn)) : (cell.context ??= core.contextOf(cell, undefined))
-  const begun = method.limit === undefined ? 0 : core.platform.now()
+  const isConcurrent = method.interleave || method.readonly
+  const ctx = isConcurrent ? (turn.context = core.contextOf(cell, turn)) : (cell.context ??= core.contextOf(cell, undefined))
+  const startedAt = method.limit === undefined ? 0 : core.platform.now()
   let result: unknown
   try {
     if ((head & MANY_ARGUMENTS) !== 0) result = callWith(method, ctx, turn.argument as unknown[])
@@ -134,14 +135,15 @@ function begin(cell: Cell, turn: Turn): void {
     else result = method.handler(ctx)
   } catch (error) {
     cell.turn = held
-    return threw(cell, turn, error)
+    return handleThrow(cell, turn, error)
   }
-  if (method.limit !== undefined && core.platform.now() - begun > method.limit && !isPromise(result)) {
-    // it will not settle: so it ends with the life that it belongs to, as do those that wait beside it
+  if (method.limit !== undefined && core.platform.now() - startedAt > method.limit && !isPromise(result)) {
+    // The synchronous handler overran its limit. Leave the turn open, so it ends with the incarnation like the other
+    // open turns.
     core.keepSpare()
     if (held !== undefined) {
       cell.turn = held
-      cell.more.open(turn)
+      cell.ensureExtra().open(turn)
     }
     return cell.expire(turn)
   }
@@ -150,20 +152,20 @@ function begin(cell: Cell, turn: Turn): void {
   finish(cell, turn, result)
 }
 
-/** Calls by name where it can: a spread call costs several times as much. */
+/** Calls a handler with several arguments. It avoids a spread call where it can, which costs several times as much. */
 function callWith({ handler }: Method, ctx: TurnContext, args: unknown[]): unknown {
   if (args.length === 2) return handler(ctx, args[0], args[1])
   if (args.length === 3) return handler(ctx, args[0], args[1], args[2])
   return handler(ctx, ...args)
 }
 
-/** The arguments of a timer, or of a frame; false when there is nothing to call. */
+/** Unpacks the arguments of a SelfCall or a Parcel. Returns false if the call is cancelled or cannot be decoded. */
 function unwrap(cell: Cell, turn: Turn): boolean {
   const timed = (turn.head & TIMED) !== 0
-  if (timed && (turn.argument as OwnCall).cancelled) return false
+  if (timed && (turn.argument as SelfCall).cancelled) return false
   try {
     if (timed) {
-      turn.argument = (turn.argument as OwnCall).take()
+      turn.argument = (turn.argument as SelfCall).take()
     } else {
       const { bytes, start, end } = turn.argument as Parcel
       const { codec } = cell.core.platform
@@ -173,7 +175,7 @@ function unwrap(cell: Cell, turn: Turn): boolean {
     }
     return true
   } catch {
-    // A codec of the user's failed: that is no fault of this actor's.
+    // A user's codec failed. That is not a fault of this actor.
     cell.core.undeliverable(cell.address, turn.head, turn.from, 'unreadable')
     return false
   }
@@ -182,12 +184,12 @@ function unwrap(cell: Cell, turn: Turn): boolean {
 function open(cell: Cell, turn: Turn, method: Method): void {
   turn.cell = cell
   turn.method = method
-  turn.serial = cell.turns = (cell.turns + 1) | 0 // as it goes into a frame
+  turn.serial = cell.turns = (cell.turns + 1) | 0 // Wrap to 32 bits, as in a frame.
   turn.ended = false
   cell.turn = turn
 }
 
-/** Runs a hook as a turn that holds the actor; `after` gets the error that it threw, or else what it returned. */
+/** Runs a hook as an exclusive turn. `after` receives the error that the hook threw, or its return value. */
 export function hook(
   cell: Cell,
   name: Hook,
@@ -195,7 +197,7 @@ export function hook(
   after: (error: unknown, value: unknown) => void,
   limit?: number,
 ): void {
-  const turn = new Turn() // the spare one may be in use: a handler can stop another actor
+  const turn = new Turn() // The spare turn may be in use, because a handler can stop another actor.
   const handler = run as Method['handler']
   turn.head = 0
   open(cell, turn, { id: -1, name, handler, interleave: false, readonly: false, limit, hasCaller: false })
@@ -205,13 +207,13 @@ export function hook(
   try {
     result = cell.core.scheduler.inHook(cell, name, run)
   } catch (error) {
-    return threw(cell, turn, error)
+    return handleThrow(cell, turn, error)
   }
   if (isPromise(result)) hold(cell, turn, result)
   else settle(cell, turn, result)
 }
 
-/** The handler returned a promise: the turn stays open until it settles or its limit has passed. */
+/** Keeps a turn open until its handler's promise settles, or its time limit passes. */
 function hold(
   cell: Cell,
   turn: Turn,
@@ -221,15 +223,15 @@ function hold(
   const { core } = cell
   const { method } = turn
   if (turn === core.spare) core.keepSpare()
-  if (method.interleave || method.readonly) cell.more.open(turn)
+  if (method.interleave || method.readonly) cell.ensureExtra().open(turn)
   else cell.turn = turn
   if (limit < Infinity) core.timers.set(turn, core.platform.now() + limit)
   else if (turn.slot >= 0) core.timers.clear(turn)
-  // a thenable of the user's may throw, or answer at once and twice; a promise stays the one it is
+  // A user's thenable may throw, or call back synchronously or twice. Promise.resolve makes it behave.
   Promise.resolve(promise).then(
     value => settle(cell, turn, value),
     (error: unknown) => {
-      if (!turn.ended) threw(cell, turn, error)
+      if (!turn.ended) handleThrow(cell, turn, error)
     },
   )
 }
@@ -244,45 +246,45 @@ function settle(cell: Cell, turn: Turn, value: unknown): void {
     finish(cell, turn, value)
     return proceed(cell)
   }
-  cell.extra?.feed?.keep(turn, false)
+  cell.extra?.feed?.commit(turn, false)
   turn.clear()
   after(undefined, value)
 }
 
-/**
- * The handler has ended, and what it has said is to last: the turn ends once that is stored, however long that takes.
- */
+/** Keeps a turn open, without a time limit, until its durable events are stored. */
 function holdFor(cell: Cell, turn: Turn, storing: Promise<unknown>, end: () => unknown): void {
   hold(cell, turn, storing.then(end), Infinity)
 }
 
-/** The turn has ended well: nobody hears of it before its checkpoint, if its actor makes them. */
+/** Completes a successful turn. The reply is sent only after its events are stored and its checkpoint is made. */
 function finish(cell: Cell, turn: Turn, value: unknown): void {
   const { extra } = cell
   if (extra !== undefined && (extra.checkpoint !== undefined || extra.feed !== undefined)) {
     const storing = extra.feed?.store(turn)
     if (storing !== undefined) return holdFor(cell, turn, storing, () => value)
-    const failed = kept(cell, extra, turn)
-    if (failed !== undefined) return threw(cell, turn, failed)
+    const failed = commitTurn(cell, extra, turn)
+    if (failed !== undefined) return handleThrow(cell, turn, failed)
   }
   reply(turn, value)
   turn.clear()
 }
-/** Gives why its checkpoint cannot be made, if so. Those who follow the actor hear of the turn behind it. */
-function kept(cell: Cell, { checkpoint, feed }: Extra, turn: Turn): TroupeError | undefined {
+/**
+ * Commits a turn's events, makes its checkpoint, and then publishes the events. Returns the checkpoint's error, if any.
+ */
+function commitTurn(cell: Cell, { checkpoint, feed }: Extra, turn: Turn): TroupeError | undefined {
   const { method } = turn
-  feed?.keep(turn, method.readonly)
+  feed?.commit(turn, method.readonly)
   const failed = checkpoint && cell.core.checkpoints.ended(cell, method.readonly)
-  if (failed === undefined) feed?.speak()
+  if (failed === undefined) feed?.publish()
   return failed
 }
 
-function threw(cell: Cell, turn: Turn, error: unknown): void {
+function handleThrow(cell: Cell, turn: Turn, error: unknown): void {
   const { asker, after, method } = turn
   const { core, address, extra } = cell
-  // An ask ends with the ask that it was made for: whoever was in a hurry must not cost this actor its state.
-  const late = error instanceof Expired && asker !== undefined && asker.until <= core.platform.now()
-  const failed = after !== undefined || (!late && !(error instanceof Refusal))
+  // A nested ask expires with the outer one. That is not a fault: an impatient asker must not restart this actor.
+  const timedOut = error instanceof Expired && asker !== undefined && asker.until <= core.platform.now()
+  const failed = after !== undefined || (!timedOut && !(error instanceof Refusal))
   const storing = failed ? undefined : extra?.feed?.store(turn)
   if (storing !== undefined) {
     return holdFor(cell, turn, storing, () => {
@@ -292,27 +294,27 @@ function threw(cell: Cell, turn: Turn, error: unknown): void {
   if (asker === undefined && routesMessages(cell)) reportUnrouted(cell, turn, error)
   close(cell, turn)
   turn.clear()
-  if (failed) extra?.feed?.forget(turn)
+  if (failed) extra?.feed?.discard(turn)
   if (after !== undefined) return after(error ?? new Error('threw nothing'), undefined)
   if (failed) return cell.fault(error, method.name, asker)
-  const unkept = extra && kept(cell, extra, turn)
-  if (unkept !== undefined) return cell.fault(unkept, method.name, asker)
+  const checkpointError = extra && commitTurn(cell, extra, turn)
+  if (checkpointError !== undefined) return cell.fault(checkpointError, method.name, asker)
   if (error instanceof Refusal) asker?.fail(core.failures.refusal(error, address, method.name))
   else {
-    const expired = core.failures.own(error)
+    const expired = core.failures.toTroupeError(error)
     core.emit('fault', { ...identify(address), method: method.name, error: expired, decision: 'resume' })
     asker!.fail(expired)
   }
   proceed(cell)
 }
 
-/** Whether it is a gateway or a router of a group. */
+/** True if the actor is a group's proxy or router. */
 export function routesMessages({ extra }: Cell): boolean {
   return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
 }
 /**
- * A gateway or a router gives up a tell that it was to pass on. Nobody waits for it, so it is a dead letter. Without an
- * `error`, the system closes.
+ * Reports a dead letter for a tell that a proxy or router failed to forward. An undefined `error` means that the system
+ * is closing.
  */
 export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error?: unknown): void {
   const { head, method, argument, fate } = turn
@@ -329,7 +331,7 @@ export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error
       name,
       'lost',
       {
-        detail: error instanceof Error ? error.message : inWords(error),
+        detail: error instanceof Error ? error.message : describeValue(error),
         ran: 'no',
       },
       key,
@@ -337,7 +339,7 @@ export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error
 }
 
 function reply(turn: Turn, value: unknown): void {
-  if ((turn.head & ASKED) === 0 || value instanceof LateReply) return
+  if ((turn.head & ASKED) === 0 || value instanceof DeferredReply) return
   ;(turn.from as Asker).reply(value, turn.cell.address, turn.method.name)
 }
 
@@ -348,38 +350,38 @@ function close(cell: Cell, turn: Turn): void {
   turn.ended = true
 }
 
-/** Ends all open turns, whose handlers may still run: their asks fail, their contexts are revoked. */
+/** Ends all open turns, although their handlers may still run. Fails their asks, and revokes their contexts. */
 export function revoke(cell: Cell, error: () => TroupeError): void {
-  const turns = [...(cell.extra?.beside ?? [])]
+  const turns = [...(cell.extra?.concurrentTurns ?? [])]
   if (cell.turn !== undefined) turns.push(cell.turn)
   for (const turn of turns) {
     close(cell, turn)
     turn.context?.revoke()
     turn.asker?.fail(error())
   }
-  cell.extra?.feed?.forget()
+  cell.extra?.feed?.discard()
   endContext(cell)
 }
 
-/** The context of a life that is over, and all that code waits for in its name. */
+/** Revokes the context of an ended incarnation, and rejects the channel operations that it was waiting for. */
 export function endContext(cell: Cell): void {
   cell.context?.revoke()
   cell.context = undefined
-  if (cell.extra?.waits !== undefined) abandon(cell, new TurnEnded(OVER))
+  if (cell.extra?.waits !== undefined) abandon(cell, new TurnEnded(INCARNATION_ENDED))
 }
 
 /**
- * Whether an ask waits for a turn that waits for it: `cycle`; or may run at once beside it, as both only read:
- * `beside`.
+ * Checks an ask against its call chain. Returns `cycle` if it would deadlock on an open turn of this actor, `beside` if
+ * it may run concurrently with that turn because both are readonly, and `no` otherwise.
  */
-export function waits(cell: LiveActor, method: number, chain: Chain): 'no' | 'beside' | 'cycle' {
-  const wanted = cell.loaded?.methods[method]
-  if (wanted === undefined || wanted.interleave) return 'no'
+export function checkCallChain(cell: LiveActor, method: number, chain: Chain): 'no' | 'beside' | 'cycle' {
+  const target = cell.loaded?.methods[method]
+  if (target === undefined || target.interleave) return 'no'
   for (let entry: Chain | undefined = chain; entry !== undefined; entry = entry.outer) {
     if (!entry.actor.equals(cell.address)) continue
     const open = cell.openTurn(entry.turn)
     if (open === undefined || open.method.interleave) continue
-    return open.method.readonly && wanted.readonly ? 'beside' : 'cycle'
+    return open.method.readonly && target.readonly ? 'beside' : 'cycle'
   }
   return 'no'
 }
@@ -389,6 +391,6 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   try {
     return typeof (value as PromiseLike<unknown>).then === 'function'
   } catch {
-    return false // a getter of the user's: whoever wants the value finds out
+    return false // A user's `then` getter threw. The error surfaces when the value is copied.
   }
 }

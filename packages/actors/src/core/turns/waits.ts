@@ -1,33 +1,31 @@
-// All that the code of one actor waits for at channels, so that it can be ended with the actor's life.
+// The channel operations that one actor's code is waiting for, so that they can be rejected when its incarnation ends.
+// The list is intrusive, because adding and removing a wait is the whole cost of a rendezvous.
 //
-// Invariant: a wait is in the list of its owner from when it begins until it ends, in no order that matters. A list of
-// links in the waits themselves, as beginning and ending one is all that a rendezvous costs.
+// Invariant: a wait is in its owner's list from its start until its end. The order does not matter.
 import type { Cell } from './cell.ts'
 
-/** Why what has begun in a life ends with it. */
-export const OVER = 'the actor has stopped, or its turn took too long'
+/** The error message for work that is cut off when its actor's incarnation ends. */
+export const INCARNATION_ENDED = 'the actor has stopped, or its turn took too long'
 
-/** A wait, as its owner's list sees it. */
-export interface Listed {
+/** A node in an actor's list of waits. */
+export interface WaitNode {
   listed: Waits | undefined
-  prior: Listed | undefined
-  later: Listed | undefined
-  /** Its owner's life is over. */
+  prior: WaitNode | undefined
+  later: WaitNode | undefined
+  /** Rejects the wait because its owner is stopping or has ended. */
   abandon(error: Error): void
 }
 
 export class Waits {
-  #first: Listed | undefined = undefined
-  /**
-   * The owner is to stop, and waited for nothing when it was told: the next thing that it would do hears of it, once.
-   */
+  #first: WaitNode | undefined = undefined
+  /** The error of a stop that arrived while the owner waited for nothing. Its next operation rejects with it, once. */
   due: Error | undefined = undefined
 
   get isWaiting(): boolean {
     return this.#first !== undefined
   }
 
-  add(wait: Listed): void {
+  add(wait: WaitNode): void {
     const first = this.#first
     wait.listed = this
     wait.later = first
@@ -35,8 +33,8 @@ export class Waits {
     this.#first = wait
   }
 
-  /** Whether it was there. */
-  remove(wait: Listed): boolean {
+  /** Removes a wait. Returns false if it was not in this list. */
+  remove(wait: WaitNode): boolean {
     if (wait.listed !== this) return false
     const { prior, later } = wait
     if (prior === undefined) this.#first = later
@@ -46,9 +44,9 @@ export class Waits {
     return true
   }
 
-  /** Ends all of them; says whether there were any. */
+  /** Rejects all waits. Returns true if there were any. */
   abandon(error: Error): boolean {
-    const all: Listed[] = []
+    const all: WaitNode[] = []
     for (let wait = this.#first; wait !== undefined; wait = wait.later) all.push(wait)
     for (const wait of all) wait.abandon(error)
     return all.length > 0
@@ -58,13 +56,13 @@ export class Waits {
     const { due } = this
     if (due === undefined) return undefined
     this.due = undefined
-    const told = Promise.reject(due)
-    told.catch(() => {}) // what nobody waits for may hear of it first
-    return told
+    const rejection = Promise.reject(due)
+    rejection.catch(() => {}) // The operation may not be awaited. Avoid an unhandled rejection.
+    return rejection
   }
 }
 
-/** Rejects all that an actor's code waits for at channels; says whether there was anything. */
+/** Rejects all channel operations that an actor is waiting for. Returns true if there were any. */
 export function abandon(cell: Cell, error: Error): boolean {
   return cell.extra?.waits?.abandon(error) === true
 }

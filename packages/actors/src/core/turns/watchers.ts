@@ -1,11 +1,11 @@
-// The actors that hear of one actor's end. Most watched actors have one watcher, such as the shard of a key's actor,
-// and a Map would take more memory than all the rest of their watch.
+// The set of actors that watch one actor. Most watched actors have a single watcher, such as a keyed actor's shard, and
+// a Map would take more memory than the rest of the watch.
 //
-// Invariant: a watcher is in it once, however often it has begun to watch.
+// Invariant: the set holds each watcher once, however often it has called `watch`.
 import type { Address } from '../actors/address.ts'
 import type { ActorId } from '../errors.ts'
 
-/** A Map by the watchers' ids is one. */
+/** A set of watchers. A Map keyed by the watchers' ids satisfies this interface. */
 export interface Watchers {
   values(): Iterable<Address>
   delete(id: ActorId): unknown
@@ -28,9 +28,9 @@ class OneWatcher implements Watchers {
   }
 }
 
-/** Adds a watcher. What it gives takes the place of `watchers`. */
+/** Adds a watcher, and returns the set to use in place of `watchers`. */
 export function withWatcher(watchers: Watchers | undefined, watcher: Address): Watchers {
   if (watchers === undefined) return new OneWatcher(watcher)
-  const byId = watchers instanceof Map ? watchers : new Map([...watchers.values()].map(one => [one.id, one]))
+  const byId = watchers instanceof Map ? watchers : new Map([...watchers.values()].map(address => [address.id, address]))
   return byId.set(watcher.id, watcher)
 }

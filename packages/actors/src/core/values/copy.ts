@@ -1,45 +1,41 @@
-// The copy within a thread: what a receiver gets is never the sender's own object, wherever the two stand.
+// Deep-copies values within a thread, so that a receiver never gets the sender's own objects. Plain objects and arrays
+// are copied by structure, built-in types by natives.ts, and classes by their Serializer. Anything else is refused.
 //
-// Primitives pass as they are. Objects and arrays are copied by structure, JavaScript's own kinds by `natives.ts`, and
-// classes by the kind on their prototype; all else is refused with the path to it. The frame (`runtime/codec/codec.ts`)
-// gives equal values and refuses the same ones: `test/values.conformance.test.ts` holds the two together.
-//
-// What stays behind, in both: symbol keys, non-enumerable properties, getters (their value goes), a prototype of null,
-// frozenness, names on bytes, lastIndex. A hole in an array arrives as undefined. Invariant: user code can run in the
-// middle (getters, codecs) and may copy something itself; a copier in use hands that on to a fresh one.
+// Invariants:
+// - The copy and the frame codec yield equal values, and refuse the same ones (test/values.conformance.test.ts).
+// - Both drop symbol keys, non-enumerable properties, getters (the value is kept), null prototypes, frozenness, named
+//   properties of byte arrays, and lastIndex. An array hole becomes undefined.
+// - Getters and codecs may start another copy in the middle of one. A busy Copier delegates that to a new one.
 
 import { define } from './names.ts'
 import type { Native } from './natives.ts'
-import { describe, type TravelKind } from './sendable.ts'
+import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
 
-export { codec, codecNamed, travel, type TravelKind } from './sendable.ts'
+export { codec, codecNamed, serializerKey as travel, type Serializer as TravelKind } from './sendable.ts'
 
-// An estimate of what a value holds on the heap; the mailbox's bound needs the order of magnitude.
+// Rough heap sizes. The mailbox's byte limit needs only the order of magnitude.
 const OBJECT_BYTES = 32
 const SLOT_BYTES = 8
 const STRING_BYTES = 16
 
 export class Copier extends Walk {
-  /** Of the last copy: an estimate of what it holds. */
+  /** The estimated heap size of the last copy. */
   bytes = 0
-  /**
-   * Of the last copy: how many instances of classes it holds, which may be the receiver's in a special way, as refs
-   * are.
-   */
+  /** The number of class instances in the last copy. Such instances, like refs, may be bound to the receiver. */
   kinds = 0
-  /** Of the copy in hand: users' code in the middle may make another one. */
+  /** The counters of the copy in progress. They are separate because user code may start a nested copy. */
   #bytes = 0
   #kinds = 0
   #to: unknown = undefined
   #busy = false
 
-  /** A value equal to `value` that shares no object with it; `to` gets it. Throws NotSendable. */
+  /** Returns a deep copy of `value` for the receiver `to`. Throws NotSendable. */
   copy(value: unknown, to: unknown): unknown {
     return this.#copy(value, to, false)
   }
 
-  /** The same for the arguments of a call. Their list is no user's array, so it is not searched for names. */
+  /** Copies the arguments of a call. The list is not a user's array, so it is not checked for named properties. */
   copyArguments(list: readonly unknown[], to: unknown): unknown[] {
     let bytes = SLOT_BYTES + OBJECT_BYTES + SLOT_BYTES * list.length
     for (const value of list) {
@@ -52,7 +48,7 @@ export class Copier extends Walk {
   }
 
   #copy(value: unknown, to: unknown, isArguments: boolean): unknown {
-    if (this.#busy) return this.#aside(value, to)
+    if (this.#busy) return this.#copyNested(value, to)
     this.#bytes = SLOT_BYTES
     this.#kinds = 0
     if (typeof value !== 'object' || value === null) {
@@ -65,9 +61,9 @@ export class Copier extends Walk {
     this.#to = to
     this.depth = 0
     try {
-      const made = isArguments ? this.#items(value as unknown[], (value as unknown[]).slice()) : this.#object(value)
+      const result = isArguments ? this.#items(value as unknown[], (value as unknown[]).slice()) : this.#object(value)
       this.#publish()
-      return made
+      return result
     } finally {
       this.forget(0)
       this.#to = undefined
@@ -80,19 +76,19 @@ export class Copier extends Walk {
     this.kinds = this.#kinds
   }
 
-  #aside(value: unknown, to: unknown): unknown {
+  #copyNested(value: unknown, to: unknown): unknown {
     const other = new Copier()
-    const made = other.copy(value, to)
+    const result = other.copy(value, to)
     this.bytes = other.bytes
     this.kinds = other.kinds
-    return made
+    return result
   }
 
   protected override visit(value: unknown): unknown {
     return typeof value === 'object' && value !== null ? this.#object(value) : this.#leaf(value)
   }
 
-  /** A primitive, counted; its slot is counted by what holds it. */
+  /** Counts a primitive's size, or refuses a function or symbol. The container counts the slot. */
   #leaf(value: unknown): unknown {
     switch (typeof value) {
       case 'string':
@@ -110,7 +106,7 @@ export class Copier extends Walk {
   }
 
   #object(value: object): unknown {
-    const known = this.met(value)
+    const known = this.resultOf(value)
     if (known !== undefined) return known
     const prototype = Object.getPrototypeOf(value) as object | null
     if (prototype === Object.prototype || prototype === null) return this.plain(value as Record<string, unknown>)
@@ -123,7 +119,7 @@ export class Copier extends Walk {
     this.enter(from, to)
     const { depth } = this
     let bytes = OBJECT_BYTES
-    // for-in with a keyed store: measured faster than Object.keys, spread and entries.
+    // A for-in loop with a keyed store is faster than Object.keys, spread or Object.entries.
     for (const key in from) {
       let value = from[key]
       bytes += SLOT_BYTES
@@ -133,8 +129,7 @@ export class Copier extends Walk {
       } else if (typeof value === 'string') {
         bytes += STRING_BYTES + value.length
       } else if (typeof value !== 'number' && typeof value !== 'boolean') {
-        // Checked here alone, where it costs little: methods that somebody added to Object.prototype are not the
-        // value's.
+        // Skip methods that were added to Object.prototype. The check is only in this branch, where it costs little.
         if (typeof value === 'function' && !Object.hasOwn(from, key)) continue
         this.step(depth, key)
         this.#leaf(value)
@@ -180,47 +175,47 @@ export class Copier extends Walk {
     }
   }
 
-  protected override kind(value: object, kind: TravelKind<unknown>): unknown {
+  protected override kind(value: object, kind: Serializer<unknown>): unknown {
     this.#kinds++
     this.#bytes += 2 * OBJECT_BYTES
     const quick = kind.copy !== undefined
     if (!quick) this.enterPending(value)
-    let made: unknown
+    let result: unknown
     try {
-      made = quick ? kind.copy!(value, this.#to) : kind.pack(value, undefined)
+      result = quick ? kind.copy!(value, this.#to) : kind.pack(value, undefined)
     } catch (error) {
       throw this.located(error)
     }
     if (quick) {
-      // one that is its own copy is that again wherever it is met
-      if (made !== value) this.enter(value, made)
+      // A value that is its own copy need not be remembered.
+      if (result !== value) this.enter(value, result)
     } else {
-      made = kind.unpack(this.packed(made), this.#to)
-      this.settle(value, made)
+      result = kind.unpack(this.packed(result), this.#to)
+      this.settle(value, result)
     }
-    return made
+    return result
   }
 
   protected override native(value: object, native: Native): object {
     this.#bytes += OBJECT_BYTES
     if (!native.deep) {
-      const made = this.apart(value, native.name, native.copy)
-      this.#bytes += (made as Partial<ArrayBuffer>).byteLength ?? SLOT_BYTES
-      this.enter(value, made)
-      return made
+      const result = this.takeApart(value, native.name, native.copy)
+      this.#bytes += (result as Partial<ArrayBuffer>).byteLength ?? SLOT_BYTES
+      this.enter(value, result)
+      return result
     }
-    const parts = this.apart(value, native.name, native.parts)
+    const parts = this.takeApart(value, native.name, native.parts)
     this.#bytes += SLOT_BYTES * parts.length
     const empty = native.empty?.(parts, String)
     if (empty === undefined) this.enterPending(value)
     else this.enter(value, empty)
-    const made = native.fill(empty, this.parts(parts, native))
-    if (empty === undefined) this.settle(value, made)
-    return made
+    const result = native.fill(empty, this.parts(parts, native))
+    if (empty === undefined) this.settle(value, result)
+    return result
   }
 }
 
-/** Below 2^64 a bigint is a word; past it, its digits are counted. */
+/** Estimates a bigint's size: constant up to 64 bits, and by its digits beyond that. */
 function bigintBytes(value: bigint): number {
   return BigInt.asIntN(64, value) === value ? STRING_BYTES : STRING_BYTES + (value.toString(16).length >> 1)
 }

@@ -1,25 +1,24 @@
-// Values that mean something in this process alone, made to travel: the number of a thread, and a time of the clock
-// that its threads share. In the arguments of calls and in what an actor takes along they go between nodes like any
-// value.
+// Sendable wrappers for numbers that have a meaning only in this process: thread ids, and times of the shared clock.
+// The wire codec translates them for other nodes.
 //
-// Invariant: a number or a time in a value that may leave its process is one of these, and never bare.
-import { travel, type TravelKind } from './sendable.ts'
+// Invariant: a thread id or a time in a value that may leave the process is always wrapped, never a bare number.
+import { serializerKey, type Serializer } from './sendable.ts'
 
-/** A thread, as it is numbered here. */
+/** A thread id of this process, wrapped so that it is translated when it is sent to another node. */
 export class ThreadNumber {
   readonly number: number
   constructor(number: number) {
     this.number = number
   }
-  declare readonly [travel]: TravelKind<ThreadNumber>
+  declare readonly [serializerKey]: Serializer<ThreadNumber>
 }
-export const threadNumberTravel: TravelKind<ThreadNumber> = {
+export const threadNumberSerializer: Serializer<ThreadNumber> = {
   tag: 'thread number',
   wire: 'place',
   pack: ({ number }) => number,
   unpack: plain => new ThreadNumber(plain as number),
 }
-Object.defineProperty(ThreadNumber.prototype, travel, { value: threadNumberTravel })
+Object.defineProperty(ThreadNumber.prototype, serializerKey, { value: threadNumberSerializer })
 
 export function threadNumbers(threads: Iterable<number>): ThreadNumber[] {
   return Array.from(threads, thread => new ThreadNumber(thread))
@@ -28,20 +27,18 @@ export function numbersOf(threads: readonly ThreadNumber[]): number[] {
   return threads.map(({ number }) => number)
 }
 
-/**
- * A time, in ms of this process's clock; may be Infinity. Elsewhere it is as far away as it was here when it was sent.
- */
+/** A time in ms of this process's clock, or Infinity. It is sent to other nodes as the time that remains. */
 export class Moment {
   readonly at: number
   constructor(at: number) {
     this.at = at
   }
-  declare readonly [travel]: TravelKind<Moment>
+  declare readonly [serializerKey]: Serializer<Moment>
 }
-export const momentTravel: TravelKind<Moment> = {
+export const momentSerializer: Serializer<Moment> = {
   tag: 'moment',
   wire: 'moment',
   pack: ({ at }) => at,
   unpack: plain => new Moment(plain as number),
 }
-Object.defineProperty(Moment.prototype, travel, { value: momentTravel })
+Object.defineProperty(Moment.prototype, serializerKey, { value: momentSerializer })

@@ -1,28 +1,28 @@
-// Named properties of objects that hold more than properties. `match` hangs groups, index and input on the array that
-// it gives, and a reader of CSV its columns: on an array they travel. On a Map, a Set, a Date or a RegExp they are
-// refused.
+// Handles named properties on arrays and built-in objects, such as `index` on the result of `match`. They are sent on
+// an array, and refused on a Map, Set, Date or RegExp.
 //
-// Invariant: whoever has no names pays only for the look. Bytes are never looked at, as each of them is a key.
+// Invariant: a value without named properties pays only for the check. Byte arrays are never checked, because each byte
+// is a key.
 
-/** Up to so many items, their keys are listed faster than their values. */
-const FEW = 6
+/** Up to this length, listing an array's keys is faster than listing its values. */
+const MAX_SHORT_ARRAY_LENGTH = 6
 
-/** An array, read. Each getter has run once. */
+/** The contents of an array. Each getter has run exactly once. */
 export interface ArrayParts {
-  /** In a new array, with undefined for holes. */
+  /** A new array with the items. Holes are undefined. */
   readonly items: unknown[]
-  /** The keys and values of its named properties in turn, if it has any. */
+  /** The named properties as alternating keys and values, if there are any. */
   readonly named: unknown[] | undefined
 }
 
-/** Undefined if it has more than `maxHoles` holes. */
+/** Reads an array's items and named properties. Returns undefined if it has more than `maxHoles` holes. */
 export function partsOf(array: unknown[], maxHoles: number): ArrayParts | undefined {
   const { length } = array
-  if (length <= FEW) return readOneByOne(array)
+  if (length <= MAX_SHORT_ARRAY_LENGTH) return readOneByOne(array)
   let holes = 0
   for (let i = 0; i < length; i++) if (!(i in array) && ++holes > maxHoles) return undefined
   const count = length - holes
-  // Listing the values runs their getters, so these values are the ones to use.
+  // Object.values runs the getters, so these results must be the ones that are used.
   const values = Object.values(array)
   if (!startsWithItems(values, array, count)) return readOneByOne(array)
   const items: unknown[] = []
@@ -41,7 +41,7 @@ function readOneByOne(array: unknown[]): ArrayParts {
   return { items, named: namesIn(array, holes)?.flatMap(key => [key, Reflect.get(array, key) as unknown]) }
 }
 
-/** Whether an array's first values are its `count` items. They are not if it has items that are not enumerable. */
+/** True if the first `count` of `values` are the array's items. That fails if some items are not enumerable. */
 function startsWithItems(values: unknown[], array: unknown[], count: number): boolean {
   if (values.length < count) return false
   let last = array.length - 1
@@ -50,27 +50,27 @@ function startsWithItems(values: unknown[], array: unknown[], count: number): bo
   return item?.enumerable === true && (item.get !== undefined || Object.is(item.value, values[count - 1]))
 }
 
-/** The keys of an array that are not indices, which come behind those that are; undefined where it has none. */
+/** Returns the keys of an array that are not indexes, or undefined if there are none. */
 export function namesIn(array: unknown[], holes: number): string[] | undefined {
   const items = array.length - holes
   const keys = Object.keys(array)
   return keys.length <= items ? undefined : keys.slice(items)
 }
 
-/** Whether a key of an array is no index, nor the length. */
+/** True if an array's key is neither an index nor `length`. */
 export function isName(key: string): boolean {
   if (key === 'length') return false
   const index = Number(key)
   return !(index < 2 ** 32 - 1 && String(index >>> 0) === key)
 }
 
-/** The first key of an object that holds no items; undefined where it has none. */
+/** Returns the first own enumerable key of an object, or undefined if it has none. */
 export function nameOn(value: object): string | undefined {
   for (const key in value) if (Object.hasOwn(value, key)) return key
   return undefined
 }
 
-/** Defined, never assigned: a key may be that of a setter. */
+/** Defines a data property. An assignment could trigger a setter, such as `__proto__`. */
 export function define(target: object, key: string, value: unknown): void {
   Object.defineProperty(target, key, { value, enumerable: true, writable: true, configurable: true })
 }

@@ -1,27 +1,28 @@
-// JavaScript's own kinds that travel beside plain data: how each comes apart and is made again. The copy within a
-// thread and the frame both work by these descriptions, so that neither knows a kind that the other does not.
+// Describes how to take apart and rebuild each sendable built-in type. The local copy and the frame codec both use
+// these descriptions, so they support the same types. A flat native consists of numbers, strings or bytes. A deep
+// native holds other values: it is created empty, so that cycles can refer to it, and is filled afterwards.
 //
-// A flat native has parts that need no further look (numbers, strings, bytes). A deep one holds values: it is made
-// empty, so that a cycle may lead back to it, and filled when its parts have been made.
-// Invariants: a native is known by its prototype, that of any realm (realms.ts), never by a property that anybody can
-// set; what is made of it is of this realm; views over one buffer become views over buffers of their own.
+// Invariants:
+// - A native is recognized by its prototype in any realm (realms.ts), never by a property that could be forged.
+// - The rebuilt object belongs to this realm.
+// - Views that shared a buffer each get their own buffer.
 
 import { packError, unpackError, type PackedError, TroupeError } from '../errors.ts'
 import { error } from './error-native.ts'
-import { homes } from './realms.ts'
+import { createPrototypeMapper } from './realms.ts'
 import { patternText } from './texts.ts'
 
 export interface FlatNative {
   readonly deep: false
-  /** Stands for this kind in frames. */
+  /** The tag that identifies this type in frames. */
   readonly tag: string
   readonly name: string
   copy(value: object): object
-  /** May alias `value`. */
+  /** Returns the parts to serialize. They may share memory with `value`. */
   parts(value: object): unknown[]
-  /** Owns its parts. */
+  /** Builds an instance, which takes ownership of the parts. */
   make(parts: unknown[]): object
-  /** Nothing but bytes, each a key of its own: nobody looks for named properties among them (names.ts). */
+  /** Set for byte containers. They are not checked for named properties, because each byte is a key (names.ts). */
   readonly whole?: true
 }
 
@@ -31,16 +32,16 @@ export interface DeepNative {
   readonly name: string
   parts(value: object): unknown[]
   /**
-   * Absent: it can be made only from its parts, by `fill`, and so may not hold itself. `textOf` reads a part that is a
-   * text: those of a frame are not made yet.
+   * Creates an empty instance. If it is absent, `fill` creates the instance, which then cannot contain itself. `textOf`
+   * reads a string part, because the parts from a frame are not decoded yet.
    */
   empty?(parts: unknown[], textOf: (part: unknown) => string): object
   fill(target: object | undefined, parts: unknown[]): object
-  /** How the way to part `at` is written. */
+  /** Formats the path step that leads to part `at`, for error messages. */
   step(parts: unknown[], at: number): string
-  /** Its parts say what becomes of its named properties; others are refused if they have any (names.ts). */
+  /** Set if `parts` covers the named properties. Otherwise a value that has any is refused (names.ts). */
   readonly whole?: true
-  /** A part of which it is better to arrive without it than not to arrive: it becomes undefined. */
+  /** True if part `at` becomes undefined when it is not sendable, instead of failing the whole value. */
   optional?(at: number): boolean
 }
 export type Native = FlatNative | DeepNative
@@ -111,7 +112,7 @@ const setForEach = Set.prototype.forEach
 const PACKED = ['kind', 'code', 'message', 'actor', 'method', 'ran', 'data', 'cause', 'stack'] as const
 const CAUSE = PACKED.indexOf('cause')
 
-// parts: the values of PACKED. Made anew where it arrives; a Refusal's data must travel, a cause need not.
+// The parts are the values of the PACKED keys. A Refusal's data must be sendable, but a cause need not be.
 const troupeError: DeepNative = {
   deep: true,
   tag: 't',
@@ -129,7 +130,7 @@ const troupeError: DeepNative = {
 
 // ── bytes ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-// The slice of Uint8Array proper: Buffer's own would alias. It keeps the class of what it slices.
+// Uint8Array's `slice` copies and keeps the class. Buffer's own `slice` would share the memory.
 const slice = Uint8Array.prototype.slice
 
 const buffer: FlatNative = {
@@ -172,7 +173,7 @@ const views: [string, ViewClass][] = [
   ['u16', Uint16Array],
   ['i32', Int32Array],
   ['u32', Uint32Array],
-  // Node.js 22 has none
+  // Node.js 22 has no Float16Array.
   ...(typeof Float16Array === 'function' ? [['f16', Float16Array] satisfies [string, ViewClass]] : []),
   ['f32', Float32Array],
   ['f64', Float64Array],
@@ -181,7 +182,7 @@ const views: [string, ViewClass][] = [
   ['dv', DataView],
 ]
 
-/** Node's Buffer is a Uint8Array by another prototype; where there is none, there is nothing to know. */
+/** Node's Buffer: a Uint8Array with a different prototype. It is registered only where Buffer exists. */
 const nodeBuffer: FlatNative = {
   deep: false,
   tag: 'b',
@@ -206,25 +207,22 @@ if (typeof Buffer === 'function') byPrototype.set(Buffer.prototype, nodeBuffer)
 
 const byTag = new Map<string, Native>([...byPrototype.values(), error, troupeError].map(native => [native.tag, native]))
 
-/**
- * The prototype of this realm that one of any realm stands for, if it is that of a plain object, an array or one of
- * these kinds.
- */
-export const homeOf = homes([Object.prototype, Array.prototype, ...(byPrototype.keys() as Iterable<object>)])
+/** Maps a prototype of any realm to this realm's prototype of a plain object, an array or a supported built-in type. */
+export const localPrototypeOf = createPrototypeMapper([Object.prototype, Array.prototype, ...(byPrototype.keys() as Iterable<object>)])
 
-/** Also one of another realm. Node.js 22 lacks the call, and goes by what an error calls itself. */
+/** True for an error of any realm. Node.js 22 lacks Error.isError, so the fallback uses the object's tag. */
 const isError: (value: object) => boolean =
   Error.isError ?? (value => Object.prototype.toString.call(value) === '[object Error]')
 
-/** How an object with this prototype travels, if it is one of JavaScript's own kinds. */
+/** Returns the description of a value's built-in type, or undefined if it is not a supported one. */
 export function nativeOf(value: object, prototype: object | null): Native | undefined {
   const native = byPrototype.get(prototype)
   if (native !== undefined) return native
   if (value instanceof TroupeError) return troupeError
   if (value instanceof Error || isError(value)) return error
-  return byPrototype.get(homeOf(prototype)) ?? (isFakeDate(value) ? date : undefined)
+  return byPrototype.get(localPrototypeOf(prototype)) ?? (isFakeDate(value) ? date : undefined)
 }
-/** Fake timers of tests put a class of their own in Date's place, whose instances name the real one. */
+/** Recognizes a date from fake timers. They replace the Date class, but its instances name the real constructor. */
 function isFakeDate(value: object): boolean {
   return Object.hasOwn(value, 'constructor') && value.constructor === RealDate
 }

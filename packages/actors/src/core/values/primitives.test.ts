@@ -4,9 +4,9 @@ import fc from 'fast-check'
 import { Packr, Unpackr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import {
-  HOT_STRING,
+  MAX_SHORT_STRING_LENGTH,
   NOT_PRIMITIVE,
-  PRIMITIVE_BYTES,
+  MAX_PRIMITIVE_BYTES,
   readPrimitive,
   skipPrimitive,
   writePrimitive,
@@ -14,7 +14,7 @@ import {
 
 const packr = new Packr({ structures: [] })
 const AT = 5
-const target = new Uint8Array(new SharedArrayBuffer(AT + PRIMITIVE_BYTES + 8))
+const target = new Uint8Array(new SharedArrayBuffer(AT + MAX_PRIMITIVE_BYTES + 8))
 
 const EDGES = [
   0,
@@ -47,20 +47,20 @@ const numbers = [
   5e-324,
   1.797e308,
 ]
-const strings = ['', 'a', 'deposit', '__proto__', 'x'.repeat(31), 'x'.repeat(32), 'x'.repeat(HOT_STRING), '\0', '\x7f']
+const strings = ['', 'a', 'deposit', '__proto__', 'x'.repeat(31), 'x'.repeat(32), 'x'.repeat(MAX_SHORT_STRING_LENGTH), '\0', '\x7f']
 const anyPrimitive = fc.oneof(
   fc.constantFrom<unknown>(...numbers, ...strings, true, false, null, undefined),
   fc.integer(),
   fc.double(),
   fc.maxSafeInteger(),
-  fc.string({ unit: fc.integer({ min: 0, max: 127 }).map(n => String.fromCharCode(n)), maxLength: HOT_STRING }),
+  fc.string({ unit: fc.integer({ min: 0, max: 127 }).map(n => String.fromCharCode(n)), maxLength: MAX_SHORT_STRING_LENGTH }),
 )
 
 function written(value: unknown): Uint8Array {
   target.fill(0xee)
   const end = writePrimitive(value, target, AT)
   expect(end).toBeGreaterThan(AT)
-  expect(end - AT).toBeLessThanOrEqual(PRIMITIVE_BYTES)
+  expect(end - AT).toBeLessThanOrEqual(MAX_PRIMITIVE_BYTES)
   expect(target[AT - 1]).toBe(0xee)
   expect(target[end]).toBe(0xee)
   return target.slice(AT, end)
@@ -116,7 +116,7 @@ describe('anything else', () => {
     1n,
     2n ** 63n,
     'é',
-    'x'.repeat(HOT_STRING + 1),
+    'x'.repeat(MAX_SHORT_STRING_LENGTH + 1),
     '\ud800',
     new Date(),
     Symbol('s'),
@@ -135,7 +135,7 @@ describe('anything else', () => {
     -1n,
     'é',
     'zażółć',
-    'x'.repeat(HOT_STRING + 1),
+    'x'.repeat(MAX_SHORT_STRING_LENGTH + 1),
     'é'.repeat(300),
     new Map(),
     new Date(),

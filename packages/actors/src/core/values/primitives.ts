@@ -1,24 +1,28 @@
-// Single primitives as msgpack, written and read by hand: most arguments and replies are one, and msgpackr's entry
-// alone costs more than they do.
+// A hand-written msgpack encoder and decoder for small primitives. Most arguments and replies are one primitive, and
+// the overhead of calling msgpackr exceeds the cost of encoding it.
 //
-// Invariants: what is written is msgpack that msgpackr reads as the same value (-0 and undefined too, which its own
-// writer loses or leaves to an option); whatever else stands in a frame is answered with NOT_PRIMITIVE, never misread.
-// Integers from 64 to 127 take two bytes, because msgpackr gives their one-byte form to records. bigint is left to
-// msgpackr: there a 64-bit integer always means one.
+// Invariants:
+// - msgpackr decodes the output to the same value, including -0 and undefined.
+// - Any other input yields NOT_PRIMITIVE, and is never misread.
+// - Integers from 64 to 127 take two bytes, because msgpackr uses their one-byte form for records.
+// - bigint is left to msgpackr, where a 64-bit integer always means a bigint.
 
-/** What `readPrimitive` answers for a frame that holds something else. */
+/** The result of `readPrimitive` if the bytes hold anything but a small primitive. */
 export const NOT_PRIMITIVE: unique symbol = Symbol('not a primitive')
 /** A string longer than this is left to msgpackr. */
-export const HOT_STRING = 40
-/** Room that `writePrimitive` may use. */
-export const PRIMITIVE_BYTES = 64
+export const MAX_SHORT_STRING_LENGTH = 40
+/** The maximum number of bytes that `writePrimitive` writes. */
+export const MAX_PRIMITIVE_BYTES = 64
 
 const doubles = new Float64Array(1)
 const doubleBytes = new Uint8Array(doubles.buffer)
-/** msgpack's doubles begin with the highest byte, the machine's mostly with the lowest. */
+/** True on a big-endian machine. msgpack stores doubles big-endian, so other machines must reverse the bytes. */
 const BIG_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[1] === 1
 
-/** Writes `value` at `at`, where PRIMITIVE_BYTES are free. Gives the end, or -1 when it is no hot primitive. */
+/**
+ * Writes `value` at `at`, where MAX_PRIMITIVE_BYTES must be free. Returns the end offset, or -1 if the value is not a
+ * small primitive.
+ */
 export function writePrimitive(value: unknown, target: Uint8Array, at: number): number {
   switch (typeof value) {
     case 'number':
@@ -42,7 +46,7 @@ export function writePrimitive(value: unknown, target: Uint8Array, at: number): 
   }
 }
 
-/** An integer of 32 bits with its sign. */
+/** Writes a signed 32-bit integer in its shortest form. */
 function writeInt(value: number, target: Uint8Array, at: number): number {
   if (value >= 0) {
     if (value < 0x40) {
@@ -86,7 +90,7 @@ function write32(token: number, value: number, target: Uint8Array, at: number): 
   return at + 5
 }
 
-/** Any other number: from 2^31 to 2^32 still as an integer, else as a double. */
+/** Writes a number outside the int32 range: as a uint32 if it fits, and otherwise as a double. */
 function writeNumber(value: number, target: Uint8Array, at: number): number {
   if (value >>> 0 === value && value !== 0) return write32(0xce, value, target, at)
   doubles[0] = value
@@ -97,7 +101,7 @@ function writeNumber(value: number, target: Uint8Array, at: number): number {
 
 function writeString(value: string, target: Uint8Array, at: number): number {
   const { length } = value
-  if (length > HOT_STRING) return -1
+  if (length > MAX_SHORT_STRING_LENGTH) return -1
   let to = at
   if (length < 0x20) {
     target[to++] = 0xa0 | length
@@ -113,7 +117,7 @@ function writeString(value: string, target: Uint8Array, at: number): number {
   return to
 }
 
-/** The primitive at `at`, or NOT_PRIMITIVE. */
+/** Reads the primitive at `at`, or returns NOT_PRIMITIVE. */
 export function readPrimitive(bytes: Uint8Array, at: number): unknown {
   const token = bytes[at]!
   if (token < 0x40) return token
@@ -144,7 +148,7 @@ export function readPrimitive(bytes: Uint8Array, at: number): unknown {
     case 0xd4:
       return bytes[at + 1] === 0 && bytes[at + 2] === 0 ? undefined : NOT_PRIMITIVE
     case 0xd9:
-      return bytes[at + 1]! > HOT_STRING ? NOT_PRIMITIVE : readString(bytes, at + 2, bytes[at + 1]!)
+      return bytes[at + 1]! > MAX_SHORT_STRING_LENGTH ? NOT_PRIMITIVE : readString(bytes, at + 2, bytes[at + 1]!)
     default:
       return NOT_PRIMITIVE
   }
@@ -154,38 +158,37 @@ function read32(bytes: Uint8Array, at: number): number {
   return (bytes[at + 1]! << 24) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 8) | bytes[at + 4]!
 }
 
-// Strings that come again are taken from here instead of being made again: 256 places, each holding the last one that
-// fell on it. A place is compared in full, so a wrong string is impossible, and a miss costs only the making.
-const SEEN = 256
-const seen: string[] = new Array<string>(SEEN).fill('')
-// Spreading an array of just the right length is the fastest way to a string of a few units; so there is one a length.
-const unitsOf = Array.from({ length: HOT_STRING + 1 }, (_, length) => new Array<number>(length).fill(0))
+// A direct-mapped cache of recently decoded strings. A hit is compared in full, so it never returns a wrong string.
+const STRING_CACHE_SLOTS = 256
+const stringCache: string[] = new Array<string>(STRING_CACHE_SLOTS).fill('')
+// One scratch array per length. Spreading an array of the exact length is the fastest way to build a short string.
+const unitsOf = Array.from({ length: MAX_SHORT_STRING_LENGTH + 1 }, (_, length) => new Array<number>(length).fill(0))
 
 function readString(bytes: Uint8Array, at: number, length: number): string | typeof NOT_PRIMITIVE {
   if (length === 0) return ''
-  const place = (length * 31 + bytes[at]! * 7 + bytes[at + length - 1]! * 13 + bytes[at + (length >> 1)]!) & (SEEN - 1)
-  const known = seen[place]!
+  const slot = (length * 31 + bytes[at]! * 7 + bytes[at + length - 1]! * 13 + bytes[at + (length >> 1)]!) & (STRING_CACHE_SLOTS - 1)
+  const known = stringCache[slot]!
   if (known.length === length) {
     let i = 0
     while (i < length && known.charCodeAt(i) === bytes[at + i]) i++
     if (i === length) return known
   }
-  return makeString(bytes, at, length, place)
+  return makeString(bytes, at, length, slot)
 }
 
-function makeString(bytes: Uint8Array, at: number, length: number, place: number): string | typeof NOT_PRIMITIVE {
+function makeString(bytes: Uint8Array, at: number, length: number, slot: number): string | typeof NOT_PRIMITIVE {
   const units = unitsOf[length]!
   for (let i = 0; i < length; i++) {
     const unit = bytes[at + i]!
     if (unit > 0x7f) return NOT_PRIMITIVE
     units[i] = unit
   }
-  const made = String.fromCharCode(...units)
-  seen[place] = made
-  return made
+  const text = String.fromCharCode(...units)
+  stringCache[slot] = text
+  return text
 }
 
-/** Where the primitive at `at`, written by `writePrimitive`, ends. */
+/** Returns the end offset of the primitive that `writePrimitive` wrote at `at`. */
 export function skipPrimitive(bytes: Uint8Array, at: number): number {
   const token = bytes[at]!
   if (token >= 0xa0 && token < 0xc0) return at + 1 + (token & 0x1f)
@@ -209,7 +212,7 @@ export function skipPrimitive(bytes: Uint8Array, at: number): number {
   }
 }
 
-/** So many of them, one after the other. */
+/** Reads `count` consecutive primitives. */
 export function readPrimitives(bytes: Uint8Array, at: number, count: number): unknown[] {
   const list: unknown[] = []
   for (let i = 0; i < count; i++) {

@@ -1,30 +1,25 @@
-// Objects of other realms. A vm context has an Array, a Date, an Object of its own, so neither `instanceof` nor
-// prototypes tell what its values are. vitest's vm pools and Jest run all code in one, while Node.js's own modules
-// answer from outside of it.
+// Recognizes built-in objects from other realms. A vm context has its own Array, Date and Object, so `instanceof` and
+// prototype comparisons fail. Jest and vitest's vm pools run code in such a context, but Node.js modules do not.
 //
-// Invariant: only the platform's own class stands for its like here: its source is the very text of ours ("function
-// Array() { [native code] }"), and the prototype is the one that it made. What a program derives from it is a class of
-// the program's.
+// Invariant: a prototype matches only if it is a class's own prototype, and that class has the same native source text
+// as ours ("function Array() { [native code] }"). A program's subclass never matches.
 const { toString } = Function.prototype
 
-/** The source of the class that a prototype was made with; undefined where somebody has made it by hand. */
+/** Returns the source text of a prototype's class, or undefined for a hand-made prototype. */
 function sourceOf(prototype: object): string | undefined {
   const make = Object.getOwnPropertyDescriptor(prototype, 'constructor')?.value as unknown
   return typeof make === 'function' && make.prototype === prototype ? toString.call(make) : undefined
 }
 
-/**
- * Finds the one of `prototypes`, all of this realm, that a prototype of any realm stands for; undefined where there is
- * none.
- */
-export function homes(prototypes: readonly object[]): (prototype: object | null) => object | undefined {
-  const bySource = new Map(prototypes.map(home => [sourceOf(home), home]))
+/** Returns a function that maps a prototype of any realm to its equivalent among `prototypes`, or to undefined. */
+export function createPrototypeMapper(prototypes: readonly object[]): (prototype: object | null) => object | undefined {
+  const bySource = new Map(prototypes.map(local => [sourceOf(local), local]))
   bySource.delete(undefined)
-  const known = new WeakMap(prototypes.map(home => [home, home]))
+  const known = new WeakMap(prototypes.map(local => [local, local]))
   return prototype => {
     if (prototype === null) return undefined
-    const home = known.get(prototype) ?? bySource.get(sourceOf(prototype))
-    if (home !== undefined) known.set(prototype, home)
-    return home
+    const local = known.get(prototype) ?? bySource.get(sourceOf(prototype))
+    if (local !== undefined) known.set(prototype, local)
+    return local
   }
 }

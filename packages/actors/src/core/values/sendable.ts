@@ -1,39 +1,44 @@
-// What may travel, and how a class of one's own learns to.
+// Defines which values are sendable, and lets users register codecs for their classes.
 //
-// An object travels in one of four ways: as plain data (objects and arrays), as one of JavaScript's own kinds
-// (`natives.ts`), by the `TravelKind` its prototype carries under `travel`, or not at all. Refs, late replies and
-// channel ends bring a kind of their own; users add one with `codec(Class, …)`. A kind is found on the prototype, so an
-// object from the wire can never claim one, and a name belongs to one class for the life of the process.
+// An object is sendable if it is plain data, a supported built-in type (natives.ts), or has a Serializer on its
+// prototype. Refs, deferred replies and channel ends have one, and `codec(Class, …)` adds one.
+//
+// Invariants:
+// - A Serializer is found through the prototype, so a received object cannot forge one.
+// - A codec name belongs to one class for the lifetime of the process.
 
 import { InvalidCall } from '../errors.ts'
-import type { WireForm } from './wire-form.ts'
+import type { WireSchema } from './wire-schema.ts'
 
-/** Under this key a prototype carries how its instances travel. */
-export const travel: unique symbol = Symbol('troupe.travel')
+/** The key under which a prototype stores the Serializer of its instances. */
+export const serializerKey: unique symbol = Symbol('troupe.travel')
 
 /**
- * How the instances of one class travel. `to` is whoever gets the value: a ref is bound to it.
- * What `pack` returns travels like any other value, so it may hold whatever may travel, but not the instance itself.
+ * Copies and serializes the instances of one class. `to` is the receiver, to which a ref is bound. `pack` may return
+ * any sendable value that does not contain the instance itself.
  */
-export interface TravelKind<T> {
-  /** In words; a user's own kind is found by it. Empty for what no frame can carry: its `pack` says why. */
+export interface Serializer<T> {
+  /**
+   * The serializer's name, by which a user's codec is found. Empty if frames cannot carry the class; `pack` then
+   * throws.
+   */
   readonly tag: string
-  /** How what `pack` gives is said between processes, where that is not as it is. Of the system's own kinds alone. */
-  readonly wire?: WireForm
-  /** Within a thread; without it, `unpack` of a copy of what `pack` gives. */
+  /** The schema for translating the packed value between processes. Only the system's own serializers have one. */
+  readonly wire?: WireSchema
+  /** Copies an instance within a thread. If it is absent, the instance is packed, copied and unpacked. */
   copy?(value: T, to: unknown): unknown
-  /** `from` is the core whose codec packs it; undefined in a copy within a thread. */
+  /** Converts an instance to plain data. `from` is the encoding core, or undefined for a copy within a thread. */
   pack(value: T, from: unknown): unknown
   unpack(plain: unknown, to: unknown): T
 }
 
-/** How instances of a class travel: the second argument of `codec`. */
+/** How to serialize the instances of a class: the second argument of `codec`. */
 export interface CodecOptions<T> {
   /** Names the class on all threads and nodes. Keep the name when you rename the class. */
   name: string
   /** Turns an instance into plain data. */
   pack(value: T): unknown
-  /** Makes the instance again from that data. */
+  /** Rebuilds the instance from that data. */
   // The packed form is the user's own: what `pack` returned, as its author declares it here.
   // oxlint-disable-next-line no-explicit-any
   unpack(plain: any): T
@@ -42,17 +47,17 @@ export interface CodecOptions<T> {
 // oxlint-disable-next-line no-explicit-any
 type AnyClass<T> = abstract new (...args: any[]) => T
 
-interface UserKind extends TravelKind<unknown> {
+interface UserSerializer extends Serializer<unknown> {
   readonly Class: AnyClass<unknown>
 }
 
-// A definition registry, like that of behaviors: it says what a name means, and holds nothing that belongs to a system.
-const codecs = new Map<string, UserKind>()
+// The users' codecs by name. Like the behavior registry, it holds only definitions, never the state of a system.
+const codecs = new Map<string, UserSerializer>()
 
 /**
- * Lets instances of a class travel in messages. Call it at module level, so that it runs on each thread: `codec(Money,
- * { name: 'money', pack: money => money.cents, unpack: (cents: number) => new Money(cents) })`. Throws InvalidCall if
- * the name or the class has a codec already.
+ * Makes instances of a class sendable in messages. Call it at module level, so that it runs on each thread:
+ * `codec(Money, { name: 'money', pack: money => money.cents, unpack: (cents: number) => new Money(cents) })`. Throws
+ * InvalidCall if the name or the class has a codec already.
  */
 export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
   const known = codecs.get(how.name)
@@ -61,27 +66,27 @@ export function codec<T>(Class: AnyClass<T>, how: CodecOptions<T>): void {
       `codec '${how.name}' belongs to the class ${known.Class.name} already; give the codec of ${Class.name} another name`,
     )
   }
-  if (Object.hasOwn(Class.prototype as object, travel) && known === undefined) {
+  if (Object.hasOwn(Class.prototype as object, serializerKey) && known === undefined) {
     throw new InvalidCall(`${Class.name} has a codec already; call codec() once for each class`)
   }
-  const kind: UserKind = {
+  const kind: UserSerializer = {
     Class,
     tag: how.name,
     pack: how.pack,
     unpack: how.unpack,
   }
   codecs.set(how.name, kind)
-  Object.defineProperty(Class.prototype, travel, { value: kind, configurable: true })
+  Object.defineProperty(Class.prototype, serializerKey, { value: kind, configurable: true })
 }
 
-/** The kind that `codec` registered under this name, on this thread. */
-export function codecNamed(tag: string): TravelKind<unknown> | undefined {
+/** Returns the serializer that `codec` registered under this name on this thread. */
+export function codecNamed(tag: string): Serializer<unknown> | undefined {
   return codecs.get(tag)
 }
 
-/** The kind that an instance carries; its class's own, or inherited. */
-export function kindOf(value: object): TravelKind<unknown> | undefined {
-  return (value as { [travel]?: TravelKind<unknown> })[travel]
+/** Returns the serializer of an instance's class or of a base class, if there is one. */
+export function serializerOf(value: object): Serializer<unknown> | undefined {
+  return (value as { [serializerKey]?: Serializer<unknown> })[serializerKey]
 }
 
 const NAMED = new Map<unknown, string>([
@@ -97,7 +102,7 @@ const NAMED = new Map<unknown, string>([
   [Symbol.prototype, 'a boxed symbol'],
 ])
 
-/** In words, what stands where something that can travel should. */
+/** Describes a value that is not sendable, for an error message. */
 export function describe(value: unknown): string {
   if (typeof value === 'function') return 'a function'
   if (typeof value === 'symbol') return 'a symbol'
@@ -112,7 +117,7 @@ export function describe(value: unknown): string {
 
 const PLAIN_NAME = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u
 
-/** A property as a step of a path: `.name`, or `["odd name"]`. */
-export function writtenKey(key: string): string {
+/** Formats a property as a step of a path: `.name`, or `["odd name"]`. */
+export function formatKey(key: string): string {
   return PLAIN_NAME.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`
 }

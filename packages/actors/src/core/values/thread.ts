@@ -1,4 +1,4 @@
-// What values need of their thread, and who gets them.
+// The services that copying and sealing values need from a thread.
 import type { Platform } from '../platform.ts'
 
 export interface ValueThread {
@@ -6,8 +6,7 @@ export interface ValueThread {
 }
 
 /**
- * An actor, or a thread for code that is no actor. What a value holds becomes its receiver's own, as refs and channel
- * ends do.
+ * The receiver of a value: an actor, or a thread for code outside of actors. It owns the value's refs and channel ends.
  */
 export interface Receiver {
   readonly core: ValueThread

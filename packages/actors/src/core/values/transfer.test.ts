@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { moved } from '../../api/transfer.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
-import { type Bytes, copiedBytes, dressed, MovedBytes } from './transfer.ts'
+import { type Bytes, copiedBytes, restoreView, MovedBytes } from './transfer.ts'
 import { Copier } from './copy.ts'
 
 const numbers = [1, 2, 3, 4, 5, 6, 7, 8]
@@ -30,7 +30,7 @@ describe('a whole buffer', () => {
     const buffer = bytes instanceof ArrayBuffer ? bytes : bytes.buffer
     const beside = new Uint8Array(buffer)
     const made = new MovedBytes(bytes)
-    expect(made.whole).toBe(true)
+    expect(made.fillsBuffer).toBe(true)
     expect(made.byteLength).toBe(8)
     expect(buffer.detached).toBe(false)
     const taken = made.take()
@@ -67,7 +67,7 @@ describe('a part of a buffer', () => {
     const buffer = memory()
     const view = part(buffer)
     const made = new MovedBytes(view)
-    expect(made.whole).toBe(false)
+    expect(made.fillsBuffer).toBe(false)
     const taken = made.take()
     expect(Object.getPrototypeOf(taken)).toBe(Object.getPrototypeOf(view))
     expect(bytesOf(taken)).toEqual(expected)
@@ -121,14 +121,14 @@ describe('what cannot be handed over', () => {
     expect(bytes.length).toBe(65_536)
     // where it must not fail any more, it is copied
     const copy = made.takeOrCopy() as Uint8Array
-    expect([copy.length, copy[5], bytes.length, made.gone]).toEqual([65_536, 5, 65_536, false])
+    expect([copy.length, copy[5], bytes.length, made.isTransferred]).toEqual([65_536, 5, 65_536, false])
   })
 
   test('the same bytes twice', () => {
     const bytes = new Uint8Array(4)
     const [one, two] = [new MovedBytes(bytes), new MovedBytes(bytes)]
     one.takeOrCopy()
-    expect([one.gone, two.gone, bytes.length]).toEqual([true, true, 0])
+    expect([one.isTransferred, two.isTransferred, bytes.length]).toEqual([true, true, 0])
     for (const made of [one, two]) expect(() => made.take()).toThrow(/have been handed over already/)
   })
 })
@@ -158,7 +158,7 @@ test('bytes without their class get it again', () => {
   const bytes = Buffer.from([1, 2, 3])
   const bare = copiedBytes(bytes)!
   expect(bare.buffer.byteLength).toBe(3)
-  const made = dressed(bare) as Buffer
+  const made = restoreView(bare) as Buffer
   expect(Buffer.isBuffer(made)).toBe(true)
   expect([...made]).toEqual([1, 2, 3])
   bytes[0] = 9

@@ -1,19 +1,19 @@
-// Bytes that are handed over instead of copied: what `moved(bytes)` makes, as an argument of `run` or a value of a
-// channel.
+// Implements `moved(bytes)`: bytes that are transferred instead of copied, as an argument of `run` or a channel value.
 //
-// Invariants: nothing happens to the bytes until they are taken, which is once; then the sender's view is detached, and
-// so is every other view over the same buffer. A view over only a part of its buffer is copied, and both stay as they
-// were: the rest of the buffer may be somebody else's, as with the small Buffers that Node.js cuts out of a common one.
-// What comes out is of the kind that a copy would be (natives.ts). Anywhere else, a MovedBytes is refused.
-import { InvalidCall, inWords, NotSendable } from '../errors.ts'
+// Invariants:
+// - The bytes are untouched until they are taken, which happens once and detaches every view of their buffer.
+// - A view of only part of a buffer is copied instead, because the rest may be in use, as in Node's Buffer pool.
+// - The result has the same type that a copy would have (natives.ts).
+// - A MovedBytes in any other position is refused.
+import { InvalidCall, describeValue, NotSendable } from '../errors.ts'
 import { type FlatNative, nativeOf, nativeTagged } from './natives.ts'
-import { describe, travel, type TravelKind } from './sendable.ts'
+import { describe, serializerKey, type Serializer } from './sendable.ts'
 
 export type Bytes = ArrayBuffer | ArrayBufferView<ArrayBuffer>
 
 /**
- * Bytes without their class, which any thread can give them again: a buffer that holds nothing else, and a native's
- * tag.
+ * Bytes without their view class: a buffer that holds only them, and the tag from which any thread can restore the
+ * class.
  */
 export interface BareBytes {
   readonly tag: string
@@ -21,36 +21,36 @@ export interface BareBytes {
 }
 
 export class MovedBytes {
-  /** Still the sender's, until they are taken. */
+  /** The bytes. They belong to the sender until they are taken. */
   readonly bytes: Bytes
   readonly #native: FlatNative
 
-  /** Throws InvalidCall for what has no bytes that can be handed over. */
+  /** Throws InvalidCall unless the argument holds transferable bytes. */
   constructor(bytes: unknown) {
     const native = nativeOfBytes(bytes)
     if (native === undefined) throw new InvalidCall(`moved: ${noBytes(bytes)}`)
     this.#native = native
     this.bytes = bytes as Bytes
-    // an ArrayBuffer of any realm can be detached
+    // An ArrayBuffer of any realm has `detached`, but a SharedArrayBuffer does not.
     if (!('detached' in this.buffer)) {
       throw new InvalidCall('moved: these bytes are in a SharedArrayBuffer, which cannot be handed over; pass a copy')
     }
     this.check()
   }
 
-  /** The buffer that the bytes lie in, perhaps with others. */
+  /** The underlying buffer, which may hold other bytes too. */
   get buffer(): ArrayBuffer {
     return bufferOf(this.bytes)
   }
   get byteLength(): number {
     return this.bytes.byteLength
   }
-  /** Whether taking them detaches the buffer; a part of one is copied. */
-  get whole(): boolean {
+  /** True if the bytes fill their buffer, so taking them detaches it. A partial view is copied instead. */
+  get fillsBuffer(): boolean {
     return this.bytes.byteLength === this.buffer.byteLength
   }
 
-  /** Throws InvalidCall when the bytes are no longer there, or may change their length on the way. */
+  /** Throws InvalidCall if the buffer is detached or resizable. */
   check(): void {
     const { buffer } = this
     if (buffer.detached) {
@@ -65,21 +65,21 @@ export class MovedBytes {
     }
   }
 
-  /** The same bytes, in a buffer that the caller alone has. Throws InvalidCall as `check` does. */
+  /** Returns the bytes in a buffer that only the caller owns. Throws InvalidCall like `check`. */
   take(): Bytes {
-    return dressed(this.takeBare())
+    return restoreView(this.takeBare())
   }
   takeBare(): BareBytes {
     this.check()
     const { tag } = this.#native
-    return { tag, buffer: this.whole ? transferred(this.buffer) : bufferOf(this.#native.copy(this.bytes) as Bytes) }
+    return { tag, buffer: this.fillsBuffer ? transferred(this.buffer) : bufferOf(this.#native.copy(this.bytes) as Bytes) }
   }
 
-  /** Whether somebody else has them by now. */
-  get gone(): boolean {
+  /** True if the bytes have already been transferred. */
+  get isTransferred(): boolean {
     return this.buffer.detached
   }
-  /** The same where it must not fail any more: what has not gone and cannot be handed over is copied. */
+  /** Like `take`, but copies bytes that cannot be transferred instead of throwing. They must not be detached. */
   takeOrCopy(): object {
     try {
       return this.take()
@@ -88,17 +88,17 @@ export class MovedBytes {
     }
   }
 
-  declare readonly [travel]: TravelKind<MovedBytes>
+  declare readonly [serializerKey]: Serializer<MovedBytes>
 }
 
-/** A copy of what is nothing but bytes; undefined for anything else. */
+/** Copies a buffer or a typed view into BareBytes. Returns undefined for any other value. */
 export function copiedBytes(value: unknown): BareBytes | undefined {
   const native = nativeOfBytes(value)
   return native && { tag: native.tag, buffer: bufferOf(native.copy(value as Bytes) as Bytes) }
 }
 
-/** Gives bytes their class again; the buffer becomes the result's own. */
-export function dressed({ tag, buffer }: BareBytes): Bytes {
+/** Restores the view class of BareBytes. The result takes ownership of the buffer. */
+export function restoreView({ tag, buffer }: BareBytes): Bytes {
   return (nativeTagged(tag) as FlatNative).make([new Uint8Array(buffer)]) as Bytes
 }
 
@@ -113,18 +113,18 @@ function nativeOfBytes(value: unknown): FlatNative | undefined {
 }
 
 function noBytes(value: unknown): string {
-  const what = typeof value === 'object' && value !== null ? describe(value) : inWords(value)
+  const what = typeof value === 'object' && value !== null ? describe(value) : describeValue(value)
   return `${what} cannot be handed over; pass an ArrayBuffer, a typed array, a DataView or a Buffer`
 }
 
-/** Of this realm, so that its buffers are. */
+/** This realm's `transfer`, so that the resulting buffers belong to this realm. */
 const { transfer } = ArrayBuffer.prototype
 
 function transferred(buffer: ArrayBuffer): ArrayBuffer {
   try {
     return transfer.call(buffer)
   } catch (cause) {
-    // memory of WebAssembly, or what Node.js has marked as its own
+    // The memory belongs to WebAssembly, or Node.js has marked it as untransferable.
     throw new InvalidCall('moved: the memory of these bytes belongs to something else; pass a copy', { cause })
   }
 }
@@ -134,6 +134,6 @@ function refuse(): never {
   throw new NotSendable('', `moved(…) (${advice})`)
 }
 
-Object.defineProperty(MovedBytes.prototype, travel, {
-  value: { tag: '', copy: refuse, pack: refuse, unpack: refuse } satisfies TravelKind<MovedBytes>,
+Object.defineProperty(MovedBytes.prototype, serializerKey, {
+  value: { tag: '', copy: refuse, pack: refuse, unpack: refuse } satisfies Serializer<MovedBytes>,
 })

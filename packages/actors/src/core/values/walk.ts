@@ -1,57 +1,61 @@
-// What the two ways through a value share: the copy within a thread (`copy.ts`) and the encoding into a frame. Both
-// visit the same objects in the same order and refuse the same ones with the same path, because both walk on this.
+// The traversal that the local copy (copy.ts) and the frame encoder share. So both visit the same objects in the same
+// order, and refuse the same values with the same path.
 //
-// Invariants: `depth` is the number of steps from the root to the value in hand, and `steps[0..depth)` are those steps.
-// Each object is entered once; what it became is remembered until `forget`, so shared references and cycles stay what
-// they are. Up to LIST objects are remembered in a list (most messages hold fewer), more in a Map. Nothing here is
-// kept from one message to the next.
+// Invariants:
+// - `steps[0..depth)` is the path from the root to the current value.
+// - Each object is entered once. Its result is remembered until `forget`, which preserves shared references and cycles.
+// - The first MAX_LISTED_OBJECTS are remembered in a list, which suffices for most messages, and the rest in a Map.
+// - Nothing is kept from one message to the next.
 
 import { NotSendable } from '../errors.ts'
-import { type DeepNative, homeOf, type Native, nativeOf } from './natives.ts'
+import { type DeepNative, localPrototypeOf, type Native, nativeOf } from './natives.ts'
 import { type ArrayParts, nameOn, partsOf } from './names.ts'
-import { describe, kindOf, type TravelKind, writtenKey } from './sendable.ts'
+import { describe, serializerOf, type Serializer, formatKey } from './sendable.ts'
 
 /** Deeper values are refused, before any stack overflows: 1,000 levels take a quarter of the smallest default stack. */
 export const MAX_DEPTH = 1000
-/** An array may have this many holes (they travel as undefined); past it, it is sparse and refused. */
+/**
+ * The maximum number of holes in an array. Holes are sent as undefined, and an array with more is refused as sparse.
+ */
 export const MAX_HOLES = 65_536
 
-/** Stands for an object that is being made again and cannot be referred to yet. */
+/** The placeholder for an object that is still being rebuilt, and so cannot be referenced yet. */
 const PENDING: unique symbol = Symbol('pending')
-const LIST = 16
-/** Of a longer path, only the first and the last steps are shown. */
-const SHOWN = 12
+const MAX_LISTED_OBJECTS = 16
+/** The number of steps that an error shows at each end of a long path. */
+const SHOWN_STEPS = 12
 
-/** Says how a step of a native object (an entry of a Map, the cause of an Error) is written. */
+/** Formats a path step within a built-in object, such as a Map entry or an Error's cause. */
 type StepName = (at: number) => string
 
-/** A codec's packed form is no step of the user's path. */
+/** The formatter for a codec's packed value, which adds no step to the path that users see. */
 const NO_STEP: StepName = () => ''
 
 export abstract class Walk {
   protected depth = 0
   protected readonly steps: (string | number)[] = []
-  /** For each depth at which a native object stands, how its steps are written. */
+  /** The step formatter for each depth that holds a built-in object. */
   protected readonly names: (StepName | undefined)[] = []
 
   protected count = 0
-  readonly #from: unknown[] = new Array<unknown>(LIST).fill(undefined)
-  readonly #into: unknown[] = new Array<unknown>(LIST).fill(undefined)
-  #more: Map<unknown, unknown> | undefined = undefined
+  readonly #from: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
+  readonly #into: unknown[] = new Array<unknown>(MAX_LISTED_OBJECTS).fill(undefined)
+  #overflow: Map<unknown, unknown> | undefined = undefined
 
-  /** Goes through one value: a copy of it, or its plain form. */
+  /** Visits one value, and returns its copy or its encodable form. */
   protected abstract visit(value: unknown): unknown
 
   protected abstract plain(value: Record<string, unknown>): unknown
   protected abstract array(value: unknown[]): unknown
-  protected abstract kind(value: object, kind: TravelKind<unknown>): unknown
+  protected abstract kind(value: object, kind: Serializer<unknown>): unknown
   protected abstract native(value: object, native: Native): unknown
 
   /**
-   * Goes through an object that is neither plain nor an array of this realm. Throws NotSendable for what cannot travel.
+   * Visits an object that is neither a plain object nor an array of this realm. Throws NotSendable if it is
+   * unsupported.
    */
   protected special(value: object, prototype: object): unknown {
-    const kind = kindOf(value)
+    const kind = serializerOf(value)
     if (kind !== undefined) return this.kind(value, kind)
     const native = nativeOf(value, prototype)
     if (native !== undefined) {
@@ -60,69 +64,69 @@ export abstract class Walk {
       this.step(this.depth, name)
       throw this.refusal(`a named property of a ${native.name}`)
     }
-    const home = homeOf(prototype)
-    if (home === Object.prototype) return this.plain(value as Record<string, unknown>)
-    if (home === Array.prototype && Array.isArray(value)) return this.array(value)
+    const localPrototype = localPrototypeOf(prototype)
+    if (localPrototype === Object.prototype) return this.plain(value as Record<string, unknown>)
+    if (localPrototype === Array.prototype && Array.isArray(value)) return this.array(value)
     throw this.refusal(describe(value))
   }
 
-  /** What `value` became, or undefined when it is met for the first time. */
-  protected met(value: object): unknown {
-    const listed = this.count < LIST ? this.count : LIST
+  /** Returns the earlier result for `value`, or undefined on its first visit. */
+  protected resultOf(value: object): unknown {
+    const listed = this.count < MAX_LISTED_OBJECTS ? this.count : MAX_LISTED_OBJECTS
     for (let i = 0; i < listed; i++) {
       if (this.#from[i] === value) return this.#known(this.#into[i], value)
     }
-    if (this.#more === undefined) return undefined
-    const into = this.#more.get(value)
+    if (this.#overflow === undefined) return undefined
+    const into = this.#overflow.get(value)
     return into === undefined ? undefined : this.#known(into, value)
   }
 
-  /** Enters `value`, which becomes `into`. Objects are numbered in the order in which they are entered. */
+  /** Records that `value` maps to `into`. Objects are numbered in the order in which they are entered. */
   protected enter(value: object, into: unknown): void {
     if (this.depth > MAX_DEPTH) throw this.refusal(`nested more than ${MAX_DEPTH} levels deep`)
-    if (this.count < LIST) {
+    if (this.count < MAX_LISTED_OBJECTS) {
       this.#from[this.count] = value
       this.#into[this.count] = into
     } else {
-      this.#more ??= new Map()
-      this.#more.set(value, into)
+      this.#overflow ??= new Map()
+      this.#overflow.set(value, into)
     }
     this.count++
   }
 
-  /** Enters a value that can be made only when its parts are: it may not hold itself. */
+  /** Enters a value that can be built only after its parts, and so must not contain itself. */
   protected enterPending(value: object): void {
     this.enter(value, PENDING)
   }
 
   protected settle(value: object, into: unknown): void {
-    for (let i = 0; i < LIST && i < this.count; i++) {
+    for (let i = 0; i < MAX_LISTED_OBJECTS && i < this.count; i++) {
       if (this.#from[i] === value) {
         this.#into[i] = into
         return
       }
     }
-    this.#more?.set(value, into)
+    this.#overflow?.set(value, into)
   }
 
-  /** Forgets all objects but the first `keep`: 0 ends a walk, more takes an attempt back. */
+  /** Forgets all but the first `keep` objects. 0 ends a walk, and a higher number rolls back an attempt. */
   protected forget(keep: number): void {
-    for (let i = keep; i < LIST && i < this.count; i++) {
+    for (let i = keep; i < MAX_LISTED_OBJECTS && i < this.count; i++) {
       this.#from[i] = undefined
       this.#into[i] = undefined
     }
-    if (this.#more !== undefined) this.#forgetMore(keep)
+    if (this.#overflow !== undefined) this.#forgetOverflow(keep)
     this.count = keep
     if (keep === 0 && this.names.length > 0) this.names.length = 0
   }
 
-  #forgetMore(keep: number): void {
-    if (keep <= LIST) {
-      this.#more = undefined
+  #forgetOverflow(keep: number): void {
+    if (keep <= MAX_LISTED_OBJECTS) {
+      this.#overflow = undefined
       return
     }
-    let at = LIST
-    for (const value of this.#more!.keys()) if (at++ >= keep) this.#more!.delete(value)
+    let at = MAX_LISTED_OBJECTS
+    for (const value of this.#overflow!.keys()) if (at++ >= keep) this.#overflow!.delete(value)
   }
 
   #known(into: unknown, value: object): unknown {
@@ -130,7 +134,7 @@ export abstract class Walk {
     return into
   }
 
-  /** Goes one step down from `depth`. */
+  /** Descends from `depth` into the property or index `at`. */
   protected step(depth: number, at: string | number): void {
     this.steps[depth] = at
     this.depth = depth + 1
@@ -143,20 +147,20 @@ export abstract class Walk {
     return parts
   }
 
-  /** The parts of a native object, each visited. */
+  /** Visits each part of a built-in object, and returns the results. */
   protected parts(parts: unknown[], native: DeepNative): unknown[] {
     const { depth } = this
     this.names[depth] = at => native.step(parts, at)
-    const made: unknown[] = []
+    const result: unknown[] = []
     for (let i = 0; i < parts.length; i++) {
       this.step(depth, i)
-      made.push(native.optional?.(i) === true ? this.attempt(parts[i]) : this.visit(parts[i]))
+      result.push(native.optional?.(i) === true ? this.attempt(parts[i]) : this.visit(parts[i]))
     }
     this.names[depth] = undefined
-    return made
+    return result
   }
 
-  /** What cannot travel becomes undefined here, and leaves no trace in the walk. `undo` removes other traces. */
+  /** Visits a value. If it is not sendable, rolls back the walk, calls `undo`, and returns undefined. */
   protected attempt(value: unknown, undo?: () => void): unknown {
     const { count, depth } = this
     try {
@@ -170,23 +174,25 @@ export abstract class Walk {
     }
   }
 
-  /** What a codec packed its instance into: one level down, though no step of the path. */
+  /** Visits the value that a codec has packed. It is one level deeper, but adds no step to the path. */
   protected packed(plain: unknown): unknown {
     const { depth } = this
     this.names[depth] = NO_STEP
     this.step(depth, 0)
-    const made = this.visit(plain)
+    const result = this.visit(plain)
     this.names[depth] = undefined
-    return made
+    return result
   }
 
-  /** A refusal by a kind itself knows no path. */
+  /** Adds the current path to a NotSendable error that a serializer threw without one. */
   protected located(error: unknown): unknown {
     return error instanceof NotSendable && error.path === '' ? this.refusal(error.what) : error
   }
 
-  /** Takes a native object apart; what only poses as one (a proxy, an object made from its prototype) is refused. */
-  protected apart<T>(value: object, name: string, take: (value: object) => T): T {
+  /**
+   * Applies `take` to a built-in object. Refuses an impostor, such as a Proxy or an object created from its prototype.
+   */
+  protected takeApart<T>(value: object, name: string, take: (value: object) => T): T {
     try {
       return take(value)
     } catch (error) {
@@ -202,19 +208,19 @@ export abstract class Walk {
     const { depth } = this
     let path = ''
     for (let i = 0; i < depth; i++) {
-      if (depth > 2 * SHOWN && i === SHOWN) {
+      if (depth > 2 * SHOWN_STEPS && i === SHOWN_STEPS) {
         path += '…'
-        i = depth - SHOWN
+        i = depth - SHOWN_STEPS
       }
-      path += this.#written(i)
+      path += this.#formatStep(i)
     }
     return path
   }
 
-  #written(i: number): string {
+  #formatStep(i: number): string {
     const at = this.steps[i]!
     const name = this.names[i]
     if (typeof at === 'number') return name === undefined ? `[${at}]` : name(at)
-    return writtenKey(at)
+    return formatKey(at)
   }
 }

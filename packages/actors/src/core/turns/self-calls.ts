@@ -1,7 +1,8 @@
-// What calls handlers of an actor by itself: its timers, and the ends of those that it watches.
+// The handler calls that an actor schedules for itself: timers and watches.
 //
-// Invariants: each is data but for its cell, so it goes along where the actor moves, and is in its checkpoints. Due, it
-// waits for its turn, with copies of its arguments made only then.
+// Invariants:
+// - Apart from its cell, each call is plain data, so it moves with the actor and is part of its checkpoints.
+// - A due call waits in a system queue. Its arguments are copied only when its turn starts.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from './cell.ts'
@@ -10,18 +11,15 @@ import type { RoutedRef } from '../actors/keyed-ref.ts'
 import { Moment } from '../values/local-numbers.ts'
 import { TimerNode } from '../timers.ts'
 
-/**
- * A call that the actor asked for of one of its own handlers. Due, it waits for its turn, and can be cancelled until
- * then.
- */
-export interface OwnCall {
+/** A handler call that an actor has scheduled for itself. It can be cancelled until its turn starts. */
+export interface SelfCall {
   readonly method: number
   readonly cancelled: boolean
-  /** Its turn has come: the arguments, the handler's own, so that it may change them. */
+  /** Returns fresh copies of the arguments, which the handler may modify. Called when the turn starts. */
   take(): unknown[]
 }
 
-/** A timer, as it goes to another thread, or node. */
+/** A timer as plain data, for a move or a checkpoint. */
 export type TimerData = [
   number: number,
   method: string,
@@ -32,12 +30,12 @@ export type TimerData = [
   waiting: boolean,
 ]
 
-export class UserTimer extends TimerNode implements OwnCall {
+export class UserTimer extends TimerNode implements SelfCall {
   readonly cell: Cell
   readonly number: number
   readonly method: number
   readonly #args: unknown[]
-  /** ms between two calls; undefined for one call. */
+  /** The ms between two calls; undefined for a one-shot timer. */
   readonly #period: number | undefined
   cancelled = false
   #waiting = false
@@ -51,7 +49,7 @@ export class UserTimer extends TimerNode implements OwnCall {
   }
 
   data(): TimerData {
-    // not by its slot: it may be one of several that fire just now
+    // Do not test `slot`: this timer may be in a batch that is firing right now.
     const set = this.#period !== undefined || !this.#waiting
     const method = this.cell.core.platform.methods.text(this.method)
     return [this.number, method, this.#args, this.#period, new Moment(this.due), set, this.#waiting]
@@ -63,7 +61,7 @@ export class UserTimer extends TimerNode implements OwnCall {
     timer.idle = !set
     return timer
   }
-  /** It came without being in the wheel: it has fired, and waits for its turn. */
+  /** True if the timer was restored after it had fired, so it only waits for its turn and must not be set again. */
   idle = false
 
   fire(): void {
@@ -73,7 +71,7 @@ export class UserTimer extends TimerNode implements OwnCall {
     if (period !== undefined) {
       const now = cell.core.platform.now()
       cell.core.timers.set(this, this.due + period * Math.max(1, Math.ceil((now - this.due) / period)))
-      // A slow actor is called once for all the times it missed, so that its timers cannot pile up.
+      // Missed periods collapse into one call, so that the timers of a slow actor cannot pile up.
       if (this.#waiting) return
     }
     this.#waiting = true
@@ -94,21 +92,21 @@ export interface Ended {
   readonly actor: ActorId
   /** `'stopped'`, `'faulted'`, or `'lost'` with its thread or node. */
   readonly why: 'stopped' | 'faulted' | 'lost'
-  /** What went wrong, if anything did. */
+  /** The error's message, if there was an error. */
   readonly error?: string
 }
 
-/** A watch, as it goes to another thread, or node. */
+/** A watch as plain data, for a move or a checkpoint. */
 export type WatchData = [ref: ActorRef, method: string, args: readonly unknown[], how: Ended | undefined]
-/** What a watcher wants to hear: which of its handlers to call, and with what. It lasts until that call's turn. */
-export class Watch implements OwnCall {
+/** A watch on another actor: the handler to call when it ends, and the arguments. It exists until that call's turn. */
+export class Watch implements SelfCall {
   readonly cell: Cell
   readonly address: Address
   readonly method: number
   readonly #args: readonly unknown[]
-  /** Known once the actor has ended. */
+  /** How the watched actor ended; undefined while it runs. */
   how: Ended | undefined = undefined
-  /** Set by a host that watches for the actor of this ref. It does not move with the watch. */
+  /** Set by a host that watches on behalf of this ref's actor. The field does not move with the watch. */
   onBehalfOf: RoutedRef | undefined = undefined
   cancelled = false
 

@@ -1,8 +1,9 @@
-// A reply that is given later: `ctx.later()`. Plain data (which thread waits, and the number of its ask), so that it
-// can be kept in state, sent on, and resolved by whoever holds it, on any thread.
+// The deferred reply that `ctx.later()` returns. It is plain data (the asking thread and the ask's number), so it can
+// be stored in state, sent to another actor, and resolved on any thread.
 //
-// Invariants: only the first resolve or reject counts; a reply to an ask that has ended meanwhile is void. In a turn
-// that nobody waits for, thread is -1 and a reply goes nowhere.
+// Invariants:
+// - Only the first resolve or reject counts. A reply to an ask that has already ended is dropped.
+// - If no asker waits for the turn, the thread is -1 and the reply is dropped.
 import type { Receiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
 import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
@@ -10,11 +11,11 @@ import { reply } from './gate.ts'
 import { travel, type TravelKind } from '../values/copy.ts'
 import type { ActorThread } from './thread.ts'
 
-export class LateReply {
+export class DeferredReply {
   readonly #core: ActorThread
   readonly #thread: number
   readonly #number: number
-  /** The actor that holds it. */
+  /** The actor that holds this reply. */
   readonly #owner: LiveActor | undefined
 
   constructor(core: ActorThread, thread: number, number: number, owner: LiveActor | undefined) {
@@ -25,14 +26,14 @@ export class LateReply {
     if (thread >= 0) owner?.owesReply(thread, number)
   }
 
-  /** Gives the reply. Throws NotSendable when the value cannot travel. */
+  /** Sends the reply. Throws NotSendable if the value is not sendable. */
   resolve(value: unknown): void {
     this.#checkHolder()
-    reply(this.#owner, this.#core, LateReply.parts(this), { value })
+    reply(this.#owner, this.#core, DeferredReply.parts(this), { value })
     this.#owner?.gaveReply(this.#thread, this.#number)
   }
   /**
-   * Rejects the ask: with a TroupeError as it is, with any other error as the cause of a Refusal with the code
+   * Rejects the ask. A TroupeError is passed as it is. Any other error becomes the cause of a Refusal with the code
    * `rejected`.
    */
   reject(error: Error): void {
@@ -41,11 +42,11 @@ export class LateReply {
       error instanceof TroupeError
         ? error
         : new Refusal('rejected', undefined, { message: error.message, cause: error })
-    reply(this.#owner, this.#core, LateReply.parts(this), { error: this.#core.failures.own(known) })
+    reply(this.#owner, this.#core, DeferredReply.parts(this), { error: this.#core.failures.toTroupeError(known) })
     this.#owner?.gaveReply(this.#thread, this.#number)
   }
 
-  /** That of a replicated actor is a number in its group's log, which means nothing elsewhere. Throws InvalidCall. */
+  /** Throws InvalidCall if the reply of a replicated actor is used elsewhere: its number refers to the group's log. */
   #checkHolder(): void {
     if (this.#thread >= 0 || this.#number <= 0 || this.#owner?.extra?.recorded !== undefined) return
     throw new InvalidCall(
@@ -53,21 +54,21 @@ export class LateReply {
     )
   }
 
-  static parts(reply: LateReply): [number, number] {
+  static parts(reply: DeferredReply): [number, number] {
     return [reply.#thread, reply.#number]
   }
-  declare readonly [travel]: TravelKind<LateReply>
+  declare readonly [travel]: TravelKind<DeferredReply>
 }
 
-export const lateReplyTravel: TravelKind<LateReply> = {
+export const deferredReplySerializer: TravelKind<DeferredReply> = {
   tag: 'late reply',
   wire: ['place or none', { least: -1, most: Number.MAX_SAFE_INTEGER }],
-  copy: (reply, to) => lateReplyTravel.unpack(LateReply.parts(reply), to),
-  pack: reply => LateReply.parts(reply),
+  copy: (reply, to) => deferredReplySerializer.unpack(DeferredReply.parts(reply), to),
+  pack: reply => DeferredReply.parts(reply),
   unpack(plain, to) {
     const [thread, number] = plain as [number, number]
     const { core, cell } = to as Receiver
-    return new LateReply(core, thread, number, cell)
+    return new DeferredReply(core, thread, number, cell)
   },
 }
-Object.defineProperty(LateReply.prototype, travel, { value: lateReplyTravel })
+Object.defineProperty(DeferredReply.prototype, travel, { value: deferredReplySerializer })

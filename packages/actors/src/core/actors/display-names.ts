@@ -1,0 +1,108 @@
+// Turns behavior names and actor ids into text for people: logs, error messages, spans and metric labels. Pure.
+//
+// Nodes compare the names of Troupe's own behaviors, so those names never change. The tables here translate them.
+//
+// Invariants:
+// - The names that a user has given to behaviors and wrappers are shown as they are.
+// - No program reads this text. Ids, and the `actor` fields of events and errors, keep the names of the wire.
+import { escapeControls, quoteKey } from './keys.ts'
+
+/** The display name of each of Troupe's own behaviors, by its name on the wire. */
+export const BEHAVIOR_NAMES: ReadonlyMap<string, string> = new Map([
+  ['~listener', 'event listener'],
+  ['copies of keyed actors', 'read cache'],
+  ['decisions', 'decisions'],
+  ['detour to a leader', 'leader relay'],
+  ['event store', 'event store'],
+  ['executor of copies', 'replica handoff task'],
+  ['host of copies', 'available replica host'],
+  ['keeper of replicas', 'replica registry'],
+  ['lock server', 'lock server'],
+  ['other clusters', 'remote cluster proxy'],
+  ['reader of a data folder', 'data folder reader'],
+  ['regrowth watch', 'replica recovery monitor'],
+  ['shard gateway', 'shard proxy'],
+  ['shard steward', 'shard coordinator'],
+  ['shard table', 'shard table'],
+  ['starter of replicas', 'replica starter'],
+  ['troupe meter', 'metrics collector'],
+  ['way to copies', 'available group proxy'],
+  ['way to replicas', 'replicated group proxy'],
+  ['way to the host of a key', 'key host proxy'],
+])
+
+/**
+ * The role of an actor of `layer(inner)`, for each layer that Troupe composes around a user's behavior. An empty role
+ * hides the layer, because the actor is the user's own.
+ */
+export const LAYER_ROLES: ReadonlyMap<string, string> = new Map([
+  ['attended', ''],
+  ['copied', 'available replica'],
+  ['pool', 'pool router'],
+  ['pooled', 'pool member'],
+  ['reader', 'event reader'],
+  ['replica', 'replica'],
+  ['shard', 'shard'],
+  ['shard keeper', 'shard region'],
+  ['warden', 'replica supervisor'],
+])
+
+/** The part of an id after `#`: the home thread, the spawning thread and a serial. In a cluster, threads have nodes. */
+const ADDRESS = /^(?:([^~/]+)~[^~/]+\/)?(\d+)\.(?:([^~/]+)~[^~/]+\/)?(\d+)\.(\d+)$/
+
+/** Returns a behavior's display name: `warden(replica(lock server))` is `lock server (replica supervisor)`. */
+export function displayBehavior(name: string): string {
+  const { subject, role } = splitLayers(name)
+  return role === '' ? subject : `${subject} (${role})`
+}
+
+/**
+ * Returns an actor's display name: `cart #52 (from node c, thread 1)`, or `cart 'ann' (from node c, thread 1)` if it
+ * has a key. An id tells where its actor was spawned, and not where it runs, hence "from".
+ */
+export function displayActor(id: string, key?: string): string {
+  const keyLabel = key === undefined ? '' : ` ${quoteKey(key)}`
+  const group = key !== undefined && id.endsWith(`/${key}`) ? id.slice(0, -key.length - 1) : undefined
+  const at = id.lastIndexOf('#')
+  // The id of a keyed ref is `group/key`, and a key may look like the end of an address.
+  const address = at < 0 || (group !== undefined && at > group.length) ? null : ADDRESS.exec(id.slice(at + 1))
+  if (address === null) return `${escapeControls(group ?? id)}${keyLabel}`
+
+  const [, node, thread, spawningNode, spawningThread, serial] = address
+  const { subject, role } = splitLayers(id.slice(0, at))
+  const details = [...(role === '' ? [] : [role]), `from ${displayThread(node, thread!)}`]
+  // Each spawning thread counts its own serials, so without it two actors could have the same display name.
+  if (key === undefined && (spawningNode !== node || spawningThread !== '0'))
+    details.push(`spawned by ${displayThread(spawningNode === node ? undefined : spawningNode, spawningThread!)}`)
+  return `${escapeControls(subject)}${keyLabel || ` #${serial}`} (${escapeControls(details.join(', '))})`
+}
+
+/** Returns the display name of an actor and one of its methods. */
+export function displayCall(id: string, method: string, key?: string): string {
+  return method === '' ? displayActor(id, key) : `${displayActor(id, key)}, method ${escapeControls(method)}`
+}
+
+/**
+ * Names an actor, or a call of it, in an error message. An actor whose id has only the user's own names keeps that id,
+ * which the user knows from `ref.id`.
+ */
+export function inMessage(id: string, method = ''): string {
+  const name = id.slice(0, Math.max(0, id.lastIndexOf('#')))
+  if (displayBehavior(name) !== name) return displayCall(id, method)
+  return method === '' ? id : `${id}.${method}`
+}
+
+/** Removes Troupe's layers from a behavior's name. The outermost of them that has a role gives the actor's role. */
+function splitLayers(name: string): { subject: string; role: string } {
+  const open = name.indexOf('(')
+  if (open < 0 || !name.endsWith(')')) return { subject: BEHAVIOR_NAMES.get(name) ?? name, role: '' }
+  const layer = name.slice(0, open)
+  const inner = splitLayers(name.slice(open + 1, -1))
+  const role = LAYER_ROLES.get(layer)
+  if (role === undefined) return { subject: `${layer}(${inner.subject})`, role: inner.role }
+  return { subject: inner.subject, role: role || inner.role }
+}
+
+function displayThread(node: string | undefined, thread: string): string {
+  return node === undefined ? `thread ${thread}` : `node ${node}, thread ${thread}`
+}

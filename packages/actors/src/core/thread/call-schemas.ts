@@ -1,0 +1,116 @@
+// Helpers that define a control call: its permitted senders, the schema of its arguments, and its handler. The wire
+// codec (runtime/codec/wire-schemas.ts) checks calls and move frames from other nodes against these schemas, so a core
+// can trust what it decodes.
+//
+// Invariant: every call that another node may make has a schema. User data is `any`, and its reader checks it.
+import type { Address } from '../actors/address.ts'
+import type { BalanceThread } from '../balance/thread.ts'
+import type { Cell } from '../turns/cell.ts'
+import type { Ended } from '../turns/self-calls.ts'
+import type { Call } from '../messaging/calls.ts'
+
+/**
+ * The schema of a value from another node.
+ * - `protocol`: a protocol's text. `whole`: an integer from 0 to 2^53 − 1. `none`: undefined.
+ * - `ref`, `routed`, `thread`, `moment`: instances of the system's serializable classes (serializers.ts).
+ * - `list`: an array of any length. `items`: a tuple, of which only the first `least` items are required.
+ * - `fields`: an object. An optional field includes `none` among its alternatives.
+ */
+export type Schema =
+  | 'any'
+  | 'text'
+  | 'protocol'
+  | 'flag'
+  | 'whole'
+  | 'number'
+  | 'none'
+  | 'ref'
+  | 'routed'
+  | 'thread'
+  | 'moment'
+  | 'error'
+  | { readonly list: Schema }
+  | { readonly items: readonly Schema[]; readonly least?: number }
+  | { readonly fields: Readonly<Record<string, Schema>> }
+  | { readonly oneOf: readonly string[] }
+  | { readonly either: readonly Schema[] }
+  | (() => Schema)
+
+/** The thread interface that the handlers of control calls use. */
+export interface CalledThread extends BalanceThread {
+  readonly calls: BalanceThread['calls'] & {
+    childLost(parent: Address, child: Address): void
+    endedOn(thread: number, watcher: Cell, how: Ended): void
+  }
+}
+
+/** A control call, with the schema of its arguments if other nodes may make it. */
+export interface CoreCall extends Call<CalledThread> {
+  readonly schema: Schema | undefined
+}
+type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
+
+/** Defines a call that any thread of any node may make. Only the first `least` arguments are required. */
+export function byAll<Args>(items: readonly Schema[], run: Run<Args>, least = items.length): CoreCall {
+  return { by: 'all', schema: { items, least }, run }
+}
+/** Marks a call whose reply reports an actor's end, and so must not overtake the messages that the actor has sent. */
+export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrder: true })
+/** Defines a call that only threads of this node may make. */
+export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', schema: undefined, run })
+/** Defines a call that only this process's hub may make. */
+export const byHub = <Args>(run: Run<Args>): CoreCall => ({ by: 'hub', schema: undefined, run })
+
+const items = (...schemas: Schema[]): Schema => ({ items: schemas })
+export const list = (schema: Schema): Schema => ({ list: schema })
+const optional = (schema: Schema): Schema => ({ either: ['none', schema] })
+
+/** The schema of a NamedSource (core/behaviors/by-name.ts). */
+const named: Schema = {
+  either: [{ fields: { name: 'text' } }, { fields: { name: 'text', options: list('any'), inner: () => named } }],
+}
+/** The schema of a RemoteBehavior: a named source and its protocol. */
+export const behaviorSchema = items(named, 'protocol')
+export const spawnSchemas = [
+  behaviorSchema,
+  'whole',
+  'whole',
+  'any',
+  optional('ref'),
+  optional('text'),
+  optional('flag'),
+] as const
+export const endedSchema: Schema = {
+  fields: { actor: 'text', why: { oneOf: ['stopped', 'faulted', 'lost'] }, error: optional('text') },
+}
+
+const timer = items('whole', 'text', list('any'), optional('number'), 'moment', 'flag', 'flag')
+const watching = items('ref', 'text', list('any'), optional(endedSchema))
+const call: Schema = { either: [items('whole'), items('ref'), items('text', list('any'))] }
+const runtimeState: Schema = {
+  fields: {
+    ...{ timers: list(timer), watching: list(watching), calls: list(call) },
+    ...{ heard: list(items('text', 'whole')), origin: optional('moment') },
+  },
+}
+
+/** The schema of the data, other than state, that moves to another node with an actor (core/moving/snapshot.ts). */
+export const snapshotSchema: Schema = {
+  items: [
+    ...[behaviorSchema, 'none' as const, 'whole' as const, 'whole' as const, 'whole' as const],
+    ...[optional('flag'), 'any' as const, optional('ref'), optional('text')],
+    ...[optional(list('moment')), optional(list('ref')), optional(list('ref')), optional(runtimeState), optional('routed')],
+    optional(list(items('whole', 'thread', 'text'))),
+  ],
+  least: 5,
+}
+/** The schema of the list of threads that track a moving actor's location. */
+export const subscribersSchema: Schema = list('thread')
+/** The schema of a PackedError (core/errors.ts). */
+export const errorSchema: Schema = {
+  fields: {
+    ...{ kind: { oneOf: ['troupe', 'refusal', 'not-sendable', 'move-failed'] }, code: 'text', message: 'text' },
+    ...{ actor: 'text', method: 'text', ran: { oneOf: ['no', 'yes', 'unknown'] } },
+    ...{ data: 'any', cause: 'any', stack: optional('text') },
+  },
+}

@@ -1,0 +1,50 @@
+// The interface through which turns publish to the subscribers of their actor's feed (core/feeds/feed.ts).
+//
+// Invariant: subscribers see a turn's events only after it has ended without a fault, and after its checkpoint. The
+// order is: `store`, `commit`, the checkpoint, `publish`.
+import type { Identity } from '../actors/caller.ts'
+import type { ActorRef } from '../actors/ref.ts'
+import type { Turn } from './turn.ts'
+
+export interface ActorFeed {
+  /** True if a page or a program subscribes to the actor. */
+  readonly hasListeners: boolean
+  /** Buffers an event of the turn. `to` is the actor that stores the event, if it is durable. */
+  emit(turn: Turn | undefined, name: string, data: unknown, to?: ActorRef): void
+  /** Returns the number of events that the turn has emitted so far. */
+  count(turn: Turn | undefined): number
+  /** Sends the durable events of a successful turn to their store. Settles when they are stored. */
+  store(turn: Turn | undefined): Promise<unknown> | undefined
+  /** Commits the buffered events of a successful turn. */
+  commit(turn: Turn | undefined, isReadonly: boolean): void
+  /** Sends the committed updates to the subscribers. */
+  publish(): void
+  /** Discards the events of a failed turn, or of all turns if none is given. Keeps the first `count` events. */
+  discard(turn?: Turn, count?: number): void
+  /** Notifies the feed that a new incarnation has started, with a new state. */
+  onStarted(): void
+  /** Ends the feed because its actor has ended. */
+  end(): void
+  /** Returns the identities of the current subscribers of the given identity kind. */
+  subscribersOf(kind: string): Identity[]
+  /** At the end of the turn, unsubscribes the subscribers whose identity passes `test`. */
+  dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void
+  /** Returns the feed's state as plain data, for a move or a checkpoint. */
+  data(): unknown
+}
+
+/**
+ * An actor's subscription to another actor's event. Each event calls one of the subscriber's handlers. The field names
+ * are sent between nodes, and are fixed.
+ */
+export interface SubscriptionWire {
+  readonly to: ActorRef
+  /** The name of the event. `method` is the handler to call, with `args` and then the event's data. */
+  readonly name: string
+  readonly method: string
+  readonly args: readonly unknown[]
+  /** The id of the last received event; empty until the publisher first answers. */
+  at: string
+}
+/** An actor's subscriptions, by the number that it has sent to the publisher. */
+export type ActorSubscriptions = Map<number, SubscriptionWire>
