@@ -4,10 +4,10 @@
 // protocol is broken once, to see that it is noticed. EXPLORE=all explores them all, and takes sixty times the walks.
 import { describe, expect, test } from 'vitest'
 import { Chan } from '../../src/core/channels/channel.ts'
-import { Entries } from '../../src/core/channels/entries.ts'
+import { ChannelEntries } from '../../src/core/channels/entries.ts'
 import type { ChannelFrame } from '../../src/core/frames/channel-frame.ts'
 import { Home } from '../../src/core/channels/home.ts'
-import { Peers } from '../../src/core/channels/peers.ts'
+import { ChannelPeers } from '../../src/core/channels/peers.ts'
 import { Proxy } from '../../src/core/channels/proxy.ts'
 import { Claims } from '../../src/core/channels/claims.ts'
 import { RemoteWaiters } from '../../src/core/channels/remote-waiter.ts'
@@ -95,8 +95,8 @@ function instead(of: object, name: string, what: (...args: never[]) => unknown):
   return { [Symbol.dispose]: () => Object.defineProperty(of, name, old) }
 }
 
-const { receive } = Peers.prototype
-function asTheyCome(this: Peers, message: ChannelFrame, value: unknown): void {
+const { receive } = ChannelPeers.prototype
+function asTheyCome(this: ChannelPeers, message: ChannelFrame, value: unknown): void {
   const inOrder = message.copy()
   inOrder.seq = this.find(message.origin, message.life)?.next ?? 0
   receive.call(this, inOrder, value)
@@ -104,15 +104,15 @@ function asTheyCome(this: Peers, message: ChannelFrame, value: unknown): void {
 
 describe('a rule that is broken is noticed:', () => {
   const broken: [string, object, string, (this: never, ...args: never[]) => unknown][] = [
-    ['a select is taken by whoever wants it', Claims.prototype, 'one', () => 'won'],
-    ['two selects are taken for each other, chosen or not', Claims.prototype, 'two', () => 'won'],
-    ['what is busy is not looked at again', Claims.prototype, 'one', () => 'busy'],
+    ['a select is taken by whoever wants it', Claims.prototype, 'choose', () => 'won'],
+    ['two selects are taken for each other, chosen or not', Claims.prototype, 'choosePair', () => 'won'],
+    ['what is busy is not looked at again', Claims.prototype, 'choose', () => 'busy'],
     ['cases that lost are not withdrawn', Proxy.prototype, 'withdraw', () => {}],
     ['homes do not find who withdraws', RemoteWaiters.prototype, 'withdraw', () => {}],
     ['a home that moves forgets who waits', Home.prototype, 'settle', () => {}],
-    ['nobody hears that an end has arrived', Entries.prototype, 'greeted', () => {}],
+    ['nobody hears that an end has arrived', ChannelEntries.prototype, 'registered', () => {}],
     ['nobody says farewell', Proxy.prototype, 'leave', () => {}],
-    ['messages are applied as they come', Peers.prototype, 'receive', asTheyCome],
+    ['messages are applied as they come', ChannelPeers.prototype, 'receive', asTheyCome],
     ['what is sent goes nowhere', Chan.prototype, 'enter', () => {}],
   ]
   test.each(broken)('%s', async (_, of, name, what) => {

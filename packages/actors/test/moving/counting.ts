@@ -36,9 +36,9 @@ function way(whose: string): Say {
 const counted: [owner: object, name: string, say: Say][] = [
   [Handoffs.prototype, 'receive', ([{ op }]) => `message: ${nameOf(op)}`],
   [Handoffs.prototype, 'flushing', ([op]) => `message: ${op === FLUSH ? 'FLUSH' : 'FLUSHED'}`],
-  [Routes.prototype, 'met', ([, kind]) => `fence: ${kind}`],
+  [Routes.prototype, 'answerFence', ([, kind]) => `fence: ${kind}`],
   [Routes.prototype, 'forget', () => 'route forgotten'],
-  [Route.prototype, 'pass', way('others’ frames')],
+  [Route.prototype, 'forward', way('others’ frames')],
   [Route.prototype, 'send', way('frames')],
   [Route.prototype, 'rollBack', () => 'rolled back'],
   [SenderFence.prototype, 'hold', () => 'frames held for their sender'],

@@ -5,36 +5,36 @@
 // checks it.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Phase, type Step, steps } from '../../src/core/moving/route.ts'
+import { type RoutePhase, type RouteStep, steps } from '../../src/core/moving/route.ts'
 
-const phases: Readonly<Record<Phase, string>> = {
+const phases: Readonly<Record<RoutePhase, string>> = {
   away: 'the actor is elsewhere',
-  arriving: 'its copy is here, and not live',
-  here: 'it is live here',
-  leaving: 'it is live here, but begins no turn before its offer has been answered',
-  given: 'the copy over there is the live one; this one is kept until that has been heard',
+  arriving: 'the copy is here, but not live',
+  here: 'the actor is live here',
+  leaving: 'the actor is live here, but starts no turn until the target answers the offer',
+  given: 'the move is committed; the local copy is retained until the target confirms',
 }
-const meanings: Readonly<Record<Step, string>> = {
-  offered: 'an OFFER has come, with a higher epoch',
-  committed: 'COMMIT has come',
-  cancelled: 'CANCEL has come, or the source is lost, or the copy cannot be made',
-  offer: 'it is packed, and offered to the target',
-  commit: 'READY has come; its mailbox and COMMIT are sent',
-  rollBack: 'REFUSED has come, or the deadline has passed, or the target is lost',
-  heard: 'MOVED has come: it is live over there',
+const meanings: Readonly<Record<RouteStep, string>> = {
+  offered: 'an OFFER arrives with a higher epoch',
+  committed: 'COMMIT arrives',
+  cancelled: 'CANCEL arrives, the source is lost, or the copy cannot be restored',
+  offer: 'the actor is serialized and offered to the target',
+  commit: 'READY arrives; the mailbox and COMMIT are sent',
+  rollBack: 'REFUSED arrives, the deadline passes, or the target is lost',
+  heard: 'MOVED arrives: the actor is live on the target',
   returned: 'the target is lost, and had not read the commit',
-  superseded: 'there is news of a higher epoch: it lives elsewhere',
+  superseded: 'an update has a higher epoch: the actor lives elsewhere',
 }
 
 interface Edge {
-  readonly from: Phase
-  readonly step: Step
-  readonly to: Phase
+  readonly from: RoutePhase
+  readonly step: RouteStep
+  readonly to: RoutePhase
 }
 
 function edges(): Edge[] {
-  return (Object.keys(steps) as Phase[]).flatMap(from =>
-    (Object.entries(steps[from]) as [Step, Phase][]).map(([step, to]) => ({ from, step, to })),
+  return (Object.keys(steps) as RoutePhase[]).flatMap(from =>
+    (Object.entries(steps[from]) as [RouteStep, RoutePhase][]).map(([step, to]) => ({ from, step, to })),
   )
 }
 

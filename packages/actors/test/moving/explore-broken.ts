@@ -21,7 +21,7 @@ export interface Broken {
 
 const route = Route.prototype
 const thread = Thread.prototype
-const { send, pass, heard, offered, commit, met } = route
+const { send, forward: pass, updateLocation: heard, offered, commit, answerFence: met } = route
 const { commit: give, go, post } = thread
 const outOfOrder = /^actor 0 takes in message 2 of 1 after 0\n/
 
@@ -56,7 +56,7 @@ export const broken: readonly Broken[] = [
   {
     rule: 'older news are believed',
     of: route,
-    method: 'heard',
+    method: 'updateLocation',
     instead(this: Route, place: number, epoch: number) {
       if (epoch < this.epoch) this.epoch = epoch - 1
       heard.call(this, place, epoch)
@@ -67,7 +67,7 @@ export const broken: readonly Broken[] = [
   {
     rule: 'what was sent for an earlier stay is taken in at once',
     of: route,
-    method: 'pass',
+    method: 'forward',
     instead(this: Route, stamp: number, from: number) {
       return this.resident ? this.self : pass.call(this, stamp, from)
     },
@@ -145,7 +145,7 @@ export const broken: readonly Broken[] = [
   {
     rule: 'a stream ends though that of the origin goes by an earlier stay',
     of: route,
-    method: 'met',
+    method: 'answerFence',
     instead(this: Route, kind: FenceKind, from: number) {
       met.call(this, kind, from)
       return kind

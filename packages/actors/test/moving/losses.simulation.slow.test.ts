@@ -86,7 +86,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(/is gone|does not answer/, 940)).toBe(true)
   })
   test('a fence that was lost with a thread is not sent again', async () => {
-    breaks(Route.prototype, 'fenceAgain', () => () => {})
+    breaks(Route.prototype, 'resendFence', () => () => {})
     expect(await shows(/does not answer|never ended|still has a route/, 110)).toBe(true)
   })
   test('what is for a lost thread is sent there', async () => {

@@ -7,9 +7,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Arrivals } from '../../src/core/moving/arrivals.ts'
 import { Departure } from '../../src/core/moving/departures.ts'
-import { UserTimer } from '../../src/core/turns/own-calls.ts'
+import { UserTimer } from '../../src/core/turns/self-calls.ts'
 import * as life from '../../src/core/supervision/lifecycle.ts'
-import type { Mailbox, Taken } from '../../src/core/turns/mailbox.ts'
+import type { Mailbox, TakenMessage } from '../../src/core/turns/mailbox.ts'
 import { Routes } from '../../src/core/moving/routes.ts'
 import type { LiveRoute } from '../../src/core/moving/live-route.ts'
 import { SenderFences, SenderFence } from '../../src/core/moving/sender-fence.ts'
@@ -130,7 +130,7 @@ describe('a handoff that is broken on purpose is found out', { timeout: 300_000 
     expect(await shows(/was handled after/, HARD)).toBeDefined()
   })
   test('epochs ignored in frames: whatever comes where the actor is, is taken in', async () => {
-    breaks(Route.prototype, 'pass', old => {
+    breaks(Route.prototype, 'forward', old => {
       return function (this: Route, stamp: number, from: number) {
         return this.resident ? this.self : old.call(this, stamp, from)
       }
@@ -138,7 +138,7 @@ describe('a handoff that is broken on purpose is found out', { timeout: 300_000 
     expect(await shows(/was handled after/, TO_AND_FRO)).toBeDefined()
   })
   test('epochs ignored in news: the last that was heard is believed', async () => {
-    breaks(Route.prototype, 'heard', old => {
+    breaks(Route.prototype, 'updateLocation', old => {
       return function (this: Route, place: number, epoch: number) {
         if (epoch < this.epoch) this.epoch = epoch - 1
         old.call(this, place, epoch)
@@ -176,9 +176,9 @@ describe('a handoff that is broken on purpose is found out', { timeout: 300_000 
     expect(await shows(/was handled after/)).toBeDefined()
   })
   function reverse(queue: Mailbox): void {
-    const taken: Taken[] = []
+    const taken: TakenMessage[] = []
     while (queue.count > 0) {
-      const message: Taken = { head: 0, from: undefined, argument: undefined }
+      const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
       queue.take(message)
       taken.unshift(message)
     }
@@ -198,7 +198,7 @@ describe('a handoff that is broken on purpose is found out', { timeout: 300_000 
     expect(await shows(/still holds what it sends|still has to do with/)).toBeDefined()
   })
   test('routes that are kept', async () => {
-    breaks(Routes.prototype, 'watch', () => () => {})
+    breaks(Routes.prototype, 'scheduleSweep', () => () => {})
     expect(await shows(/still has a route/)).toBeDefined()
   })
 })

@@ -12,7 +12,7 @@ import { MoveAudit } from './move-audit.ts'
 
 type Method = (this: any, ...args: unknown[]) => unknown
 
-const route = ['send', 'pass', 'met', 'answered', 'heard', 'settle', 'offer', 'rollBack', 'commit', 'returned']
+const route = ['send', 'forward', 'answerFence', 'answered', 'updateLocation', 'settle', 'offer', 'rollBack', 'commit', 'returned']
 route.push('offered', 'committed', 'cancelled')
 const audit = ['sending', 'asked', 'dead', 'begin', 'leave', 'started', 'stopping', 'spawned', 'stopped', 'setTimer']
 audit.push('cancelled', 'fired', 'watching', 'unwatched', 'noticed', 'piping', 'piped')
@@ -55,7 +55,7 @@ function tells(owner: Record<string, Method>, name: string, whose: (self: any) =
   return () => void (owner[name] = old)
 }
 
-function standingIn({ phase, epoch, place, via, stamp, clean, fence, held }: Route): string {
+function standingIn({ phase, epoch, threadId: place, via, stamp, clean, fence, held }: Route): string {
   const stream = `via ${via} by ${stamp}, ${clean ? 'clean' : 'used'}${fence === 0 ? '' : `, fence ${fence}`}`
   return `${phase} ${epoch} at ${place}; ${stream}${held.length === 0 ? '' : `, ${held.length} held`}`
 }

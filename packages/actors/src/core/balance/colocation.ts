@@ -1,35 +1,42 @@
-// An actor with short turns goes to the thread that its messages come from. A message that wakes another thread takes
-// tens of times as long as such a turn.
+// Colocation moves an actor with short turns to the thread that sends it most messages. A message that wakes another
+// thread takes tens of times as long as such a turn.
 //
-// Invariants: two actors that talk both want to move, so the move to the lower thread is due first, and on less evidence.
-// The two shares that the directions need add up to more than all messages, so steady traffic moves no actor back.
-// Moves take a bounded part of a thread's time.
+// Invariants:
+// - Both actors of a pair qualify to move, so the move to the lower thread id needs less evidence and happens first.
+// - The message shares required for the two directions add up to more than 1, so steady traffic moves no actor back.
+// - Moves take a bounded fraction of a thread's time.
 import { Address } from '../actors/address.ts'
 import type { From } from '../actors/ask.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Mailbox } from '../turns/mailbox.ts'
-import { BATCH } from '../turns/scheduler.ts'
+import { MAX_BATCH_TURNS } from '../turns/scheduler.ts'
 import type { EagerMoves } from './eager-moves.ts'
 import type { BalanceThread } from './thread.ts'
 import type { TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS } from './work-sharing.ts'
 
-/** A turn this short is mostly the cost of messages between threads. So is a longer one that had to wake its thread. */
+/**
+ * Cross-thread messaging dominates the cost of a turn below this length. The second limit applies if the turn woke its
+ * thread.
+ */
 const MAX_SHORT_TURN_MS = 0.005
 const MAX_WAKING_TURN_MS = 0.05
-/** Below this rate of messages from other threads, a thread leaves its actors to the rounds. */
+/** Below this rate of messages from other threads, a thread leaves colocation to the rounds. */
 const MIN_MESSAGES_PER_MS = 2
-/** An actor's tally starts again after this time. */
+/** An actor's message tally restarts after this time. */
 const MAX_TALLY_MS = 1_000
-/** What a move is taken to gain. It limits the size of the state. */
+/** The assumed gain of a move, which limits the size of the state that may move. */
 const GAIN_MS = 2
 const MAX_COOLDOWN_MS = 60_000
-/** A thread makes this many moves at once, and then one for each interval. */
+/** A thread may make this many moves in a burst, and then one per MOVE_INTERVAL_MS. */
 const MAX_MOVES_IN_BURST = 512
 const MOVE_INTERVAL_MS = 2
 
-/** What it takes to move: batches begun by messages of one thread, time, and that thread's share of all messages. */
+/**
+ * The thresholds for a move: batches started by one thread's messages, elapsed time, and that thread's share of
+ * messages.
+ */
 interface Evidence {
   readonly batches: number
   readonly ms: number
@@ -38,11 +45,11 @@ interface Evidence {
 const TO_LOWER_THREAD: Evidence = { batches: 8, ms: 0, share: 0.4 }
 const TO_HIGHER_THREAD: Evidence = { batches: 32, ms: 5, share: 0.75 }
 
-/** The messages that one actor has had from one other thread. */
+/** Counts the messages that one actor has received from one other thread. */
 interface Tally {
   readonly thread: number
   readonly startedAt: number
-  /** At the start: the actor's turns, and the messages that all actors here had had from other threads. */
+  /** The counters when the tally started: the actor's turns, and this thread's messages from other threads. */
   readonly turns: number
   readonly remoteMessages: number
   batches: number
@@ -56,10 +63,10 @@ export class Colocation {
   readonly #onJoined: (actors: readonly Address[], thread: number) => void
   readonly #tallies = new WeakMap<Cell, Tally>()
   #remoteMessages = 0
-  /** The time at which the moves so far would have been made, one for each interval. */
+  /** The rate limiter's clock: the time at which all moves so far would be done at one move per interval. */
   #budgetUsedUntil = -Infinity
 
-  /** `onJoined` gets each actor that is about to move with the sender that it follows, and the sender's thread. */
+  /** `onJoined` is called before a move, with the actor and the sender that it follows, and the sender's thread. */
   constructor(
     core: BalanceThread,
     costs: TurnCosts,
@@ -77,14 +84,14 @@ export class Colocation {
     const sender = senderOf(queue.peekFrom())
     if (sender === undefined || sender.cell !== undefined) return undefined
     const { routes, platform, scheduler } = this.#core
-    const thread = routes.placeOf(sender)
-    if (thread === platform.thread || thread === 0 || thread >= FIRST_FAR) return undefined
+    const thread = routes.threadIdOf(sender)
+    if (thread === platform.thread || thread === 0 || thread >= FIRST_REMOTE_THREAD) return undefined
     const isAlone = scheduler.ready === 0 && queue.count === 1
     if (cost.ms >= (isAlone ? MAX_WAKING_TURN_MS : MAX_SHORT_TURN_MS)) return undefined
-    return this.#count(cell, thread, Math.min(queue.count, BATCH)) ? sender : undefined
+    return this.#count(cell, thread, Math.min(queue.count, MAX_BATCH_TURNS)) ? sender : undefined
   }
 
-  /** Adds a batch to the actor's tally. Returns whether the tally calls for a move. */
+  /** Adds a batch to the actor's tally. Returns true if the tally justifies a move. */
   #count(cell: Cell, thread: number, messages: number): boolean {
     const { now } = this.#core.scheduler
     const remoteMessages = this.#remoteMessages
@@ -107,15 +114,15 @@ export class Colocation {
     return tally.messages >= turns * needed.share && remoteMessages - tally.remoteMessages >= ms * MIN_MESSAGES_PER_MS
   }
 
-  /** Moves the actor to the thread of the sender, unless something speaks against it. */
+  /** Moves the actor to the sender's thread, unless a rate limit, a cooldown or the cost prevents that. */
   follow(cell: Cell, sender: Address): void {
     const { routes, platform, scheduler } = this.#core
     const moves = this.#moves
-    const to = routes.placeOf(sender)
+    const to = routes.threadIdOf(sender)
     const budgetUsedUntil = Math.max(this.#budgetUsedUntil, scheduler.now) + MOVE_INTERVAL_MS
     if (budgetUsedUntil > scheduler.now + MAX_MOVES_IN_BURST * MOVE_INTERVAL_MS) return
     if (to === platform.thread || (platform.threadStatus?.(to) ?? 'unavailable') === 'unavailable') return
-    // Beside a sender that has long turns, the actor would wait for those.
+    // Next to a sender with long turns, the actor would have to wait for those turns.
     if (this.#costs.latestMs(sender.protocol.number) >= LONG_TURN_MS) return
     if (moves.isCoolingDown(cell, MAX_COOLDOWN_MS) || !moves.allows(cell, GAIN_MS)) return
     this.#onJoined([cell.address, sender], to)

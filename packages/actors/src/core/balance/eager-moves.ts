@@ -1,9 +1,11 @@
-// The moves of eager balancing: which actors may make one, and how it begins. They are ordinary moves
-// (core/moving/departures.ts), but begin at once, also for an actor that waits far back in the run queue.
+// Decides which actors eager balancing may move, and starts their moves. These are ordinary moves
+// (core/moving/departures.ts), but start at once, even for an actor that is far back in the run queue.
 //
-// Invariants: only an actor moves that has no hooks, is not pinned, and belongs to no host. Its behavior is loaded on
-// the target before it stands still. An actor that has moved stays for a time that doubles with each of its moves. A
-// move that fails is not reported: the rounds report an actor that should move and cannot.
+// Invariants:
+// - An actor moves only if it has no hooks, is not pinned, and belongs to no host.
+// - The target loads the behavior before the actor is suspended.
+// - A moved actor has a cooldown, which doubles with each move.
+// - A failed move is not reported. The rounds report an actor that should move and cannot.
 import type { Protocol } from '../behaviors/protocol.ts'
 import { isLoss, MoveFailed } from '../errors.ts'
 import { isMovable } from '../moving/departures.ts'
@@ -11,16 +13,19 @@ import type { Cell } from '../turns/cell.ts'
 import { isWorthMoving } from './move-cost.ts'
 import type { BalanceThread } from './thread.ts'
 
-/** An actor stands still for at most this long if its target has begun a long turn. */
+/** The maximum time for which an actor is suspended if its target has started a long turn. */
 const MOVE_DEADLINE_MS = 100
-/** How long an actor stays after its first move. */
+/** The cooldown of an actor after its first move. */
 const FIRST_COOLDOWN_MS = 2
-/** How long an actor stays after a move that came too late, or was not worth its cost. */
+/** The delay before a retry, after a move timed out or was not worth its cost. */
 const RETRY_DELAY_MS = 100
-/** Estimates of a large state may take one part in this many of a thread's time. */
+/**
+ * The retry delay grows by this multiple of the time spent estimating a state, which limits estimates to 1 % of the
+ * time.
+ */
 const RETRY_DELAY_PER_ESTIMATE = 100
 
-/** When an actor came to this thread, after how many moves, and after how many turns. */
+/** The time at which an actor arrived on this thread, and its counts of moves and turns at that time. */
 interface Arrival {
   readonly at: number
   readonly epoch: number
@@ -30,11 +35,11 @@ interface Arrival {
 export class EagerMoves {
   readonly #core: BalanceThread
   readonly #arrivals = new WeakMap<Cell, Arrival>()
-  /** When an actor may try again; Infinity if its state cannot be sent unchanged. */
+  /** The earliest time of each actor's next attempt to move; Infinity if its state cannot be sent unchanged. */
   readonly #retryAt = new WeakMap<Cell, number>()
   /** The behaviors that another thread has failed to load. */
   readonly #unloadable = new Set<Protocol>()
-  /** The loads that are under way, by thread and protocol. */
+  /** The behavior loads in progress, by thread and protocol. */
   readonly #loading = new Map<string, Promise<void>>()
 
   constructor(core: BalanceThread) {
@@ -44,11 +49,11 @@ export class EagerMoves {
   arrived(cell: Cell, epoch: number): void {
     this.#arrivals.set(cell, { at: this.#core.platform.now(), epoch, turns: cell.turns })
   }
-  /** Whether the actor has moved here, and has had no turn since. */
+  /** True if the actor has moved here, and has had no turn since. */
   isNewHere(cell: Cell): boolean {
     return this.#arrivals.get(cell)?.turns === cell.turns
   }
-  /** Whether the actor has moved too recently to move again. */
+  /** True if the actor has moved too recently to move again. */
   isCoolingDown(cell: Cell, maxCooldownMs: number): boolean {
     const arrival = this.#arrivals.get(cell)
     if (arrival === undefined) return false
@@ -56,7 +61,7 @@ export class EagerMoves {
     return this.#core.scheduler.now < arrival.at + cooldownMs
   }
 
-  /** Whether the actor may move at all, and gains more by it than the move costs. */
+  /** True if the actor may move, and `gainMs` exceeds the estimated cost of the move. */
   allows(cell: Cell, gainMs: number): boolean {
     if (!canMoveUnnoticed(cell) || this.#unloadable.has(cell.loaded!.protocol)) return false
     const { platform } = this.#core
@@ -68,7 +73,10 @@ export class EagerMoves {
     return false
   }
 
-  /** Has a thread load the actor's behavior. Resolves when that has ended; undefined if the behavior is there. */
+  /**
+   * Asks thread `to` to load the actor's behavior. Returns a promise for the end of the load, or undefined if it is
+   * loaded.
+   */
   load({ loaded }: Cell, to: number): Promise<void> | undefined {
     const { protocol } = loaded!
     const key = `${to} ${protocol.number}`
@@ -84,7 +92,7 @@ export class EagerMoves {
     return promise
   }
 
-  /** Moves an actor whose behavior the target has loaded. Resolves when the actor has moved, or stays. */
+  /** Moves an actor whose behavior the target has loaded. Resolves when the move has succeeded or failed. */
   async move(cell: Cell, to: number): Promise<void> {
     const { handoffs, lifecycle, platform } = this.#core
     if (cell.status === 'placed') lifecycle.proceed(cell)
@@ -100,7 +108,7 @@ export class EagerMoves {
   }
 }
 
-/** Whether a move would run no hook of the actor, end nothing that it waits for, and cross no plan of somebody else. */
+/** True if a move would run no hook of the actor, cancel none of its waits, and conflict with no host, move or stop. */
 function canMoveUnnoticed(cell: Cell): boolean {
   const { status, extra } = cell
   if ((status !== 'running' && status !== 'placed') || !isMovable(cell)) return false
@@ -108,7 +116,7 @@ function canMoveUnnoticed(cell: Cell): boolean {
   if (started !== undefined || stopping !== undefined) return false
   if (extra === undefined) return true
   const isHosted = extra.as !== undefined || extra.leased || extra.resident || extra.merges
-  const isWaiting = (extra.beside?.size ?? 0) > 0 || (extra.pipes?.size ?? 0) > 0 || extra.waits?.isWaiting === true
+  const isWaiting = (extra.concurrentTurns?.size ?? 0) > 0 || (extra.pipes?.size ?? 0) > 0 || extra.waits?.isWaiting === true
   const isUnsettled = extra.moves !== undefined || extra.senderFence !== undefined || extra.stopping || extra.draining
   return !isHosted && !isWaiting && !isUnsettled
 }

@@ -1,9 +1,10 @@
-// Eager balancing on one thread. It measures batches of turns, and acts within milliseconds, where the rounds
-// (rounds.ts) take seconds: actors that compute go to idle threads (work-sharing.ts), and actors that talk come together
-// (colocation.ts). New actors of behaviors that had to come together start together.
+// Eager balancing on one thread. It measures batches of turns and acts within milliseconds, whereas rounds (rounds.ts)
+// take seconds. Compute-heavy actors move to idle threads (work-sharing.ts), and actors that exchange many messages
+// move together (colocation.ts). New actors of such behaviors are then spawned on the same thread.
 //
-// Invariants: each thread decides for its own actors, and tells the others only what it has learned about behaviors.
-// A thread that does short turns one actor at a time reads the clock only when its scheduler does.
+// Invariants:
+// - Each thread decides for its own actors, and shares only its measurements of behaviors.
+// - A thread that runs short turns, one actor at a time, reads the clock only when its scheduler does.
 import type { Address } from '../actors/address.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { assertNever } from '../platform.ts'
@@ -15,22 +16,27 @@ import type { BalanceThread } from './thread.ts'
 import { pendingQueue, type TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS, WorkSharing } from './work-sharing.ts'
 
-/** Before a turn of this length a thread sends what it has written, and after it the thread reads what has come. */
+/**
+ * Before a turn of this length a thread flushes its outgoing frames, and after it the thread reads its incoming frames.
+ */
 const MIN_SLOW_TURN_MS = 0.1
-/** Other threads are told the cost of a handler again when it has changed by this factor. */
+/** A handler's cost is announced to the other threads again when it has changed by this factor. */
 const COST_CHANGE_FACTOR = 4
-/** Talking actors start on one thread while their spawns are at most this far apart, up to this many. */
+/**
+ * Communicating actors are spawned on one thread while their spawns are at most this far apart, up to a maximum group
+ * size.
+ */
 const MAX_SPAWN_GAP_MS = 20
 const MAX_ACTORS_PLACED_TOGETHER = 1_024
 const NO_TIME = -Infinity
 
-/** What the threads of a process tell each other. Protocols and methods go by their numbers. */
+/** A balancing notice between the threads of a process. Protocols and methods are identified by number. */
 export type BalanceNotice =
   | readonly [kind: 'start']
   | readonly [kind: 'talks', protocol: number, thread: number]
   | readonly [kind: 'cost', protocol: number, method: number, ms: number]
 
-/** Any notice starts eager balancing on a thread that has none yet. */
+/** Applies a balancing notice. The first notice of any kind starts eager balancing on this thread. */
 export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void {
   const { scheduler } = core
   const balancer = scheduler.balancer instanceof EagerBalancer ? scheduler.balancer : new EagerBalancer(core)
@@ -38,7 +44,7 @@ export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void 
   balancer.learn(notice)
 }
 
-/** Tells all threads of the process, this one included. */
+/** Sends a notice to all threads of the process, including this one. */
 export function announce(core: BalanceThread, notice: BalanceNotice): void {
   receiveNotice(core, notice)
   for (const thread of core.others()) core.calls.send(thread, 'balance', notice)
@@ -50,14 +56,14 @@ class EagerBalancer implements Balancer {
   readonly #moves: EagerMoves
   readonly #sharing: WorkSharing
   readonly #colocation: Colocation
-  /** The protocols whose actors have moved in order to talk. */
+  /** The protocols whose actors have been moved next to their senders. */
   readonly #talking = new Set<number>()
-  /** The thread that talking actors start on, when the last one did, and how many have. */
+  /** The current group of communicating actors: its thread, the time of its last spawn, and its size. */
   readonly #group = { thread: 0, placedAt: NO_TIME, size: 0 }
-  /** The actor of the last measured batch, and when that batch ended. */
+  /** The actor of the last measured batch. `#measuredAt` is the time at which that batch ended. */
   #lastActor: Address | undefined = undefined
   #measuredAt = NO_TIME
-  /** Whether this thread has done nothing else since, so that `#measuredAt` is when the next batch begins. */
+  /** True if this thread has done nothing since `#measuredAt`, which can then serve as the next batch's start time. */
   #isClockFresh = false
 
   constructor(core: BalanceThread) {
@@ -92,13 +98,16 @@ class EagerBalancer implements Balancer {
     this.#colocation.follow(cell, sender)
   }
 
-  /** Shares work. Returns whether the actor is still to have its batch now. */
+  /** Plans work sharing before a batch. Returns true if the actor should still run its batch now. */
   #runsAfterPlan(cell: Cell, cost: TurnCost): boolean {
     this.#isClockFresh = false
     this.#sharing.plan(cell, cost, cell.address === this.#lastActor ? NO_TIME : this.#measuredAt)
     return pendingQueue(cell) !== undefined && !(cost.ms >= LONG_TURN_MS && this.#sharing.pauses(cell, cost))
   }
-  /** The same for an actor that has not started, and whose first message is for a handler that has never run here. */
+  /**
+   * Tries an unstarted actor's unmeasured handler on another thread. Returns true if the actor should still run here
+   * now.
+   */
   #runsAfterTrial(cell: Cell, cost: TurnCost): boolean {
     if (cell.parent === undefined) return true
     this.#isClockFresh = false
@@ -135,17 +144,17 @@ class EagerBalancer implements Balancer {
     this.#moves.arrived(cell, epoch)
   }
 
-  place({ number }: Protocol): number {
+  chooseThread({ number }: Protocol): number {
     const { platform } = this.#core
-    if (!this.#talking.has(number) || this.#costs.latestMs(number) >= LONG_TURN_MS) return platform.place()
+    if (!this.#talking.has(number) || this.#costs.latestMs(number) >= LONG_TURN_MS) return platform.chooseThread()
     const group = this.#group
     const now = platform.now()
     const status = platform.threadStatus?.(group.thread) ?? 'unavailable'
     const isNewGroup = now - group.placedAt > MAX_SPAWN_GAP_MS
     if (isNewGroup) group.size = 0
-    // An idle thread takes the next group as well, because it has loaded and optimized their code.
+    // An idle thread takes the next group as well, because it has already loaded and optimized the code.
     if (status === 'unavailable' || (isNewGroup && status === 'busy') || group.size >= MAX_ACTORS_PLACED_TOGETHER) {
-      group.thread = platform.place()
+      group.thread = platform.chooseThread()
       group.size = 0
     }
     group.placedAt = now
@@ -159,7 +168,7 @@ class EagerBalancer implements Balancer {
         return
       case 'talks':
         this.#group.thread = notice[2]
-        // Turns that were measured while the actors were apart include the cost of their frames.
+        // Turns measured while the actors were on different threads include the cost of their frames.
         this.#costs.reset(notice[1])
         return void this.#talking.add(notice[1])
       case 'cost': {
@@ -179,7 +188,9 @@ class EagerBalancer implements Balancer {
   #announceIfSlower(cost: TurnCost): void {
     if (cost.ms >= MIN_SLOW_TURN_MS && cost.ms > cost.announcedMs * COST_CHANGE_FACTOR) this.#announceCost(cost)
   }
-  /** A thread that gives all turns of a handler away would never find out by itself that they have become short. */
+  /**
+   * Announces that a handler has become much faster. A thread that moves all of its turns away could not measure that.
+   */
   #announceIfFaster(cost: TurnCost): void {
     if (cost.announcedMs >= MIN_SLOW_TURN_MS && cost.ms * COST_CHANGE_FACTOR < cost.announcedMs)
       this.#announceCost(cost)

@@ -1,31 +1,32 @@
-// Who joins whom: an actor that exchanges more messages with another thread than with its own goes there.
+// Gathering moves an actor to another thread if it exchanges more messages with that thread than with its own.
 //
-// Invariants: it goes when it has wished to, and to the same thread, for PATIENCE rounds in a row, and when that saves
-// LIVELY messages a second or more between threads, and the other thread has MORE times what its own has. Either the
-// other thread becomes no busier by it, as what comes along costs less than the way has cost; or it becomes no busier
-// than COMFORT, or than others by MARGIN: both well below what calls for relief. Two that may not go one by one are
-// exchanged where both together may.
+// Invariants:
+// - The same target must be the best for CONFIRMATION_ROUNDS consecutive rounds.
+// - The move must save MIN_MESSAGE_RATE, and the target must have MIN_TRAFFIC_RATIO times the local traffic.
+// - The target gets no busier, or stays below COMFORTABLE_LOAD, or within LOAD_MARGIN of the other threads. All of
+//   these are well below the thresholds for load shedding.
+// - Two actors that cannot move alone are swapped, if the two moves together are allowed.
 import type { ActorLoad } from './policy.ts'
 import type { ActorId } from '../errors.ts'
-import { LIVELY, PATIENCE, type Plan, type Wish } from './plan.ts'
-import { GAP, HOT } from './relief.ts'
+import { MIN_MESSAGE_RATE, CONFIRMATION_ROUNDS, type BalancePlan, type CandidateMove } from './plan.ts'
+import { MIN_LOAD_GAP, OVERLOAD_THRESHOLD } from './load-shedding.ts'
 
-const MORE = 1.5
-const COMFORT = HOT - 0.1
-const MARGIN = GAP - 0.1
+const MIN_TRAFFIC_RATIO = 1.5
+const COMFORTABLE_LOAD = OVERLOAD_THRESHOLD - 0.1
+const LOAD_MARGIN = MIN_LOAD_GAP - 0.1
 
-/** By actor: where it wishes to be, and for how many rounds in a row. */
-export type Wishes = ReadonlyMap<ActorId, { readonly to: number; readonly rounds: number }>
+/** For each actor, its preferred thread, and the number of consecutive rounds in which that was preferred. */
+export type PreferredThreads = ReadonlyMap<ActorId, { readonly to: number; readonly rounds: number }>
 
-/** A wish that is old enough to be believed. */
-interface RipeWish extends Wish {
+/** A candidate move that enough consecutive rounds have confirmed. */
+interface ConfirmedMove extends CandidateMove {
   readonly saved: number
 }
 
-/** Where actors wish to be, and those wishes that are ripe, by their worth. */
-export function wishesOf(plan: Plan, before: Wishes): { wishes: Wishes; ripe: ReadonlyMap<ActorId, RipeWish> } {
+/** Returns each actor's preferred thread, and the confirmed candidate moves in descending order of saved traffic. */
+export function findCandidates(plan: BalancePlan, before: PreferredThreads): { wishes: PreferredThreads; confirmed: ReadonlyMap<ActorId, ConfirmedMove> } {
   const wishes = new Map<ActorId, { to: number; rounds: number }>()
-  const ripe: [ActorId, RipeWish][] = []
+  const confirmed: [ActorId, ConfirmedMove][] = []
   for (const actor of plan.free) {
     const best = bestOf(plan, actor)
     if (best === undefined) continue
@@ -33,13 +34,13 @@ export function wishesOf(plan: Plan, before: Wishes): { wishes: Wishes; ripe: Re
     const last = before.get(actor.actor)
     const rounds = last?.to === to ? last.rounds + 1 : 1
     wishes.set(actor.actor, { to, rounds })
-    if (rounds >= PATIENCE) ripe.push([actor.actor, { actor, to, burden: plan.burden(actor, to, false), saved }])
+    if (rounds >= CONFIRMATION_ROUNDS) confirmed.push([actor.actor, { actor, to, load: plan.loadOf(actor, to, false), saved }])
   }
-  return { wishes, ripe: new Map(ripe.sort(([, a], [, b]) => b.saved - a.saved)) }
+  return { wishes, confirmed: new Map(confirmed.sort(([, a], [, b]) => b.saved - a.saved)) }
 }
 
-/** Where an actor would save most messages between threads, if anywhere enough. */
-function bestOf(plan: Plan, actor: ActorLoad): { to: number; saved: number } | undefined {
+/** Returns the thread on which an actor would save most cross-thread messages, if the saving is large enough. */
+function bestOf(plan: BalancePlan, actor: ActorLoad): { to: number; saved: number } | undefined {
   const rates = new Map<number, number>()
   for (const { with: other, rate } of plan.links(actor.actor)) {
     const there = plan.at(other)
@@ -49,85 +50,86 @@ function bestOf(plan: Plan, actor: ActorLoad): { to: number; saved: number } | u
   let best: { to: number; saved: number } | undefined
   for (const [to, rate] of rates) {
     const saved = rate - here
-    if (to === actor.thread || saved < LIVELY || rate < here * MORE || !plan.takes(to)) continue
+    if (to === actor.thread || saved < MIN_MESSAGE_RATE || rate < here * MIN_TRAFFIC_RATIO || !plan.takes(to)) continue
     if (best === undefined || saved > best.saved) best = { to, saved }
   }
   return best
 }
 
-/** Whether a thread may become so busy as it would be by some moves, from as busy as it was. */
-type Bound = (plan: Plan, wish: Wish, before: number) => boolean
+/** Tests whether the target's load after a move is acceptable, given its load `before`. */
+type LoadCheck = (plan: BalancePlan, candidate: CandidateMove, before: number) => boolean
 
-/** Plans the moves that make no thread busier: these are for the sake of load as well. */
-export function gatherFreely(plan: Plan, ripe: ReadonlyMap<ActorId, RipeWish>): void {
-  gather(plan, ripe, isNoBusier, () => {})
+/** Plans the moves that make no thread busier, and so also help to balance load. */
+export function gatherFreely(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>): void {
+  gather(plan, confirmed, isNoBusier, () => {})
 }
-/** Plans what else there is room for. */
-export function gatherWherePossible(plan: Plan, ripe: ReadonlyMap<ActorId, RipeWish>): void {
-  const blocked: Wish[] = []
-  gather(plan, ripe, isBearable, wish => {
-    if (!exchanged(plan, wish, blocked)) blocked.push(wish)
+/** Plans the remaining confirmed moves whose targets can bear the load, including swaps. */
+export function gatherWherePossible(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>): void {
+  const blocked: CandidateMove[] = []
+  gather(plan, confirmed, isBearable, candidate => {
+    if (!trySwap(plan, candidate, blocked)) blocked.push(candidate)
   })
 }
 
-function gather(plan: Plan, ripe: ReadonlyMap<ActorId, RipeWish>, may: Bound, cannot: (wish: Wish) => void): void {
-  for (const wish of ripe.values()) {
+function gather(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>, isAcceptable: LoadCheck, onBlocked: (candidate: CandidateMove) => void): void {
+  for (const candidate of confirmed.values()) {
     if (plan.room === 0) return
-    const partner = partnerOf(plan, wish, ripe)
-    if (partner !== undefined && carriedOut(plan, partner, may)) continue
-    if (!carriedOut(plan, wish, may)) cannot(wish)
+    const partner = partnerOf(plan, candidate, confirmed)
+    if (partner !== undefined && tryMove(plan, partner, isAcceptable)) continue
+    if (!tryMove(plan, candidate, isAcceptable)) onBlocked(candidate)
   }
 }
 
 /**
- * Of two that wish to come to each other, the one on the busier thread shall go: the other one's wish, if that is it.
+ * If two actors want to move to each other, the one on the busier thread should move. Returns the partner's move if the
+ * partner is that actor.
  */
-function partnerOf(plan: Plan, { actor, to }: Wish, ripe: ReadonlyMap<ActorId, Wish>): Wish | undefined {
+function partnerOf(plan: BalancePlan, { actor, to }: CandidateMove, confirmed: ReadonlyMap<ActorId, CandidateMove>): CandidateMove | undefined {
   if (plan.busy(to) <= plan.busy(actor.thread)) return undefined
-  let most = 0
-  let partner: Wish | undefined
+  let maxRate = 0
+  let partner: CandidateMove | undefined
   for (const { with: other, rate } of plan.links(actor.actor)) {
-    if (rate <= most || plan.at(other) !== to) continue
-    most = rate
-    partner = ripe.get(other)
+    if (rate <= maxRate || plan.at(other) !== to) continue
+    maxRate = rate
+    partner = confirmed.get(other)
   }
   return partner?.to === actor.thread ? partner : undefined
 }
 
-function carriedOut(plan: Plan, wish: Wish, may: Bound): boolean {
-  if (!isWorth(plan, wish) || !allMay(plan, [wish], may)) return false
-  plan.move(wish)
+function tryMove(plan: BalancePlan, candidate: CandidateMove, isAcceptable: LoadCheck): boolean {
+  if (!isWorth(plan, candidate) || !areAllAcceptable(plan, [candidate], isAcceptable)) return false
+  plan.move(candidate)
   return true
 }
 
-/** Moves the actor, and one that could not go the other way. */
-function exchanged(plan: Plan, wish: Wish, blocked: readonly Wish[]): boolean {
-  if (plan.room < 2 || !isWorth(plan, wish)) return false
+/** Swaps the actor with one whose move in the opposite direction was blocked. Returns true on success. */
+function trySwap(plan: BalancePlan, candidate: CandidateMove, blocked: readonly CandidateMove[]): boolean {
+  if (plan.room < 2 || !isWorth(plan, candidate)) return false
   for (const other of blocked) {
-    if (other.to !== wish.actor.thread || wish.to !== other.actor.thread) continue
-    if (!plan.supposing([wish], () => isWorth(plan, other)) || !allMay(plan, [wish, other], isBearable)) continue
-    plan.move(wish)
+    if (other.to !== candidate.actor.thread || candidate.to !== other.actor.thread) continue
+    if (!plan.supposing([candidate], () => isWorth(plan, other)) || !areAllAcceptable(plan, [candidate, other], isBearable)) continue
+    plan.move(candidate)
     plan.move(other)
     return true
   }
   return false
 }
 
-/** Whether the wish still holds, after what others have done meanwhile. */
-function isWorth(plan: Plan, { actor, to }: Wish): boolean {
-  return plan.isFree(actor) && plan.saved([actor.actor], to) >= LIVELY
+/** True if a candidate move still saves enough traffic after the moves planned so far. */
+function isWorth(plan: BalancePlan, { actor, to }: CandidateMove): boolean {
+  return plan.isFree(actor) && plan.saved([actor.actor], to) >= MIN_MESSAGE_RATE
 }
 
-function allMay(plan: Plan, wishes: readonly Wish[], may: Bound): boolean {
-  const before = wishes.map(({ to }) => plan.busy(to))
-  return plan.supposing(wishes, () => wishes.every((wish, i) => may(plan, wish, before[i]!)))
+function areAllAcceptable(plan: BalancePlan, candidates: readonly CandidateMove[], isAcceptable: LoadCheck): boolean {
+  const before = candidates.map(({ to }) => plan.busy(to))
+  return plan.supposing(candidates, () => candidates.every((candidate, i) => isAcceptable(plan, candidate, before[i]!)))
 }
-function isNoBusier(plan: Plan, { to }: Wish, before: number): boolean {
+function isNoBusier(plan: BalancePlan, { to }: CandidateMove, before: number): boolean {
   return plan.busy(to) <= before
 }
-function isBearable(plan: Plan, wish: Wish, before: number): boolean {
-  const { actor, to } = wish
+function isBearable(plan: BalancePlan, candidate: CandidateMove, before: number): boolean {
+  const { actor, to } = candidate
   const busy = plan.busy(to)
-  if (busy < COMFORT || isNoBusier(plan, wish, before)) return true
-  return [actor.thread, ...plan.takers(to)].every(other => busy - plan.busy(other) < MARGIN)
+  if (busy < COMFORTABLE_LOAD || isNoBusier(plan, candidate, before)) return true
+  return [actor.thread, ...plan.acceptingThreads(to)].every(other => busy - plan.busy(other) < LOAD_MARGIN)
 }

@@ -63,7 +63,7 @@ test('entries can be dropped at any time, and weights fade', () => {
           sketch.add(one, undefined, step.weight)
           truth.set(keyOf(one, undefined), (truth.get(keyOf(one, undefined)) ?? 0) + step.weight)
         } else if ('fade' in step) {
-          sketch.fade(step.fade)
+          sketch.decay(step.fade)
           for (const [key, weight] of truth) truth.set(key, weight * step.fade)
         } else {
           let seen = 0

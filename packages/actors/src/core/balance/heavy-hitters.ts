@@ -1,29 +1,30 @@
-// The heaviest of very many, in little memory: Space-Saving (Metwally, Agrawal & El Abbadi, ICDT 2005), with weights
-// that fade. What is counted is an actor, or a pair of them.
+// Finds the heaviest actors or actor pairs in bounded memory, with the Space-Saving algorithm (Metwally, Agrawal & El
+// Abbadi, ICDT 2005) and decaying weights.
 //
-// Invariants: at most `size` are kept. Whatever weighs more than a `size`-th of all is among them; a newcomer takes the
-// place of the lightest and inherits its weight as `excess`, so that `weight - excess` is never more than the true
-// weight, and `weight` never less (as long as nothing is dropped). Adding allocates nothing: entries are rows of
-// arrays, found by a hash whose rows are chained.
+// Invariants:
+// - At most `size` entries are kept. Every item with more than 1/`size` of the total weight is among them.
+// - A new item replaces the lightest entry, and takes its weight as `excess`. Unless entries are dropped, the true
+//   weight lies between `weight - excess` and `weight`.
+// - Adding allocates nothing: entries are rows of parallel arrays in a chained hash table.
 import type { Address } from '../actors/address.ts'
 
 const NONE = -1
-/** Prime, as in Fibonacci hashing; another for the second of a pair. */
-const SPREAD = 0x9e3779b1
-const SPREAD_OTHER = 0x85ebca6b
+/** The prime multipliers for Fibonacci hashing, one for each address of a pair. */
+const FIRST_MULTIPLIER = 0x9e3779b1
+const SECOND_MULTIPLIER = 0x85ebca6b
 
 export class HeavyHitters {
   readonly #size: number
   readonly #mask: number
-  /** By hash: the first row of its chain; by row: the next one. */
+  /** The first row of each hash bucket's chain. `#next` has each row's successor. */
   readonly #first: Int16Array
   readonly #next: Int16Array
-  readonly #ones: (Address | undefined)[]
-  readonly #others: (Address | undefined)[]
+  readonly #firstAddresses: (Address | undefined)[]
+  readonly #secondAddresses: (Address | undefined)[]
   readonly #weights: Float64Array
   readonly #excess: Float64Array
   count = 0
-  /** The weight of all that was added, whether it is still there or not; fades likewise. */
+  /** The decayed total weight of all added items, including evicted ones. */
   total = 0
 
   /** `size` is a power of two, at most 16,384. */
@@ -32,37 +33,37 @@ export class HeavyHitters {
     this.#mask = size * 2 - 1
     this.#first = new Int16Array(size * 2).fill(NONE)
     this.#next = new Int16Array(size).fill(NONE)
-    this.#ones = new Array<Address | undefined>(size).fill(undefined)
-    this.#others = new Array<Address | undefined>(size).fill(undefined)
+    this.#firstAddresses = new Array<Address | undefined>(size).fill(undefined)
+    this.#secondAddresses = new Array<Address | undefined>(size).fill(undefined)
     this.#weights = new Float64Array(size)
     this.#excess = new Float64Array(size)
   }
 
-  add(one: Address, other: Address | undefined, weight: number): void {
+  add(first: Address, second: Address | undefined, weight: number): void {
     this.total += weight
-    const hash = this.#hash(one, other)
+    const hash = this.#hash(first, second)
     for (let row = this.#first[hash]!; row !== NONE; row = this.#next[row]!) {
-      if (!this.#ones[row]!.equals(one) || !same(this.#others[row], other)) continue
+      if (!this.#firstAddresses[row]!.equals(first) || !same(this.#secondAddresses[row], second)) continue
       this.#weights[row]! += weight
-      // the newest address knows best where its actor is
-      this.#ones[row] = one
-      this.#others[row] = other
+      // The newest Address object has the most recent location of its actor.
+      this.#firstAddresses[row] = first
+      this.#secondAddresses[row] = second
       return
     }
     const full = this.count === this.#size
     const row = full ? this.#lightest() : this.count++
     const inherited = full ? this.#weights[row]! : 0
     if (full) this.#unchain(row)
-    this.#ones[row] = one
-    this.#others[row] = other
+    this.#firstAddresses[row] = first
+    this.#secondAddresses[row] = second
     this.#weights[row] = inherited + weight
     this.#excess[row] = inherited
     this.#next[row] = this.#first[hash]!
     this.#first[hash] = row
   }
 
-  /** All weights become `share` of what they are. */
-  fade(share: number): void {
+  /** Multiplies all weights by `share`. */
+  decay(share: number): void {
     this.total *= share
     for (let row = 0; row < this.count; row++) {
       this.#weights[row]! *= share
@@ -70,14 +71,14 @@ export class HeavyHitters {
     }
   }
 
-  /** Calls with each entry and the weight that is certainly its own; drops those for which it says false. */
-  keep(wanted: (one: Address, other: Address | undefined, weight: number) => boolean): void {
+  /** Calls `predicate` with each entry and its guaranteed weight, and drops the entries for which it returns false. */
+  keep(predicate: (first: Address, second: Address | undefined, weight: number) => boolean): void {
     for (let row = this.count - 1; row >= 0; row--) {
-      if (wanted(this.#ones[row]!, this.#others[row], this.#weights[row]! - this.#excess[row]!)) continue
+      if (predicate(this.#firstAddresses[row]!, this.#secondAddresses[row], this.#weights[row]! - this.#excess[row]!)) continue
       this.#unchain(row)
       const last = --this.count
       if (row !== last) this.#shift(last, row)
-      this.#ones[last] = this.#others[last] = undefined
+      this.#firstAddresses[last] = this.#secondAddresses[last] = undefined
     }
   }
 
@@ -90,16 +91,16 @@ export class HeavyHitters {
 
   #shift(from: number, to: number): void {
     this.#unchain(from)
-    this.#ones[to] = this.#ones[from]
-    this.#others[to] = this.#others[from]
+    this.#firstAddresses[to] = this.#firstAddresses[from]
+    this.#secondAddresses[to] = this.#secondAddresses[from]
     this.#weights[to] = this.#weights[from]!
     this.#excess[to] = this.#excess[from]!
-    const hash = this.#hash(this.#ones[to]!, this.#others[to])
+    const hash = this.#hash(this.#firstAddresses[to]!, this.#secondAddresses[to])
     this.#next[to] = this.#first[hash]!
     this.#first[hash] = to
   }
   #unchain(row: number): void {
-    const hash = this.#hash(this.#ones[row]!, this.#others[row])
+    const hash = this.#hash(this.#firstAddresses[row]!, this.#secondAddresses[row])
     if (this.#first[hash] === row) {
       this.#first[hash] = this.#next[row]!
       return
@@ -108,9 +109,9 @@ export class HeavyHitters {
     while (this.#next[before] !== row) before = this.#next[before]!
     this.#next[before] = this.#next[row]!
   }
-  #hash(one: Address, other: Address | undefined): number {
-    let hash = Math.imul(one.serial + (one.birth << 20), SPREAD)
-    if (other !== undefined) hash ^= Math.imul(other.serial + (other.birth << 20), SPREAD_OTHER)
+  #hash(first: Address, second: Address | undefined): number {
+    let hash = Math.imul(first.serial + (first.birth << 20), FIRST_MULTIPLIER)
+    if (second !== undefined) hash ^= Math.imul(second.serial + (second.birth << 20), SECOND_MULTIPLIER)
     return (hash ^ (hash >>> 15)) & this.#mask
   }
 }

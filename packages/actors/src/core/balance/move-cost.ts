@@ -1,13 +1,13 @@
-// Whether a move costs less than it is expected to gain. The cost grows with all that has to be packed: the actor's
-// state, its init, and its mailbox.
+// Estimates whether a move costs less than it gains. The cost grows with the data to serialize: the actor's state, its
+// init, and its mailbox.
 //
-// Invariant: the estimate stops as soon as the gain is used up, so a large state is never walked as a whole.
+// Invariant: the estimate stops as soon as the cost exceeds the gain, so a large state is never traversed completely.
 import type { Cell } from '../turns/cell.ts'
 import { travel } from '../values/copy.ts'
 
-/** What any move costs the two threads. */
+/** The fixed cost of a move to the two threads. */
 export const BASE_MOVE_MS = 0.2
-/** Packing and unpacking one value, such as a property or an item of an array. */
+/** The cost of packing and unpacking one value, such as a property or an array item. */
 const MS_PER_VALUE = 0.0002
 /** This many bytes of a string or a buffer cost as much as one value. */
 const BYTES_PER_VALUE = 256
@@ -19,11 +19,11 @@ export function isWorthMoving({ state, init, mailbox }: Cell, gainMs: number): b
   try {
     return hasAtMost([state, init], maxValues)
   } catch {
-    return false // a getter has thrown, and would do so again when the state is packed
+    return false // a getter threw, and would throw again when the state is packed
   }
 }
 
-/** Whether the roots hold at most `maxValues` values, at any depth. */
+/** True if the roots hold at most `maxValues` values, at any depth. */
 export function hasAtMost(roots: readonly unknown[], maxValues: number): boolean {
   const visited = new Set<object>()
   const pending = [...roots]

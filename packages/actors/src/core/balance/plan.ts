@@ -1,61 +1,64 @@
-// What a round of balancing is about to do: the loads, places and talks that a policy sees, with the moves that have
-// been decided already taken into account.
+// The plan of one balancing round: the measured loads, locations and traffic, updated by the moves chosen so far.
 //
-// Invariants: an actor moves at most once in a round, and only one that may and has rested; no more moves than are
-// allowed; all that is asked here (where an actor is, what it would save, how busy a thread is) counts the moves
-// before.
+// Invariants:
+// - An actor moves at most once per round, and only if it is movable and not in cooldown.
+// - The number of moves never exceeds the limit.
+// - Every query about locations, savings and loads reflects the moves already planned.
 import type { ActorLoad, BalanceMove, BalanceView, ThreadLoad } from './policy.ts'
 import type { ActorId } from '../errors.ts'
 
-/** Rounds in a row after which something is believed. */
-export const PATIENCE = 3
-/** Messages a second between two actors, or saved by a move, from which on they matter. */
-export const LIVELY = 100
+/** The number of consecutive rounds that must call for a move before it is made. */
+export const CONFIRMATION_ROUNDS = 3
+/** The minimum messages per second, between two actors or saved by a move, that the policy takes into account. */
+export const MIN_MESSAGE_RATE = 100
 
 /**
- * What a thread does beside its turns and the ways between threads counts as the turns', up to so many times: what runs
- * after an await. Past that it is likely to be work of no actor.
+ * A thread's time outside turns and cross-thread messaging, such as code after an `await`, is charged to its turns up
+ * to this factor. Any more is probably not work of an actor.
  */
-const MOST_HIDDEN = 4
-/** Seconds of work that a message costs each of two threads, beyond what it would within one: more where they sleep. */
-const CROSSING = 1e-6
+const MAX_OVERHEAD_FACTOR = 4
+/** The extra CPU seconds that a cross-thread message costs each of the two threads. It is higher if they sleep. */
+const CROSS_THREAD_COST_SECONDS = 1e-6
 
 interface Link {
   readonly with: ActorId
   readonly rate: number
 }
-/** One actor's move. */
-export interface Wish {
+/** A candidate move of one actor. */
+export interface CandidateMove {
   readonly actor: ActorLoad
   readonly to: number
   /**
-   * What the actor takes along: share of a thread's time. What it saves or adds between the two threads comes on top.
+   * The load that moves with the actor, as a fraction of a thread's time. It excludes traffic between the two threads.
    */
-  readonly burden: number
+  readonly load: number
 }
 
-export class Plan {
+export class BalancePlan {
   readonly moves: BalanceMove[] = []
   readonly threads: readonly ThreadLoad[]
-  readonly #takers: readonly number[]
-  readonly #most: number
+  readonly #acceptingThreads: readonly number[]
+  readonly #maxMoves: number
   #busy = new Map<number, number>()
   readonly #at = new Map<ActorId, number>()
   readonly #free = new Map<ActorId, ActorLoad>()
   readonly #links = new Map<ActorId, Link[]>()
   readonly #changed = new Set<number>()
-  /** By thread: busy time for each part of it that turns took. */
-  readonly #hidden = new Map<number, number>()
-  /** By thread: the share of its time that is taken by turns of movable actors which are too small to be named. */
-  readonly #unnamed = new Map<number, number>()
+  /** For each thread, the ratio of its busy time to its time in turns. */
+  readonly #overheadFactor = new Map<number, number>()
+  /**
+   * For each thread, the fraction of its time in turns of movable actors that are too small to be reported
+   * individually.
+   */
+  readonly #untrackedLoad = new Map<number, number>()
 
-  constructor(view: BalanceView, most: number, rests: (actor: ActorId) => boolean) {
-    this.#most = most
+  constructor(view: BalanceView, maxMoves: number, isCoolingDown: (actor: ActorId) => boolean) {
+    this.#maxMoves = maxMoves
     this.threads = view.threads
-    this.#takers = view.threads.filter(({ takes }) => takes).map(({ thread }) => thread)
+    this.#acceptingThreads = view.threads.filter(({ takes }) => takes).map(({ thread }) => thread)
     for (const load of view.actors) {
       this.#at.set(load.actor, load.thread)
-      if (load.movable && !rests(load.actor)) this.#free.set(load.actor, load)
+      if (load.movable && !isCoolingDown(load.actor)) this.#free.set(load.actor, load)
     }
     for (const { between, rate } of view.talks) {
       const [one, other] = between
@@ -79,8 +82,8 @@ export class Plan {
       crossing += this.#crossing(this.#rate(actor, there => there !== thread))
     }
     this.#busy.set(thread, busy)
-    this.#hidden.set(thread, turns > 0 ? Math.max(1, Math.min((busy - crossing) / turns, MOST_HIDDEN)) : 1)
-    this.#unnamed.set(thread, named === 0 ? 0 : Math.max(0, others) * (free / named))
+    this.#overheadFactor.set(thread, turns > 0 ? Math.max(1, Math.min((busy - crossing) / turns, MAX_OVERHEAD_FACTOR)) : 1)
+    this.#untrackedLoad.set(thread, named === 0 ? 0 : Math.max(0, others) * (free / named))
   }
   #link(from: ActorId, to: ActorId, rate: number): void {
     const links = this.#links.get(from)
@@ -88,13 +91,13 @@ export class Plan {
     else links.push({ with: to, rate })
   }
 
-  // ── as things stand ─────────────────────────────────────────────────────────────────────────────────────────
+  // ── the planned state ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** How many more moves may be made. */
+  /** The number of moves that may still be planned. */
   get room(): number {
-    return this.#most - this.moves.length
+    return this.#maxMoves - this.moves.length
   }
-  /** Those that may be moved still. */
+  /** The actors that may still be moved in this round. */
   get free(): readonly ActorLoad[] {
     return [...this.#free.values()]
   }
@@ -110,21 +113,21 @@ export class Plan {
   links(actor: ActorId): readonly Link[] {
     return this.#links.get(actor) ?? []
   }
-  /** The threads that take actors, but for one of them. */
-  takers(but: number): number[] {
-    return this.#takers.filter(thread => thread !== but)
+  /** Returns the threads that accept actors, except the given one. */
+  acceptingThreads(except: number): number[] {
+    return this.#acceptingThreads.filter(thread => thread !== except)
   }
   takes(thread: number): boolean {
-    return this.#takers.includes(thread)
+    return this.#acceptingThreads.includes(thread)
   }
 
-  /** Messages a second that an actor exchanges with others, by where they are. */
+  /** Returns the messages per second between an actor and the actors on the threads that match `where`. */
   #rate(actor: ActorId, where: (thread: number) => boolean): number {
     let rate = 0
     for (const link of this.links(actor)) if (where(this.at(link.with))) rate += link.rate
     return rate
   }
-  /** Messages a second that would no longer go between threads if these actors of one thread went to another one. */
+  /** Returns the cross-thread messages per second that moving these actors from their thread to `to` would save. */
   saved(actors: readonly ActorId[], to: number): number {
     let saved = 0
     for (const actor of actors) {
@@ -137,54 +140,54 @@ export class Plan {
     }
     return saved
   }
-  /** The same as share of each of the two threads' time. */
-  relieved(actors: readonly ActorId[], to: number): number {
+  /** Returns the load that the saved traffic would take off each of the two threads, as a fraction of their time. */
+  savedLoad(actors: readonly ActorId[], to: number): number {
     return this.#crossing(this.saved(actors, to))
   }
   #crossing(rate: number): number {
-    return rate * CROSSING
+    return rate * CROSS_THREAD_COST_SECONDS
   }
 
   /**
-   * What an actor takes along to another thread: its turns and its messages with third threads; `all` says that it is
-   * charged with its part of what else its thread does.
+   * Returns the load that would move with an actor: its turns and its traffic with third threads. If `all` is true,
+   * adds its share of the thread's work outside turns.
    */
-  burden({ actor, thread, cost }: ActorLoad, to: number, all: boolean): number {
-    const hidden = all ? this.#hidden.get(thread)! : 1
+  loadOf({ actor, thread, cost }: ActorLoad, to: number, all: boolean): number {
+    const hidden = all ? this.#overheadFactor.get(thread)! : 1
     return cost * hidden + this.#crossing(this.#rate(actor, there => there !== thread && there !== to))
   }
-  /** The same for all movable actors of a thread that are too small to be named. */
-  unnamed(thread: number): number {
-    return this.#unnamed.get(thread)! * this.#hidden.get(thread)!
+  /** Returns the total load of a thread's movable actors that are too small to be reported individually. */
+  untrackedLoad(thread: number): number {
+    return this.#untrackedLoad.get(thread)! * this.#overheadFactor.get(thread)!
   }
 
   // ── moves ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  move(wish: Wish): void {
-    this.#shift(wish)
-    this.#free.delete(wish.actor.actor)
-    this.moves.push({ actor: wish.actor.actor, to: wish.to })
-    this.#changed.add(wish.actor.thread).add(wish.to)
+  move(candidate: CandidateMove): void {
+    this.#shift(candidate)
+    this.#free.delete(candidate.actor.actor)
+    this.moves.push({ actor: candidate.actor.actor, to: candidate.to })
+    this.#changed.add(candidate.actor.thread).add(candidate.to)
   }
-  /** Whether an actor has come to the thread, or left it. */
+  /** True if a planned move has this thread as its source or target. */
   changed(thread: number): boolean {
     return this.#changed.has(thread)
   }
-  /** What `look` finds if all these moves were made; they are not. */
-  supposing<T>(wishes: readonly Wish[], look: () => T): T {
+  /** Returns the result of `evaluate` as if the given moves were made, and leaves the plan unchanged. */
+  supposing<T>(candidates: readonly CandidateMove[], evaluate: () => T): T {
     const busy = this.#busy
     this.#busy = new Map(busy)
-    for (const wish of wishes) this.#shift(wish)
-    const found = look()
-    for (const { actor } of wishes) this.#at.set(actor.actor, actor.thread)
+    for (const candidate of candidates) this.#shift(candidate)
+    const found = evaluate()
+    for (const { actor } of candidates) this.#at.set(actor.actor, actor.thread)
     this.#busy = busy
     return found
   }
-  #shift({ actor: { actor }, to, burden }: Wish): void {
+  #shift({ actor: { actor }, to, load }: CandidateMove): void {
     const from = this.at(actor)
-    const relieved = this.relieved([actor], to)
-    this.#busy.set(from, Math.max(0, this.busy(from) - burden - relieved))
-    this.#busy.set(to, Math.max(0, this.busy(to) + burden - relieved))
+    const relieved = this.savedLoad([actor], to)
+    this.#busy.set(from, Math.max(0, this.busy(from) - load - relieved))
+    this.#busy.set(to, Math.max(0, this.busy(to) + load - relieved))
     this.#at.set(actor, to)
   }
 }

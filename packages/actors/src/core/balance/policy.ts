@@ -1,79 +1,84 @@
-// Which actors should stand elsewhere: the policy behind `balance`, and what a policy of the user's sees and says.
+// The default balancing policy, and the types for users' policies. Load comes first: an overloaded thread sheds actors
+// to the least busy one (load-shedding.ts). Traffic comes second: an actor moves to the thread with which it exchanges
+// most messages, unless that would overload the thread (gathering.ts).
 //
-// Load first: an overloaded thread gives actors to the least busy one (relief.ts). Then traffic: actors that talk much
-// with another thread go there, as far as that overloads nobody (gathering.ts).
-//
-// Invariants, so that nothing goes to and fro:
-// - what should be done is done only once it has been so for PATIENCE rounds in a row;
-// - a thread is relieved only where that lowers the greater load of the two by a stated gain, and what traffic does to
-//   loads stays below what would call for relief, by a margin;
-// - an actor that was moved rests, twice as long after each further move.
+// Invariants, which prevent oscillation:
+// - A move is made only after CONFIRMATION_ROUNDS consecutive rounds have called for it.
+// - Load is shed only if that lowers the higher of the two loads by a minimum gain.
+// - Moves for traffic keep loads below the threshold for shedding, by a margin.
+// - A moved actor has a cooldown, which doubles with each further move.
 import type { ActorId } from '../errors.ts'
-import { gatherFreely, gatherWherePossible, type Wishes, wishesOf } from './gathering.ts'
-import { Plan } from './plan.ts'
-import { relieve, type Strained } from './relief.ts'
+import { gatherFreely, gatherWherePossible, type PreferredThreads, findCandidates } from './gathering.ts'
+import { BalancePlan } from './plan.ts'
+import { shedLoad, type OverloadedRounds } from './load-shedding.ts'
 
 /**
- * A thread in the last two rounds or so: how busy it was, how full its heap is (both 0 to 1), how many actors it hosts,
- * and whether it takes more.
+ * A thread's load over about the last two rounds: how busy it was, how full its heap is (both 0 to 1), how many actors
+ * it hosts, and whether it accepts more.
  */
 export interface ThreadLoad {
   readonly thread: number
-  /** Share of its time in which it worked, from 0 to 1. */
+  /** The fraction of time in which the thread was working, from 0 to 1. */
   readonly busy: number
   /**
-   * Share of its time that turns took; the rest of `busy` went into frames, into what runs after an `await`, or into
-   * code that is no actor's.
+   * The fraction of time that the thread spent in turns. The rest of `busy` went into frames, code after an `await`, or
+   * code outside actors.
    */
   readonly turns: number
-  /** How many actors it hosts. */
+  /** The number of actors on the thread. */
   readonly actors: number
-  /** How full its heap is, from 0 to 1. */
+  /** How full the thread's heap is, from 0 to 1. */
   readonly heap: number
-  /** Whether it is to be given actors: not thread 0, not one whose heap is past 85 %, not one that does not answer. */
+  /**
+   * Whether the thread accepts actors. False for thread 0, for a heap above 85 %, and for a thread that does not
+   * answer.
+   */
   readonly takes: boolean
 }
 
 /**
- * An actor that was seen at work: its thread, the share of the thread's time that its turns took (0 to 1), and whether
- * it may be moved. Each thread reports its 128 busiest actors.
+ * A sampled actor: its thread, the fraction of the thread's time that its turns took (0 to 1), and whether it may be
+ * moved. Each thread reports its 128 busiest actors.
  */
 export interface ActorLoad {
   readonly actor: ActorId
   readonly thread: number
-  /** Share of a thread's time that its turns took, from 0 to 1. */
+  /** The fraction of a thread's time that the actor's turns took, from 0 to 1. */
   readonly cost: number
-  /** False for goroutines, for actors that were placed by hand, and for those of which only messages were seen. */
+  /**
+   * False for goroutines, for actors that were placed by hand, and for actors that were sampled only through their
+   * messages.
+   */
   readonly movable: boolean
 }
 
 /**
- * Two actors that send each other messages, and how many a second. An ask and its reply count as two. Each thread
+ * Two actors that exchange messages, and their rate per second. An ask and its reply count as two messages. Each thread
  * reports its 256 busiest pairs.
  */
 export interface Talk {
   readonly between: readonly [ActorId, ActorId]
-  /** Messages a second both ways together; an ask and its reply are two. */
+  /** Messages per second in both directions. An ask and its reply count as two. */
   readonly rate: number
 }
 
-/** What a policy gets: `threads`, `actors` and `talks`. All figures are estimates from samples. */
+/** The input of a policy: `threads`, `actors` and `talks`. All figures are estimates from samples. */
 export interface BalanceView {
   readonly threads: readonly ThreadLoad[]
   readonly actors: readonly ActorLoad[]
   readonly talks: readonly Talk[]
 }
 
-/** One move that a policy asks for: `actor`, and the number of the thread that it goes `to`. */
+/** One move that a policy requests: the `actor`, and the number of the thread that it moves `to`. */
 export interface BalanceMove {
   readonly actor: ActorId
   readonly to: number
 }
 
 /**
- * A policy: `(view, memory, now) => ({ moves, memory })`. It runs on the first thread, once a round, and must depend on
- * its arguments alone. It gets what was measured, the `memory` that it returned last, and the time in ms. Moves of
- * actors that have ended or are pinned are ignored.
+ * A policy: `(view, memory, now) => ({ moves, memory })`. It runs on the first thread, once per round, and must depend
+ * only on its arguments. It gets the measurements, the `memory` that it returned last, and the time in ms. Moves of
+ * stopped or pinned actors are ignored.
  */
 // oxlint-disable-next-line no-explicit-any -- where it is not said, it is the policy's own affair
 export type BalancePolicy<Memory = any> = (
@@ -90,42 +95,42 @@ export interface BalancePolicyOptions {
   readonly rest?: number
 }
 
-/** By actor: how often it was moved lately, and until when it stays. */
-type Rests = ReadonlyMap<ActorId, { readonly times: number; readonly since: number; readonly until: number }>
+/** For each recently moved actor: the number of its moves, and the start and end of its cooldown. */
+type Cooldowns = ReadonlyMap<ActorId, { readonly times: number; readonly since: number; readonly until: number }>
 
-/** What `balancePolicy` remembers from one round to the next. */
+/** The state that `balancePolicy` carries from one round to the next. */
 export interface BalanceMemory {
-  readonly strained: Strained
-  readonly wishes: Wishes
-  readonly rests: Rests
+  readonly strained: OverloadedRounds
+  readonly wishes: PreferredThreads
+  readonly rests: Cooldowns
 }
-const NOTHING: BalanceMemory = { strained: new Map(), wishes: new Map(), rests: new Map() }
+const EMPTY_MEMORY: BalanceMemory = { strained: new Map(), wishes: new Map(), rests: new Map() }
 
-const MOVES = 64
-const REST = 8_000
-/** Moves after which the rest no longer doubles. */
-const MOST_DOUBLINGS = 12
+const DEFAULT_MAX_MOVES = 64
+const DEFAULT_COOLDOWN_MS = 8_000
+/** The number of moves after which the cooldown stops doubling. */
+const MAX_DOUBLINGS = 12
 
 /** The policy that `balance: 'on'` uses. Call it in a policy of your own to change some of its decisions. */
 export function balancePolicy(options: BalancePolicyOptions = {}): BalancePolicy<BalanceMemory> {
-  const { moves = MOVES, rest = REST } = options
-  return (view, memory = NOTHING, now) => {
-    const plan = new Plan(view, moves, actor => now < (memory.rests.get(actor)?.until ?? -Infinity))
-    const { wishes, ripe } = wishesOf(plan, memory.wishes)
-    gatherFreely(plan, ripe)
-    const strained = relieve(plan, memory.strained)
-    gatherWherePossible(plan, ripe)
-    return { moves: plan.moves, memory: { strained, wishes, rests: restsAfter(memory.rests, plan.moves, rest, now) } }
+  const { moves = DEFAULT_MAX_MOVES, rest = DEFAULT_COOLDOWN_MS } = options
+  return (view, memory = EMPTY_MEMORY, now) => {
+    const plan = new BalancePlan(view, moves, actor => now < (memory.rests.get(actor)?.until ?? -Infinity))
+    const { wishes, confirmed } = findCandidates(plan, memory.wishes)
+    gatherFreely(plan, confirmed)
+    const strained = shedLoad(plan, memory.strained)
+    gatherWherePossible(plan, confirmed)
+    return { moves: plan.moves, memory: { strained, wishes, rests: cooldownsAfter(memory.rests, plan.moves, rest, now) } }
   }
 }
 
-function restsAfter(before: Rests, moves: readonly BalanceMove[], rest: number, now: number): Rests {
+function cooldownsAfter(before: Cooldowns, moves: readonly BalanceMove[], cooldownMs: number, now: number): Cooldowns {
   const after = new Map(before)
-  // who has stayed for as long again after its rest has settled, and begins anew
+  // An actor that has stayed for twice its cooldown starts again with the initial cooldown.
   for (const [actor, { since, until }] of before) if (now - until > until - since) after.delete(actor)
   for (const { actor } of moves) {
     const times = after.get(actor)?.times ?? 0
-    after.set(actor, { times: times + 1, since: now, until: now + rest * 2 ** Math.min(times, MOST_DOUBLINGS) })
+    after.set(actor, { times: times + 1, since: now, until: now + cooldownMs * 2 ** Math.min(times, MAX_DOUBLINGS) })
   }
   return after
 }

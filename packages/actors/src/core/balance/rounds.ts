@@ -1,10 +1,10 @@
-// The rounds of balancing, on the first thread: once in a while it asks all threads what they have found out about
-// their actors (sampling.ts), lets the policy decide, and has the moves made that it wants.
+// Runs the balancing rounds on the main thread: collects each thread's samples (sampling.ts), calls the policy, and
+// starts the moves that it returns.
 //
-// Invariants: one round at a time. A thread that does not answer within the round is taken for one that is busy and
-// takes nobody. An actor that is on its way is not moved again; no more moves are asked for in a round than allowed,
-// whatever the policy says. What goes wrong (a policy that throws, an actor that cannot move) is an event, and the next
-// round comes anyway.
+// Invariants:
+// - Only one round runs at a time. A thread that does not answer in time counts as busy, and accepts no actors.
+// - An actor that is moving is not moved again. A round never exceeds its limit of moves, whatever the policy returns.
+// - A policy that throws or an actor that cannot move causes an event, and the next round still runs.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import {
@@ -16,8 +16,8 @@ import {
   type Talk,
   type ThreadLoad,
 } from './policy.ts'
-import { checkParts } from '../behaviors/definition.ts'
-import { type ActorId, ActorStopped, InvalidCall, inWords, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
+import { checkOptionKeys } from '../behaviors/definition.ts'
+import { type ActorId, ActorStopped, InvalidCall, describeValue, isLoss, MoveFailed, SystemClosed } from '../errors.ts'
 import { announce } from './eager.ts'
 import { sample, type Sample } from './sampling.ts'
 import type { BalanceThread } from './thread.ts'
@@ -34,8 +34,9 @@ export interface BalanceOptions {
   /** A function that decides which actors move. @default `balancePolicy()` */
   policy?: BalancePolicy
   /**
-   * Whether threads also move actors between rounds, within milliseconds: those that compute to idle threads, and those
-   * that talk to each other (docs/moving.md). No policy is asked about these moves, and `moves` does not limit them.
+   * Whether threads also move actors between rounds, within milliseconds: compute-heavy actors to idle threads, and
+   * communicating actors to each other (docs/balance.md). The policy is not asked about these moves, and `moves` does
+   * not limit them.
    * @default `true`, but `false` if you pass `policy` or `moves`
    */
   eager?: boolean
@@ -48,40 +49,40 @@ interface Settings {
   readonly eager: boolean
 }
 
-const EVERY = 1_000
-const MOVES = 64
-/** Rounds for which an actor stays after its first move. */
-const RESTING = 8
+const DEFAULT_ROUND_MS = 1_000
+const DEFAULT_MAX_MOVES = 64
+/** The cooldown of an actor after its first move, in rounds. */
+const COOLDOWN_ROUNDS = 8
 
-/** The part of a round in which threads may answer. */
-const ANSWERING = 0.25
-/** A heap that is fuller takes no actors. */
-const FULL_HEAP = 0.85
+/** The fraction of a round in which the threads may answer. */
+const ANSWER_FRACTION = 0.25
+/** A thread whose heap is fuller than this fraction accepts no actors. */
+const MAX_HEAP_FRACTION = 0.85
 
-/** What was asked for by `createSystem({ balance })`; undefined is off. Throws InvalidCall. */
-export function balanceSettings(call: string, given: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
-  if (given === 'off') return undefined
-  if (given !== 'on' && (typeof given !== 'object' || given === null)) {
-    throw new InvalidCall(`${call}: balance is ${inWords(given)}; pass 'on', 'off', or { every, moves, policy, eager }`)
+/** Validates the `balance` option of `createSystem`. Returns undefined if balancing is off. Throws InvalidCall. */
+export function balanceSettings(call: string, option: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
+  if (option === 'off') return undefined
+  if (option !== 'on' && (typeof option !== 'object' || option === null)) {
+    throw new InvalidCall(`${call}: balance is ${describeValue(option)}; pass 'on', 'off', or { every, moves, policy, eager }`)
   }
-  const options = given === 'on' ? {} : given
-  checkParts(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
-  const { every = EVERY, moves = MOVES, policy = balancePolicy({ moves, rest: every * RESTING }) } = options
+  const options = option === 'on' ? {} : option
+  checkOptionKeys(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
+  const { every = DEFAULT_ROUND_MS, moves = DEFAULT_MAX_MOVES, policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }) } = options
   for (const [name, value] of Object.entries({ every, moves })) {
     if (typeof value === 'number' && value > 0) continue
-    throw new InvalidCall(`${call}: balance.${name} is ${inWords(value)}; it must be a number above 0`)
+    throw new InvalidCall(`${call}: balance.${name} is ${describeValue(value)}; it must be a number above 0`)
   }
   if (typeof policy !== 'function') {
-    throw new InvalidCall(`${call}: balance.policy is ${inWords(policy)}; it must be a function of (view, memory, now)`)
+    throw new InvalidCall(`${call}: balance.policy is ${describeValue(policy)}; it must be a function of (view, memory, now)`)
   }
   const { eager = options.policy === undefined && options.moves === undefined } = options
   if (typeof eager !== 'boolean') {
-    throw new InvalidCall(`${call}: balance.eager is ${inWords(eager)}; it must be true or false`)
+    throw new InvalidCall(`${call}: balance.eager is ${describeValue(eager)}; it must be true or false`)
   }
   return { every, moves, policy, eager }
 }
 
-/** Begins to balance the system of which this is the first thread; it ends with the system. */
+/** Starts balancing on the system's main thread. Balancing ends when the system closes. */
 export function startBalancing(core: BalanceThread, settings: Settings): void {
   new Balancing(core, settings).begin()
 }
@@ -89,12 +90,12 @@ export function startBalancing(core: BalanceThread, settings: Settings): void {
 class Balancing {
   readonly #core: BalanceThread
   readonly #settings: Settings
-  /** By thread: what it has answered in this round. */
+  /** Each thread's sample for the current round. */
   readonly #samples = new Map<number, Sample>()
-  /** Threads that have yet to answer, in this round or an earlier one. */
+  /** The threads that have not yet answered a request of this round or an earlier one. */
   readonly #asked = new Set<number>()
   readonly #moving = new Set<ActorId>()
-  /** Where actors have been moved to, of those that were seen in the last round. */
+  /** The target threads of completed moves, for the actors that were sampled in the last round. */
   #moved = new Map<ActorId, number>()
   #memory: unknown = undefined
 
@@ -105,15 +106,18 @@ class Balancing {
 
   begin(): void {
     this.#startEager()
-    this.#core.later(this.#settings.every, this.#ask)
+    this.#core.later(this.#settings.every, this.#startRound)
   }
-  /** Each round repeats this, for threads that have replaced others. One host thread has nobody to share with. */
+  /**
+   * Starts eager balancing if there are at least two worker threads. Each round repeats this, to reach replacement
+   * threads.
+   */
   #startEager(): void {
     if (this.#settings.eager && this.#core.platform.threads > 2) announce(this.#core, ['start'])
   }
 
-  /** The round begins. */
-  readonly #ask = (): void => {
+  /** Starts a round by requesting samples from all threads. */
+  readonly #startRound = (): void => {
     const core = this.#core
     if (core.closing) return
     this.#startEager()
@@ -127,45 +131,45 @@ class Balancing {
           this.#asked.delete(thread)
           this.#samples.set(thread, found as Sample)
         },
-        () => void this.#asked.delete(thread), // it has ended
+        () => void this.#asked.delete(thread), // the thread has ended
       )
     }
-    core.later(this.#settings.every * ANSWERING, this.#decide)
+    core.later(this.#settings.every * ANSWER_FRACTION, this.#decide)
   }
 
   readonly #decide = (): void => {
     const core = this.#core
     if (core.closing) return
     try {
-      const seen = this.#look()
-      const { moves, memory } = this.#settings.policy(seen.view, this.#memory, core.platform.now())
+      const snapshot = this.#buildView()
+      const { moves, memory } = this.#settings.policy(snapshot.view, this.#memory, core.platform.now())
       this.#memory = memory
-      for (const move of moves.slice(0, this.#settings.moves)) this.#carryOut(move, seen.addresses)
+      for (const move of moves.slice(0, this.#settings.moves)) this.#carryOut(move, snapshot.addresses)
     } catch (error) {
       core.emit('balanceFailed', { error: core.failures.portable(error) })
     }
-    core.later(this.#settings.every * (1 - ANSWERING), this.#ask)
+    core.later(this.#settings.every * (1 - ANSWER_FRACTION), this.#startRound)
   }
 
-  // ── what the policy sees ────────────────────────────────────────────────────────────────────────────────────
+  // ── the policy's input ──────────────────────────────────────────────────────────────────────────────────────
 
-  #look(): { view: BalanceView; addresses: Map<ActorId, Address> } {
+  #buildView(): { view: BalanceView; addresses: Map<ActorId, Address> } {
     const core = this.#core
     const actors = new Map<ActorId, ActorLoad>()
     const addresses = new Map<ActorId, Address>()
-    const known = ({ id: actor, address }: ActorRef, thread: number, cost: number, movable: boolean): void => {
+    const addActor = ({ id: actor, address }: ActorRef, thread: number, cost: number, movable: boolean): void => {
       if (actors.has(actor)) return
       actors.set(actor, { actor, thread, cost, movable })
       addresses.set(actor, address)
     }
     for (const [thread, { loads }] of this.#samples) {
-      for (const [ref, cost, movable] of loads) known(ref, thread, cost, movable)
+      for (const [ref, cost, movable] of loads) addActor(ref, thread, cost, movable)
     }
     const talks = new Map<string, Talk>()
     for (const [thread, sample] of this.#samples) {
       for (const [to, from, rate, at] of sample.talks) {
-        known(to, thread, 0, false)
-        known(from, this.#moved.get(from.id) ?? at, 0, false)
+        addActor(to, thread, 0, false)
+        addActor(from, this.#moved.get(from.id) ?? at, 0, false)
         const between: [ActorId, ActorId] = to.id < from.id ? [to.id, from.id] : [from.id, to.id]
         const key = between.join(' ')
         talks.set(key, { between, rate: (talks.get(key)?.rate ?? 0) + rate })
@@ -181,23 +185,23 @@ class Balancing {
     if (sample === undefined) return { thread, busy: 1, turns: 0, actors: 0, heap: 0, takes: false }
     const { busy, turns, heap, actors } = sample
     const { platform } = this.#core
-    // one whose place is taken in an upgrade is about to end
-    const takes = thread !== platform.thread && platform.current(thread) === thread && heap <= FULL_HEAP
+    // A thread that an upgrade has replaced is about to end.
+    const takes = thread !== platform.thread && platform.current(thread) === thread && heap <= MAX_HEAP_FRACTION
     return { thread, busy, turns, heap, actors, takes }
   }
 
-  // ── what it wants ───────────────────────────────────────────────────────────────────────────────────────────
+  // ── the policy's moves ──────────────────────────────────────────────────────────────────────────────────────
 
   #carryOut({ actor, to }: BalanceMove, addresses: ReadonlyMap<ActorId, Address>): void {
     const core = this.#core
     const address = addresses.get(actor)
     if (address === undefined)
       throw new InvalidCall(
-        `balance: the policy wants to move ${inWords(actor)}, which is not an actor that it was shown`,
+        `balance: the policy wants to move ${describeValue(actor)}, which is not an actor that it was shown`,
       )
     if (to !== core.platform.thread && !core.others().includes(to)) {
       throw new InvalidCall(
-        `balance: the policy wants to move ${actor} to ${inWords(to)}, which is not a running thread`,
+        `balance: the policy wants to move ${actor} to ${describeValue(to)}, which is not a running thread`,
       )
     }
     if (this.#moving.has(actor)) return
@@ -209,15 +213,15 @@ class Balancing {
       },
       (error: unknown) => {
         this.#moving.delete(actor)
-        if (!isUsual(error))
+        if (!isExpectedFailure(error))
           core.emit('moveFailed', { actor, to: { thread: to }, error: core.failures.portable(error) })
       },
     )
   }
 }
 
-/** It has ended, or was pinned, or its turn took long: nothing that anybody could mend. */
-function isUsual(error: unknown): boolean {
+/** True for failures that need no report: the actor or thread has ended, the actor is pinned, or the move timed out. */
+function isExpectedFailure(error: unknown): boolean {
   if (error instanceof MoveFailed) return error.why === 'gone' || error.why === 'pinned' || error.why === 'late'
   return error instanceof ActorStopped || isLoss(error) || error instanceof SystemClosed
 }

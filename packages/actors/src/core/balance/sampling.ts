@@ -1,13 +1,13 @@
-// What one thread finds out about its actors while it works: what their turns cost, and who sends them messages.
+// Samples the turns of one thread, to estimate what each actor costs and which actors send it messages.
 //
-// Every so many turns one is looked at: how long it took, and from whom its message came; it stands for all the others.
-// How many it stands for is chosen so that a round has about SAMPLES of them; how many are passed over, by chance, as
-// turns that come in a rhythm would else be missed, or met, each time. The scheduler counts them
-// (core/turns/scheduler.ts) with its looks at the clock, so that a turn that is not looked at costs nothing more.
+// Each sampled turn represents `#step` turns, chosen so that a round has about SAMPLES_PER_ROUND samples. The gap
+// between samples is random, so periodic turns cause no bias. The scheduler counts the gap together with its clock
+// checks (core/turns/scheduler.ts), so an unsampled turn has no extra cost.
 //
-// Invariants: memory is bounded, and nothing is allocated for a sample; figures fade by half each round, so they are
-// those of about the last two. A thread samples from the first round that asks for it; its chance is its own, and
-// always the same.
+// Invariants:
+// - Memory is bounded, and a sample allocates nothing.
+// - Figures decay by half each round, so they describe about the last two rounds.
+// - A thread starts to sample when a round first asks it. It has its own deterministic random generator.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -18,47 +18,47 @@ import type { Sampler as TurnSampler } from '../turns/scheduler.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { BalanceThread } from './thread.ts'
 
-const ACTORS = 128
-const PAIRS = 256
-/** Turns that are looked at in a round; how many each stands for to begin with. */
-const SAMPLES = 4_096
-const FIRST_STEP = 64
-const FADING = 0.5
-/** ms that a message costs its thread besides its turn, at least: the copy, the mailbox, the reply. */
-const BESIDE = 0.0002
-/** Messages a second between two actors below which they are not worth telling. */
-const QUIET = 10
+const MAX_TRACKED_ACTORS = 128
+const MAX_TRACKED_PAIRS = 256
+/** The target number of sampled turns per round. INITIAL_STEP is the number of turns that each represents at first. */
+const SAMPLES_PER_ROUND = 4_096
+const INITIAL_STEP = 64
+const DECAY_PER_ROUND = 0.5
+/** The minimum cost of a message in addition to its turn: the copy, the mailbox and the reply. */
+const MESSAGE_OVERHEAD_MS = 0.0002
+/** A pair of actors with fewer messages per second than this is not reported. */
+const MIN_REPORTED_RATE = 10
 
-/** What a thread tells of itself. */
+/** One thread's load report for a balancing round. */
 export interface Sample {
   readonly busy: number
   readonly turns: number
   readonly heap: number
   readonly actors: number
   readonly loads: readonly (readonly [actor: ActorRef, cost: number, movable: boolean])[]
-  /** `at`: the thread that the sender is on, as far as this thread knows. */
+  /** The message rates between pairs of actors. `at` is the sender's thread, as far as the reporting thread knows. */
   readonly talks: readonly (readonly [to: ActorRef, from: ActorRef, rate: number, at: number])[]
 }
 
 export class Sampler implements TurnSampler {
   readonly #core: BalanceThread
-  readonly #actors = new HeavyHitters(ACTORS)
-  readonly #pairs = new HeavyHitters(PAIRS)
-  /** Turns that one stands for; how many have been looked at since it was last chosen. */
-  #step = FIRST_STEP
+  readonly #actors = new HeavyHitters(MAX_TRACKED_ACTORS)
+  readonly #pairs = new HeavyHitters(MAX_TRACKED_PAIRS)
+  /** The number of turns that one sample represents. `#taken` counts the samples of this round. */
+  #step = INITIAL_STEP
   #taken = 0
-  #chance = 1
-  /** Turns to let pass before the next one that is looked at. */
+  #randomState = 1
+  /** The number of turns to skip before the next sample. */
   until = 0
-  /** All turns since it began; and by behavior, the ms that those took, as far as samples tell. Neither fades. */
+  /** The total number of turns since sampling began. `spent` has their estimated ms by behavior. Neither decays. */
   turns = 0
   readonly spent = new Map<string, number>()
-  // the turn that is looked at
+  // The turn that is being sampled.
   #cell: Cell | undefined = undefined
   #from: Address | undefined = undefined
   #messages = 1
-  #begun = 0
-  // the time that all this is about, and how much of it was work; both fade
+  #startedAt = 0
+  // The elapsed time that the figures cover, and the busy part of it. Both decay.
   #ms = 0
   #busyMs = 0
   #lastAt: number
@@ -73,21 +73,21 @@ export class Sampler implements TurnSampler {
 
   // ── while turns run ─────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The turn that begins is the one to look at. */
+  /** Starts to measure a sampled turn. */
   begin(cell: Cell, turn: Turn): void {
     this.#cell = cell
     this.#from = turn.sender
     this.#messages = (turn.head & ASKED) === 0 ? 1 : 2
-    this.#begun = this.#core.platform.now()
+    this.#startedAt = this.#core.platform.now()
   }
-  /** It has returned. */
+  /** Finishes measuring the sampled turn after its handler has returned. */
   end(now: number): void {
     const cell = this.#cell
     if (cell !== undefined) {
       const { address } = cell
       const from = this.#from
-      const beside = this.#core.platform.turnTime ?? BESIDE
-      const took = (now - this.#begun + beside) * this.#step
+      const overheadMs = this.#core.platform.turnTime ?? MESSAGE_OVERHEAD_MS
+      const took = (now - this.#startedAt + overheadMs) * this.#step
       const { name } = address.protocol
       this.#actors.add(address, undefined, took)
       this.spent.set(name, (this.spent.get(name) ?? 0) + took)
@@ -95,13 +95,13 @@ export class Sampler implements TurnSampler {
       this.#cell = undefined
       this.#from = undefined
     }
-    // many more than was thought, as happens after a quiet time: from now on each stands for twice as many
-    if (++this.#taken % SAMPLES === 0) this.#step *= 2
+    // There are far more turns than expected, as after a quiet period, so halve the sampling rate.
+    if (++this.#taken % SAMPLES_PER_ROUND === 0) this.#step *= 2
     this.#draw()
   }
   #draw(): void {
-    this.#chance = (Math.imul(this.#chance, 1_664_525) + 1_013_904_223) | 0
-    this.until = (this.#chance >>> 8) % (2 * this.#step - 1)
+    this.#randomState = (Math.imul(this.#randomState, 1_664_525) + 1_013_904_223) | 0
+    this.until = (this.#randomState >>> 8) % (2 * this.#step - 1)
   }
 
   // ── once a round ────────────────────────────────────────────────────────────────────────────────────────────
@@ -114,7 +114,7 @@ export class Sampler implements TurnSampler {
     this.#busyMs += busyMs - this.#lastBusy
     this.#lastAt = now
     this.#lastBusy = busyMs
-    const ms = Math.max(this.#ms, 1) // of less, as the first time, nothing can be said
+    const ms = Math.max(this.#ms, 1) // a shorter period, as in the first round, gives no useful rate
     const busy = Math.min(1, this.#busyMs / ms)
     const turns = Math.min(busy, this.#actors.total / ms)
     const sample = {
@@ -125,11 +125,13 @@ export class Sampler implements TurnSampler {
       loads: this.#loads(turns),
       talks: this.#talks(ms),
     }
-    this.#fade()
+    this.#decay()
     return sample
   }
 
-  /** What is not known of whom it is, is spread evenly over all actors of the thread. */
+  /**
+   * Returns the load of each tracked actor. Load that cannot be attributed is spread evenly over the thread's actors.
+   */
   #loads(turns: number): Sample['loads'] {
     const found: { cell: Cell; weight: number }[] = []
     let unknown = this.#actors.total
@@ -153,26 +155,26 @@ export class Sampler implements TurnSampler {
     this.#pairs.keep((to, from, weight) => {
       if (to.present === undefined) return false
       const rate = (weight / ms) * 1_000
-      if (rate < QUIET) return true
-      talks.push([new ActorRef(to, undefined), new ActorRef(from!, undefined), rate, routes.placeOf(from!)])
+      if (rate < MIN_REPORTED_RATE) return true
+      talks.push([new ActorRef(to, undefined), new ActorRef(from!, undefined), rate, routes.threadIdOf(from!)])
       return true
     })
     return talks
   }
 
-  #fade(): void {
-    this.#actors.fade(FADING)
-    this.#pairs.fade(FADING)
-    this.#ms *= FADING
-    this.#busyMs *= FADING
+  #decay(): void {
+    this.#actors.decay(DECAY_PER_ROUND)
+    this.#pairs.decay(DECAY_PER_ROUND)
+    this.#ms *= DECAY_PER_ROUND
+    this.#busyMs *= DECAY_PER_ROUND
     const turns = this.#taken * this.#step
-    this.#step = Math.max(1, Math.round(turns / SAMPLES))
+    this.#step = Math.max(1, Math.round(turns / SAMPLES_PER_ROUND))
     this.#taken = 0
     this.until = Math.min(this.until, 2 * this.#step - 2)
   }
 }
 
-/** What a thread has found out since it was last asked; the first time, it begins. */
+/** Returns this thread's load report. The first call starts the sampling. */
 export function sample(core: BalanceThread): Sample {
   const { scheduler } = core
   const sampler = scheduler.sampler instanceof Sampler ? scheduler.sampler : new Sampler(core)

@@ -1,28 +1,28 @@
-// How long a turn of each handler takes, as one thread has measured it or has been told.
+// Estimates the duration of each handler's turns, from this thread's measurements or from those of other threads.
 //
-// Invariant: one slow batch does not make a handler count as slow, because garbage collection or the operating system
-// can interrupt any turn. The estimate is the smaller of the last two samples, unless the last one is very long and
-// little else is known.
+// Invariant: one slow batch does not mark a handler as slow, because garbage collection or the operating system can
+// interrupt any turn. The estimate is the smaller of the last two samples, unless the last is very long and there are
+// few shorter ones.
 import type { Cell } from '../turns/cell.ts'
 import type { Mailbox } from '../turns/mailbox.ts'
 import { METHOD_SHIFT } from '../frames/message.ts'
 
-/** A turn of this length counts at once: to wait for a second one would waste more than a needless move does. */
+/** One turn of this length is believed at once, because waiting for a second would waste more than a needless move. */
 const MIN_CERTAIN_TURN_MS = 10
-/** After this many samples in a row that were not so long, a long one is more likely to be an interruption. */
+/** After this many consecutive shorter samples, one very long sample is treated as an interruption. */
 const MAX_SAMPLES_TO_OVERRULE = 64
 
 export class TurnCost {
   readonly protocol: number
   readonly method: number
-  /** The expected time of one turn; 0 while nothing is known. */
+  /** The expected duration of one turn; 0 until the handler is measured. */
   ms = 0
   isKnown = false
-  /** Whether the handler's first turn has had its chance to run on another thread. */
+  /** True once the handler's first turn has had its chance to run on another thread. */
   hasHadTrial = false
-  /** Whether a batch has ever left its actor with children. */
+  /** True if an actor has ever had children after a batch of this handler. */
   spawns = false
-  /** The value of `ms` that the other threads were told last. */
+  /** The value of `ms` that was last sent to the other threads. */
   announcedMs = 0
   #lastSampleMs = 0
   #shorterSamples = 0
@@ -59,7 +59,7 @@ export class TurnCosts {
   ofNext(cell: Cell, queue: Mailbox): TurnCost {
     return this.of(cell.loaded!.protocol.number, queue.peek() >> METHOD_SHIFT)
   }
-  /** Takes all handlers of a protocol to be short, until they are measured again. */
+  /** Resets the estimates of all handlers of a protocol to 0, until they are measured again. */
   reset(protocol: number): void {
     this.#costs[protocol]?.forEach(cost => cost?.adopt(0))
   }
@@ -67,7 +67,10 @@ export class TurnCosts {
   setLatest(cost: TurnCost): void {
     this.#latest[cost.protocol] = cost
   }
-  /** What the turns of a protocol take at present, in ms. A slow handler that ran only at the start does not count. */
+  /**
+   * Returns the cost of a protocol's most recently measured handler, so a slow handler that ran only at startup is
+   * ignored.
+   */
   latestMs(protocol: number): number {
     return this.#latest[protocol]?.ms ?? 0
   }
@@ -78,7 +81,7 @@ export function pendingQueue({ status, mailbox, extra }: Cell): Mailbox | undefi
   if (status !== 'running' && status !== 'placed') return undefined
   if (mailbox !== undefined && mailbox.count > 0) return mailbox
   if (extra === undefined) return undefined
-  if (extra.aside?.count) return extra.aside
-  if (extra.side?.count) return extra.side
-  return extra.sideAside?.count ? extra.sideAside : undefined
+  if (extra.interleavedQueue?.count) return extra.interleavedQueue
+  if (extra.systemQueue?.count) return extra.systemQueue
+  return extra.interleavedSystemQueue?.count ? extra.interleavedSystemQueue : undefined
 }

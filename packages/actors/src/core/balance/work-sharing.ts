@@ -1,10 +1,12 @@
-// A busy thread gives waiting actors to threads that have nothing to do. An idle thread cannot take them itself, as
-// those of Go and Erlang do: only the thread that has a JavaScript object can read it. So the busy thread looks for idle
-// ones between its batches, and above all before each turn that it expects to be long.
+// Work sharing: a busy thread moves waiting actors to idle threads. Work stealing, as in Go and Erlang, is impossible
+// because only the owning thread can read a JavaScript object. So the busy thread looks for idle threads between its
+// batches, and especially before a turn that it expects to be long.
 //
-// Invariants: a thread plans again only when the moves of its last plan have ended. A move needs several answers from
-// its source, so long turns wait while one is under way, but for at most half of their own time. Turns that are known
-// to be short never wait.
+// Invariants:
+// - A thread plans again only after the moves of its last plan have ended.
+// - A move needs several answers from its source, so long turns wait for it, but for at most half of their own
+//   duration.
+// - Turns that are known to be short never wait.
 import type { Cell } from '../turns/cell.ts'
 import type { EagerMoves } from './eager-moves.ts'
 import { BASE_MOVE_MS } from './move-cost.ts'
@@ -15,26 +17,26 @@ import { pendingQueue, type TurnCost, type TurnCosts } from './turn-costs.ts'
 const MIN_SHARED_TURN_MS = 0.01
 /** A turn of this length delays the other actors of its thread noticeably. */
 export const LONG_TURN_MS = 4
-/** A thread keeps a short burst: it shares only if this much work waits, or if it has been busy for this long. */
+/** A thread shares work only if its backlog, or the time for which it has been busy, reaches these limits. */
 const MIN_BACKLOG_MS = 2
 const MIN_BUSY_MS = 4
-/** An actor with a larger part of all waiting work would only leave this thread idle instead. */
+/** An actor with a larger fraction of the backlog stays, because moving it would only leave this thread idle. */
 const MAX_PART_OF_BACKLOG = 0.9
-/** An actor is expected to get as many turns again as it has had, up to this many. */
+/** An actor is expected to run as many more turns as it has run so far, up to this limit. */
 const MAX_EXPECTED_TURNS = 64
-/** What an unstarted actor of a large tree is taken to be worth, with all that it will spawn. */
+/** The assumed work of an unstarted actor in a large tree, including all that it will spawn. */
 const BRANCH_MS = 1
 const MAX_BRANCHES_PER_THREAD = 4
 const MAX_MOVES_PER_THREAD = 32
 const MAX_SCANNED_ACTORS = 256
-/** The time between two plans doubles from the first value to the second while they find nothing to move. */
+/** The interval between plans doubles from the minimum to the maximum while plans find nothing to move. */
 const MIN_PLAN_INTERVAL_MS = 0.5
 const MAX_PLAN_INTERVAL_MS = 4
 const MAX_COOLDOWN_MS = 1_000
 const MAX_PAUSE_MS = 250
-/** How long children wait for a trial, which may need a module loaded. */
+/** The maximum time that children wait for a trial run on another thread, which may have to load a module. */
 const MAX_TRIAL_PAUSE_MS = 150
-/** How long a source waits for the other threads to confirm what a moved actor had sent. */
+/** The time that a source thread waits for other threads to confirm the frames that a moved actor had sent. */
 const SETTLE_MS = 1
 /** An actor that ran this recently is likely to need its thread again during a long turn. */
 const RECENT_TURN_MS = 1_000
@@ -43,7 +45,7 @@ const RECENT_TURN_MS = 1_000
 interface Waiting {
   readonly cell: Cell
   readonly cost: TurnCost
-  /** The expected time of the turns that it has messages for. */
+  /** The expected total time of the actor's queued turns. */
   readonly workMs: number
 }
 
@@ -52,21 +54,21 @@ export class WorkSharing {
   readonly #costs: TurnCosts
   readonly #moves: EagerMoves
   readonly #onShared: (cost: TurnCost) => void
-  /** When the next plan is due. A long turn gets one in any case. */
+  /** The time at which the next plan is due. A long turn triggers a plan regardless. */
   dueAt = 0
-  /** Since when the run queue has not been empty; Infinity if the last batch has left it so. */
+  /** The time since which the run queue has been non-empty; Infinity if the last batch emptied it. */
   busySince = Infinity
   #intervalMs = MIN_PLAN_INTERVAL_MS
   #moving = 0
-  /** Moves and loads that are under way, and since when there have been any. */
+  /** The number of moves and behavior loads in progress. `#pendingSince` is the time at which it was last 0. */
   #pending = 0
   #pendingSince = 0
   #isTrialPending = false
-  /** The actors whose long turns wait for those. */
+  /** The actors whose long turns wait for the pending moves and loads. */
   readonly #paused = new Set<Cell>()
   #cancelPause: (() => void) | undefined = undefined
 
-  /** `onShared` gets the cost of each handler for whose sake an actor is about to move. */
+  /** `onShared` is called with the cost of each handler that causes an actor to move. */
   constructor(core: BalanceThread, costs: TurnCosts, moves: EagerMoves, onShared: (cost: TurnCost) => void) {
     this.#core = core
     this.#costs = costs
@@ -74,7 +76,10 @@ export class WorkSharing {
     this.#onShared = onShared
   }
 
-  /** Plans before the batch of `cell`, which may move, too. `otherRanAt`: when the last batch ended, if it was another actor's. */
+  /**
+   * Plans moves before the batch of `cell`, which may itself move. `otherRanAt` is the end time of the last batch, if
+   * that was another actor's.
+   */
   plan(cell: Cell, cost: TurnCost, otherRanAt: number): void {
     const { scheduler } = this.#core
     const idle = this.#moving > 0 ? [] : idleThreads(this.#core)
@@ -90,17 +95,18 @@ export class WorkSharing {
   }
 
   /**
-   * Before the first turn of a handler, in a child that has not started. The turn may be long, and its siblings could not
-   * leave during it. So this child goes to an idle thread, and one sibling to each further one. One of them stays.
+   * Runs a trial before a handler's first turn in an unstarted child. The turn may be long, and would block the child's
+   * siblings from leaving. So the child moves to an idle thread, and one sibling to each other idle thread. At least
+   * one stays.
    */
   tryElsewhere(cell: Cell, cost: TurnCost): void {
     if (cost.hasHadTrial || this.#pending > 0) return
     const idle = idleThreads(this.#core)
     const siblings = idle.length === 0 ? [] : this.#waiting().filter(other => isUnstartedSibling(other.cell, cell))
     const children = [cell, ...siblings.map(sibling => sibling.cell)].slice(0, Math.min(idle.length, siblings.length))
-    for (const [index, child] of children.entries()) this.#give(child, undefined, LONG_TURN_MS, idle[index]!)
+    for (const [index, child] of children.entries()) this.#share(child, undefined, LONG_TURN_MS, idle[index]!)
     this.#isTrialPending = this.#pending > 0
-    // After a load the trial is still to come.
+    // If only a behavior load was started, the trial is still to come.
     cost.hasHadTrial = this.#moving > 0 || !this.#isTrialPending
   }
 
@@ -125,44 +131,51 @@ export class WorkSharing {
     const candidates = waiting.filter(({ cost }) => cost.ms >= MIN_SHARED_TURN_MS)
     let hasShared = false
     for (const to of idle) {
-      let givenMs = 0
-      let given = 0
-      while (candidates.length > 0 && given < MAX_MOVES_PER_THREAD && givenMs < shareMs) {
+      let movedMs = 0
+      let movedCount = 0
+      while (candidates.length > 0 && movedCount < MAX_MOVES_PER_THREAD && movedMs < shareMs) {
         const { cell, cost, workMs } = candidates.at(-1)!
-        if (given > 0 && givenMs + workMs / 2 > shareMs) break
+        if (movedCount > 0 && movedMs + workMs / 2 > shareMs) break
         candidates.pop()
         if (workMs > totalMs * MAX_PART_OF_BACKLOG) continue
-        if (!this.#give(cell, cost, workMs + cost.ms * Math.min(cell.turns >>> 0, MAX_EXPECTED_TURNS), to)) continue
-        givenMs += workMs
-        given++
+        if (!this.#share(cell, cost, workMs + cost.ms * Math.min(cell.turns >>> 0, MAX_EXPECTED_TURNS), to)) continue
+        movedMs += workMs
+        movedCount++
         hasShared = true
       }
     }
     return hasShared
   }
 
-  /** The turns of a large tree may be short, but its shallowest unstarted actors have whole branches before them. */
+  /**
+   * Shares the shallowest unstarted actors of a large tree. Their turns may be short, but each will spawn a whole
+   * branch.
+   */
   #shareBranches(waiting: readonly Waiting[], idle: readonly number[]): boolean {
     const branches = waiting.filter(({ cell, cost }) => cost.spawns && cell.status === 'placed' && isInLargeTree(cell))
     branches.sort((a, b) => a.cell.level!.depth - b.cell.level!.depth)
-    let given = 0
+    let movedCount = 0
     for (const { cell, cost } of branches.slice(
       0,
       Math.min(MAX_BRANCHES_PER_THREAD * idle.length, branches.length / 2),
     )) {
-      if (this.#give(cell, cost, BRANCH_MS, idle[given % idle.length]!)) given++
+      if (this.#share(cell, cost, BRANCH_MS, idle[movedCount % idle.length]!)) movedCount++
     }
-    return given > 0
+    return movedCount > 0
   }
 
-  /** An actor with a long turn ahead goes to an idle thread. If it cannot, the actors that wait behind it go. */
+  /**
+   * Moves an actor with a long turn ahead to an idle thread. If it cannot move, moves the actors that wait behind it.
+   */
   #makeWay({ cell, cost }: Waiting, waiting: readonly Waiting[], to: number): void {
-    if (this.#moves.isNewHere(cell) || this.#give(cell, cost, cost.ms, to)) return
-    for (const other of waiting.slice(0, MAX_MOVES_PER_THREAD)) this.#give(other.cell, undefined, cost.ms, to)
+    if (this.#moves.isNewHere(cell) || this.#share(cell, cost, cost.ms, to)) return
+    for (const other of waiting.slice(0, MAX_MOVES_PER_THREAD)) this.#share(other.cell, undefined, cost.ms, to)
   }
 
-  /** Moves the actor, or has its behavior loaded so that a later plan can. False if the actor stays. */
-  #give(cell: Cell, cost: TurnCost | undefined, gainMs: number, to: number): boolean {
+  /**
+   * Moves the actor, or loads its behavior on the target so that a later plan can. Returns false if the actor stays.
+   */
+  #share(cell: Cell, cost: TurnCost | undefined, gainMs: number, to: number): boolean {
     const moves = this.#moves
     if (gainMs <= BASE_MOVE_MS || cell.turn !== undefined) return false
     // A move costs little beside a long turn, however often the actor has moved.
@@ -176,7 +189,7 @@ export class WorkSharing {
     const core = this.#core
     this.#moving++
     await this.#moves.move(cell, to)
-    // Until then the actor's messages to others need answers of this thread (core/moving/sender-fence.ts).
+    // Until the actor is settled, its messages need answers from this thread (core/moving/sender-fence.ts).
     if (!core.handoffs.senders.isSettled) await core.sleep(SETTLE_MS)
     this.#moving--
   }
@@ -188,7 +201,7 @@ export class WorkSharing {
     this.#resume()
   }
 
-  /** Whether a turn that is long, or may be, has to wait for moves. If so, the actor is queued again later. */
+  /** True if a long or unmeasured turn must wait for pending moves. The actor is then queued again later. */
   pauses(cell: Cell, cost: TurnCost): boolean {
     if (this.#pending === 0 || cell.extra?.attention === true) return false
     const pauseMs = !cost.isKnown && this.#isTrialPending ? MAX_TRIAL_PAUSE_MS : Math.min(cost.ms / 2, MAX_PAUSE_MS)
@@ -213,9 +226,11 @@ function isInLargeTree({ level }: Cell): boolean {
   return level !== undefined && level.tree.count > 0
 }
 
-/** The other host threads that have nothing to do. Each thread lists them in another order, so that few choose alike. */
+/**
+ * Returns the other idle worker threads. Each thread lists them in a different order, so that few pick the same one.
+ */
 function idleThreads({ platform }: BalanceThread): number[] {
-  // A thread that has yet to see the messages for it only looks idle.
+  // Publish pending frames first: a thread that has not yet seen its messages only looks idle.
   platform.flush?.()
   const hosts = platform.threads - 1
   const idle: number[] = []

@@ -1,15 +1,18 @@
-// What a select can wait for: the cases that users make, and how one is tried without waiting.
+// The cases that a select can wait for, and how to try them without waiting.
 //
-// Invariant: to try a case that is not ready has no effect. `try` gives what the select then gives, named by the case.
+// Invariant: trying a case that is not ready has no effect.
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
 
 export abstract class AnyCase {
-  /** What the select gives if the case is ready, as far as this thread knows; taking effect. */
+  /**
+   * Performs the case if this thread knows it to be ready, and returns the select's result. Otherwise returns
+   * undefined.
+   */
   abstract try(name: string): object | undefined
 }
 
-/** Sends to a channel, or receives from it. */
+/** A select case that sends to a channel or receives from it. */
 export class ChannelCase extends AnyCase {
   readonly chan: Chan
   readonly owner: Cell | undefined
@@ -32,7 +35,7 @@ export class ChannelCase extends AnyCase {
   }
 }
 
-/** Is ready when the time is over. */
+/** A select case that is ready after `ms` milliseconds. */
 export class TimeCase extends AnyCase {
   readonly ms: number
   constructor(ms: number) {
@@ -45,9 +48,9 @@ export class TimeCase extends AnyCase {
 }
 
 /**
- * What is known of a promise that selects wait for. One for each, however many selects there are, one after the other.
+ * Tracks the result of a promise. All selects on that promise share one tracker, so repeated selects add no handlers.
  */
-class Settling {
+class PromiseTracker {
   result: object | undefined = undefined
   readonly listeners = new Set<() => void>()
   constructor(promise: PromiseLike<unknown>) {
@@ -61,22 +64,22 @@ class Settling {
     )
   }
 }
-const settlings = new WeakMap<PromiseLike<unknown>, Settling>()
+const settlings = new WeakMap<PromiseLike<unknown>, PromiseTracker>()
 
-/** Is ready when a promise has settled. */
+/** A select case that is ready when a promise has settled. */
 export class PromiseCase extends AnyCase {
-  readonly #settling: Settling
+  readonly #settling: PromiseTracker
   constructor(promise: PromiseLike<unknown>) {
     super()
     let settling = settlings.get(promise)
-    if (settling === undefined) settlings.set(promise, (settling = new Settling(promise)))
+    if (settling === undefined) settlings.set(promise, (settling = new PromiseTracker(promise)))
     this.#settling = settling
   }
   try(name: string): object | undefined {
     const { result } = this.#settling
     return result && { case: name, ...result }
   }
-  /** Calls when it settles, until what this returns is called. */
+  /** Calls `call` when the promise settles. Returns a function that unsubscribes. */
   whenSettled(call: () => void): () => void {
     const { listeners } = this.#settling
     const listener = (): void => call()
@@ -85,21 +88,21 @@ export class PromiseCase extends AnyCase {
   }
 }
 
-/** `null` and `undefined` are never ready. */
+/** The cases of a select, by name. `null` and `undefined` are never ready. */
 export type Cases = Readonly<Record<string, AnyCase | null | undefined>>
 
 /**
- * What the first ready case gives, in a random order, so that each of several is as likely. What cannot be seen from
- * this thread is asked to come, as it may be ready as well.
+ * Tries the cases in random order, for fairness, and returns the result of the first that is ready. Also asks the
+ * remote homes of the other cases to move here, as those cases may have been ready too.
  */
 export function tryCases(names: string[], cases: Cases, random: () => number): object | undefined {
   for (let left = names.length; left > 0; left--) {
     const at = left === 1 ? 0 : Math.floor(random() * left)
     const name = names[at]!
-    const one = cases[name]
-    const won = one === null || one === undefined ? undefined : one.try(name)
+    const selectCase = cases[name]
+    const won = selectCase === null || selectCase === undefined ? undefined : selectCase.try(name)
     if (won !== undefined) {
-      for (const other of names) if (other !== name) want(cases[other])
+      for (const other of names) if (other !== name) requestHome(cases[other])
       return won
     }
     names[at] = names[left - 1]!
@@ -108,7 +111,7 @@ export function tryCases(names: string[], cases: Cases, random: () => number): o
   return undefined
 }
 
-/** Asks for the home of a case's channel that this thread cannot look into. */
-export function want(one: AnyCase | null | undefined): void {
-  if (one instanceof ChannelCase) one.chan.proxy?.want()
+/** Asks the home of a case's channel to move to this thread, if it is elsewhere. */
+export function requestHome(selectCase: AnyCase | null | undefined): void {
+  if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.requestHome()
 }

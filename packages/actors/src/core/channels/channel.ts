@@ -1,11 +1,11 @@
-// A channel as one thread knows it. Either its home is here, then all is done at once in this thread's memory; or it is
-// elsewhere, and a Proxy speaks with it.
+// One thread's view of a channel. If the home is here, operations run in local memory. Otherwise a Proxy sends them.
 //
-// Invariants: exactly one of `home` and `proxy` is set; they change places when the home moves, while whoever holds an
-// end of the channel keeps this object. A channel that no other thread has ever seen has no key. One that is `broken`,
-// since a thread that it needed is gone, is so for this thread for good.
-import { checkParts } from '../behaviors/definition.ts'
-import { type ActorId, InvalidCall, inWords, type TroupeError } from '../errors.ts'
+// Invariants:
+// - Exactly one of `home` and `proxy` is set. They swap when the home moves, and the channel's ends keep this object.
+// - A channel that no other thread has seen has no key.
+// - A channel that is `broken` by the loss of a thread stays broken for this thread.
+import { checkOptionKeys } from '../behaviors/definition.ts'
+import { type ActorId, InvalidCall, describeValue, type TroupeError } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import { DRAINED, Home, NOTHING } from './home.ts'
 import type { ChannelKey } from '../frames/channel-frame.ts'
@@ -13,13 +13,13 @@ import type { Proxy } from './proxy.ts'
 import type { DeadReason } from '../actors/dead-letters.ts'
 import { closedError } from './errors.ts'
 import { isProducer, Stream } from './stream.ts'
-import { type Held, hold, offer } from './value.ts'
-import { checkGoing, due, END, Wait } from './waiter.ts'
+import { type HeldValue, hold, offer } from './value.ts'
+import { checkNotStopped, pendingStop, END, Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-// ── what it is made with ─────────────────────────────────────────────────────────────────────────────────────
+// ── options ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-// Invariant: capacity is a whole number, 0 or more; whatever else is passed is refused where the channel is made.
+// Invariant: capacity is a non-negative integer. Any other value is rejected when the channel is created.
 export type ChannelOverflow = 'wait' | 'dropOldest' | 'dropNewest'
 export const OVERFLOWS: readonly ChannelOverflow[] = ['wait', 'dropOldest', 'dropNewest']
 
@@ -27,22 +27,22 @@ export interface ChannelOptions {
   capacity?: number
   overflow?: ChannelOverflow
 }
-/** Throws InvalidCall where the options make no sense. */
+/** Validates channel options and fills in the defaults. Throws InvalidCall for invalid options. */
 export function checkedChannel(options: ChannelOptions): Required<ChannelOptions> {
-  checkParts('channel', options, ['capacity', 'overflow'])
+  checkOptionKeys('channel', options, ['capacity', 'overflow'])
   const { capacity = 0, overflow = 'wait' } = options
   if (!(Number.isInteger(capacity) && capacity >= 0)) {
-    throw new InvalidCall(`channel: capacity is ${inWords(capacity)}; it must be a whole number of values, 0 or more`)
+    throw new InvalidCall(`channel: capacity is ${describeValue(capacity)}; it must be a whole number of values, 0 or more`)
   }
   if (!OVERFLOWS.includes(overflow)) {
-    throw new InvalidCall(`channel: overflow is ${inWords(overflow)}; it must be one of ${OVERFLOWS.join(', ')}`)
+    throw new InvalidCall(`channel: overflow is ${describeValue(overflow)}; it must be one of ${OVERFLOWS.join(', ')}`)
   }
   return { capacity, overflow }
 }
 
 // ── the channel ──────────────────────────────────────────────────────────────────────────────────────────────
 
-/** What most sends give: nothing to wait for. */
+/** The shared result of all sends that complete immediately. */
 const DONE = Promise.resolve(undefined)
 
 export type Received = { readonly value: unknown; readonly done: undefined } | typeof END
@@ -55,11 +55,13 @@ export class Chan {
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
   broken: TroupeError | undefined = undefined
-  /** Undefined until it is a streamed reply, or fails. */
+  /** The stream state. Undefined until the channel is used as a streamed reply, or fails. */
   stream: Stream | undefined = undefined
-  /** Made by a program or in `started`, so it outlives the callers that read it. Only the home's value counts. */
+  /**
+   * True if the channel was created outside actors or in `started`, so it outlives its readers. Valid only at the home.
+   */
   isShared: boolean | undefined = undefined
-  /** It has been closed here, behind what is still under way. */
+  /** True if `close` was called here, but waits for this thread's earlier sends to arrive. */
   #closing = false
 
   constructor(core: ChannelThread, capacity: number, overflow: ChannelOverflow, key?: ChannelKey) {
@@ -89,7 +91,7 @@ export class Chan {
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   send(value: unknown, owner: Cell | undefined): Promise<unknown> {
-    const stopped = due(owner)
+    const stopped = pendingStop(owner)
     if (stopped !== undefined) return stopped
     try {
       this.#checkOpen('send')
@@ -106,7 +108,7 @@ export class Chan {
   }
   #done(): Promise<unknown> {
     const { channels } = this.core
-    return channels.tired() ? channels.rest(undefined) : DONE
+    return channels.shouldYield() ? channels.yieldThen(undefined) : DONE
   }
 
   /** Sends if that need not wait, as far as this thread knows. Throws ChannelClosed, TroupeError and NotSendable. */
@@ -121,14 +123,17 @@ export class Chan {
     return this.#place(offer(core, value), call)
   }
 
-  /** At home. The value's own code, which has run meanwhile, may have closed the channel. */
-  #place(held: Held, call: 'send' | 'trySend'): boolean {
+  /**
+   * Sends a value at the local home. Checks again that the channel is open, as copying the value may have run user
+   * code.
+   */
+  #place(held: HeldValue, call: 'send' | 'trySend'): boolean {
     this.#checkOpen(call)
     const home = this.home!
     home.sent++
     home.noSender = undefined
-    // what this thread sent while the home was elsewhere is still under way
-    return home.peers?.ownUnderWay !== true && home.place(held)
+    // Values that this thread sent while the home was elsewhere must arrive first.
+    return home.peers?.hasOwnFramesInTransit !== true && home.place(held)
   }
   #checkOpen(call: 'send' | 'trySend' | 'close'): void {
     if (this.broken !== undefined) throw this.broken
@@ -136,18 +141,18 @@ export class Chan {
   }
 
   trySend(value: unknown, owner: Cell | undefined): boolean {
-    checkGoing(owner)
+    checkNotStopped(owner)
     const sent = this.sendNow(value, 'trySend')
-    if (!sent) this.proxy?.want()
+    if (!sent) this.proxy?.requestHome()
     return sent
   }
 
   // ── receive ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** `loops`: by a loop, which ends with the system as it does with the channel. */
+  /** Receives the next value. `loops` is true for a `for await` loop, which ends normally when the system closes. */
   receive(owner: Cell | undefined, loops = false): Promise<Received> {
     const { home } = this
-    const stopped = due(owner)
+    const stopped = pendingStop(owner)
     if (stopped !== undefined) return stopped
     if (home !== undefined) {
       home.received++
@@ -158,17 +163,17 @@ export class Chan {
     return this.#wait(undefined, owner, false, loops) as Promise<Received>
   }
 
-  #result(value: Held, owner: Cell | undefined): Promise<Received> {
+  #result(value: HeldValue, owner: Cell | undefined): Promise<Received> {
     const { channels } = this.core
     try {
       const result = this.#received(value, owner)
-      return channels.tired() ? channels.rest(result) : Promise.resolve(result)
+      return channels.shouldYield() ? channels.yieldThen(result) : Promise.resolve(result)
     } catch (error) {
-      return Promise.reject(error) // a codec of the user's
+      return Promise.reject(error) // a user's codec has failed
     }
   }
 
-  /** What can be received at once, as far as this thread knows. */
+  /** Receives a value if the home is on this thread and one is available now; otherwise returns undefined. */
   receiveNow(owner: Cell | undefined): Received | undefined {
     const { home } = this
     if (home === undefined) return undefined
@@ -179,13 +184,13 @@ export class Chan {
   }
 
   tryReceive(owner: Cell | undefined): Received | undefined {
-    checkGoing(owner)
+    checkNotStopped(owner)
     if (this.broken !== undefined) throw this.broken
-    this.proxy?.want()
+    this.proxy?.requestHome()
     return this.receiveNow(owner)
   }
 
-  #received(value: Held, owner: Cell | undefined): Received {
+  #received(value: HeldValue, owner: Cell | undefined): Received {
     if (value === DRAINED) {
       const failure = this.stream?.failure
       if (failure !== undefined) throw failure
@@ -196,7 +201,7 @@ export class Chan {
 
   // ── wait ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #wait(value: Held, owner: Cell | undefined, sends: boolean, loops = false): Promise<unknown> {
+  #wait(value: HeldValue, owner: Cell | undefined, sends: boolean, loops = false): Promise<unknown> {
     const { closed } = this.core.channels
     if (closed !== undefined) return loops ? Promise.resolve(END) : Promise.reject(closed)
     const wait = new Wait(this, owner, sends, undefined, 0)
@@ -208,19 +213,19 @@ export class Chan {
     } catch (error) {
       wait.fail(error as Error)
     }
-    return (wait.given = this.core.noted(promise, sends ? 'room in a channel' : 'a value from a channel'))
+    return (wait.userPromise = this.core.noted(promise, sends ? 'room in a channel' : 'a value from a channel'))
   }
 
-  /** Begins to wait at the channel's home. Throws NotSendable. */
+  /** Queues a wait at the channel's home. Throws NotSendable. */
   enter(wait: Wait): void {
     const { home } = this
-    if (wait.over) return
+    if (wait.hasEnded) return
     if (this.broken !== undefined) return wait.breakOff(-1, this.broken)
     const readerLeft = wait.sends ? this.stream?.sendError : undefined
-    // only the home knows whether a handler's value has room
+    // A handler may still fill the buffer, and only the home knows whether there is room.
     if (readerLeft !== undefined && (home !== undefined || isProducer(wait.owner))) return wait.abandon(readerLeft)
     if (home === undefined) return this.proxy!.enter(wait)
-    if (home.peers?.ownUnderWay === true && wait.sends) return home.peers.afterOwn(() => this.enter(wait))
+    if (home.peers?.hasOwnFramesInTransit === true && wait.sends) return home.peers.afterOwnFrames(() => this.enter(wait))
     home.enter(wait, wait.sends)
   }
 
@@ -230,12 +235,12 @@ export class Chan {
     this.#checkOpen('close')
     const { home } = this
     if (home === undefined) return this.proxy!.close()
-    if (home.peers?.ownUnderWay !== true) return home.close()
+    if (home.peers?.hasOwnFramesInTransit !== true) return home.close()
     this.#closing = true
-    home.peers.afterOwn(() => home.close())
+    home.peers.afterOwnFrames(() => home.close())
   }
 
-  /** A value was not delivered, by the channel's own rule or because a thread is gone. */
+  /** Reports a value as a dead letter, because of the overflow policy, a stop or a lost thread. */
   dropped(reason: DeadReason): void {
     this.core.deadLetters.add(this.id, 'send', reason)
   }

@@ -1,22 +1,25 @@
-// Claims: how a select that waits on several threads is chosen exactly once. It has one word in shared memory, and
-// whoever wants to choose one of its cases (the home of a channel, or its own thread for a timeout) must turn that word
-// first. As in Parallel Concurrent ML (Reppy, Russo, Xiao, ICFP 2009). The states stand below.
+// Claims ensure that a select that waits on several threads is chosen exactly once. The select has one word in shared
+// memory. A channel's home, or the select's own thread on a timeout, must change that word atomically to choose a case.
+// This follows Parallel Concurrent ML (Reppy, Russo, Xiao, ICFP 2009).
 //
-// Invariants: a word belongs to the thread of its select, which alone opens and closes it. Of a pair, the word with the
-// lower index is claimed first, so two homes never hold what the other one wants. Nobody waits for a claimed word: it
-// is busy, and looked at again later. A word that a home has claimed or chosen names its thread: when that is lost, and
-// has not told the select, the select fails with it, so nothing need be repaired.
+// Invariants:
+// - Only the select's thread opens and closes its word.
+// - Of two words, the one with the lower index is claimed first, so two homes cannot deadlock.
+// - No thread blocks on a claimed word. The word counts as busy, and the thread retries later.
+// - A claimed or chosen word names the thread that changed it. If that thread is lost before it notifies the select,
+//   the select fails, so the word needs no repair.
 
-//   waiting ─ chosen, by itself ─▶ done
-//   waiting ─ a home wants it and a second select for each other ─▶ claimed ─ the second is done too ─▶ done
-//                                                                   claimed ─ the second cannot be had ─▶ waiting
+// State transitions of a claim word:
+// - waiting → done: the select is chosen alone.
+// - waiting → claimed: a home wants to match the select with a second select.
+// - claimed → done if the second select is chosen too. claimed → waiting if the second is not available.
 //
-// A word is the generation (18 bits), who claimed or chose it (12), and the state (2). The generation tells the uses of
-// a word apart: it comes round after 2^18 uses, and words are taken in turn, so a stale claim would be 2^34 selects
-// old.
+// A word holds the generation (18 bits), the thread that claimed or chose it (12 bits), and the state (2 bits). The
+// generation distinguishes reuses of a word. It wraps after 2^18 uses and words are used in rotation, so a stale claim
+// would have to be 2^34 selects old to match.
 
-/** Selects of one thread that can wait on several threads at a time. */
-export const CLAIMS = 65_536
+/** The maximum number of selects per thread that can wait on other threads at the same time. */
+export const CLAIMS_PER_THREAD = 65_536
 
 const WAITING = 1
 const CLAIMED = 2
@@ -27,25 +30,27 @@ const THREAD = 4095 << THREAD_SHIFT
 const GENERATION_SHIFT = 14
 const GENERATIONS = 2 ** 18
 
-export type Outcome = 'won' | 'gone' | 'busy'
-/** Of two: which of them was gone. */
+export type ClaimOutcome = 'won' | 'gone' | 'busy'
+/** The result of choosing two selects together. 'gone' names the select that had already completed. */
 export type PairOutcome = 'won' | 'first gone' | 'second gone' | 'busy'
 
 const claimed = (waiting: number, by: number): number => (waiting & ~STATE) | CLAIMED | (by << THREAD_SHIFT)
 const done = (waiting: number, by: number): number => (waiting & ~STATE) | DONE | (by << THREAD_SHIFT)
-const isBusy = (seen: number, waiting: number): boolean => (seen & ~THREAD) === ((waiting & ~STATE) | CLAIMED)
+const isBusy = (observed: number, waiting: number): boolean => (observed & ~THREAD) === ((waiting & ~STATE) | CLAIMED)
 
-/** Chooses the select whose word at `at` was opened as `waiting`. One atomic operation. */
-function chooseOne(words: Int32Array, at: number, waiting: number, by: number): Outcome {
-  const seen = Atomics.compareExchange(words, at, waiting, done(waiting, by))
-  if (seen === waiting) return 'won'
-  return isBusy(seen, waiting) ? 'busy' : 'gone'
+/**
+ * Chooses a select with one atomic operation. Its claim word is at index `at`, and was opened with the value `waiting`.
+ */
+function chooseOne(words: Int32Array, at: number, waiting: number, by: number): ClaimOutcome {
+  const observed = Atomics.compareExchange(words, at, waiting, done(waiting, by))
+  if (observed === waiting) return 'won'
+  return isBusy(observed, waiting) ? 'busy' : 'gone'
 }
 
-/** How far the choice of two selects has come: what is to be done next, or the outcome. */
-export type Phase = 'claim' | 'choose' | 'finish' | 'release: busy' | 'release: gone' | PairOutcome
+/** The progress of a PairChoice: its next step, or its result. */
+export type PairPhase = 'claim' | 'choose' | 'finish' | 'release: busy' | 'release: gone' | PairOutcome
 
-/** A choice of two selects for each other, one atomic operation a step; `first` has the lower index. */
+/** Chooses two selects that match each other, with one atomic operation per step. `first` has the lower word index. */
 export class PairChoice {
   readonly #words: Int32Array
   readonly #by: number
@@ -59,15 +64,15 @@ export class PairChoice {
     this.#by = by
   }
 
-  step(phase: Phase): Phase {
+  step(phase: PairPhase): PairPhase {
     const words = this.#words
     const { first, firstWaiting, second, secondWaiting } = this
     const mine = claimed(firstWaiting, this.#by)
     switch (phase) {
       case 'claim': {
-        const seen = Atomics.compareExchange(words, first, firstWaiting, mine)
-        if (seen === firstWaiting) return 'choose'
-        return isBusy(seen, firstWaiting) ? 'busy' : 'first gone'
+        const observed = Atomics.compareExchange(words, first, firstWaiting, mine)
+        if (observed === firstWaiting) return 'choose'
+        return isBusy(observed, firstWaiting) ? 'busy' : 'first gone'
       }
       case 'choose': {
         const outcome = chooseOne(words, second, secondWaiting, this.#by)
@@ -94,21 +99,21 @@ export class Claims {
   readonly #thread: number
   readonly #base: number
   readonly #pair: PairChoice
-  /** Words never used yet begin here; those given back wait in the queue, oldest first. */
+  /** The offset of the first word that was never used. Released words wait in the queue `#free`, oldest first. */
   #fresh = 0
   #free: Int32Array | undefined = undefined
   #first = 0
   #count = 0
 
-  /** `words` has CLAIMS words for each seat, zero at first; threads may have a seat one after the other. */
-  constructor(words: Int32Array, thread: number, seat: number) {
+  /** `words` has CLAIMS_PER_THREAD words for each thread slot, initially zero. A later thread may reuse a slot. */
+  constructor(words: Int32Array, thread: number, slot: number) {
     this.#words = words
     this.#thread = thread
-    this.#base = seat * CLAIMS
+    this.#base = slot * CLAIMS_PER_THREAD
     this.#pair = new PairChoice(words, thread)
   }
 
-  /** Takes a word for a select that begins to wait; -1 when all are taken. */
+  /** Allocates a claim word for a select that starts to wait. Returns its index, or -1 if all words are in use. */
   open(): number {
     const at = this.#take()
     if (at < 0) return -1
@@ -117,54 +122,54 @@ export class Claims {
     return at
   }
   #take(): number {
-    // the longest unused first: a stale claim finds another generation
-    if (this.#fresh < CLAIMS) return this.#base + this.#fresh++
+    // Take the word that was unused longest, so that a stale claim finds another generation.
+    if (this.#fresh < CLAIMS_PER_THREAD) return this.#base + this.#fresh++
     if (this.#count === 0) return -1
     const at = this.#free![this.#first]!
-    this.#first = (this.#first + 1) % CLAIMS
+    this.#first = (this.#first + 1) % CLAIMS_PER_THREAD
     this.#count--
     return at
   }
 
-  /** What the word of a select that has just been opened says; it goes along with its cases. */
+  /** Returns the value of a newly opened claim word, which is sent with each case of the select. */
   waiting(at: number): number {
     return Atomics.load(this.#words, at)
   }
 
-  /** The select has ended; its word may be used again. */
+  /** Releases the claim word of a completed select for reuse. */
   close(at: number): void {
     Atomics.store(this.#words, at, Atomics.load(this.#words, at) | STATE)
-    this.#free ??= new Int32Array(CLAIMS)
-    this.#free[(this.#first + this.#count) % CLAIMS] = at
+    this.#free ??= new Int32Array(CLAIMS_PER_THREAD)
+    this.#free[(this.#first + this.#count) % CLAIMS_PER_THREAD] = at
     this.#count++
   }
 
-  one(at: number, waiting: number): Outcome {
+  choose(at: number, waiting: number): ClaimOutcome {
     return chooseOne(this.#words, at, waiting, this.#thread)
   }
 
   /**
-   * By its own thread: nobody chooses it until it is let go, or the home it is held for has chosen it
-   * (remote-waiter.ts).
+   * Claims a select on its own thread, for a home on another node (remote-waiter.ts). No other home can choose the
+   * select until the claim is released.
    */
-  hold(at: number, waiting: number): Outcome {
-    const seen = Atomics.compareExchange(this.#words, at, waiting, claimed(waiting, this.#thread))
-    if (seen === waiting) return 'won'
-    return isBusy(seen, waiting) ? 'busy' : 'gone'
+  hold(at: number, waiting: number): ClaimOutcome {
+    const observed = Atomics.compareExchange(this.#words, at, waiting, claimed(waiting, this.#thread))
+    if (observed === waiting) return 'won'
+    return isBusy(observed, waiting) ? 'busy' : 'gone'
   }
-  letGo(at: number, waiting: number): void {
+  release(at: number, waiting: number): void {
     Atomics.compareExchange(this.#words, at, claimed(waiting, this.#thread), waiting)
   }
 
-  /** Chooses two selects for each other. */
-  two(a: number, aWaiting: number, b: number, bWaiting: number): PairOutcome {
+  /** Atomically chooses two selects that match each other: both or neither. */
+  choosePair(a: number, aWaiting: number, b: number, bWaiting: number): PairOutcome {
     const pair = this.#pair
     const inOrder = a < b
     pair.first = inOrder ? a : b
     pair.firstWaiting = inOrder ? aWaiting : bWaiting
     pair.second = inOrder ? b : a
     pair.secondWaiting = inOrder ? bWaiting : aWaiting
-    let phase: Phase = 'claim'
+    let phase: PairPhase = 'claim'
     for (;;) {
       phase = pair.step(phase)
       if (phase === 'won' || phase === 'busy') return phase
@@ -173,22 +178,22 @@ export class Claims {
     }
   }
 
-  /** Whether a thread has chosen it, or claimed it. */
+  /** True if `thread` has chosen or claimed the select whose word is at index `at`. */
   isBy(thread: number, at: number, waiting: number): boolean {
-    const seen = Atomics.load(this.#words, at)
-    return seen === done(waiting, thread) || seen === claimed(waiting, thread)
+    const observed = Atomics.load(this.#words, at)
+    return observed === done(waiting, thread) || observed === claimed(waiting, thread)
   }
 
   /**
-   * The same by the select's own thread, after `lost` has ended: what that thread had claimed or chosen counts no more,
-   * as nothing that it sent is still to come.
+   * Chooses a select on its own thread after thread `lost` was lost. This overrides a claim or choice by the lost
+   * thread, as no more frames will arrive from it.
    */
-  oneAfterLoss(at: number, waiting: number, lost: number): Outcome {
-    const outcome = this.one(at, waiting)
+  chooseAfterLoss(at: number, waiting: number, lost: number): ClaimOutcome {
+    const outcome = this.choose(at, waiting)
     if (outcome === 'won') return outcome
-    const seen = Atomics.load(this.#words, at)
-    if (seen === done(waiting, lost)) return 'won'
-    if (seen !== claimed(waiting, lost)) return outcome
-    return Atomics.compareExchange(this.#words, at, seen, done(waiting, this.#thread)) === seen ? 'won' : 'busy'
+    const observed = Atomics.load(this.#words, at)
+    if (observed === done(waiting, lost)) return 'won'
+    if (observed !== claimed(waiting, lost)) return outcome
+    return Atomics.compareExchange(this.#words, at, observed, done(waiting, this.#thread)) === observed ? 'won' : 'busy'
   }
 }

@@ -1,15 +1,16 @@
-// What a user holds of a channel: a Channel, or one of its two ends.
+// The user-facing handles of a channel: Channel, and its two ends, Sender and Receiver.
 //
-// Invariants: an end belongs to the actor that got it, as a ref does: what is received through it is that actor's, and
-// what waits through it ends with the actor's life. Copied for another receiver, or on another thread, it is an end of
-// the same channel.
+// Invariants:
+// - Like a ref, an end belongs to the actor that received it. Values received through it belong to that actor, and
+//   waits on it end with the actor's incarnation.
+// - A copy of an end, for another actor or thread, refers to the same channel.
 import { ChannelCase } from './cases.ts'
 import type { Cell } from '../turns/cell.ts'
 import { type Chan, OVERFLOWS, type Received } from './channel.ts'
-import type { Given } from './entries.ts'
+import type { ChannelDescriptor } from './entries.ts'
 import { NotSendable } from '../errors.ts'
 import type { ChannelReceiver } from './thread.ts'
-import { travel, type TravelKind } from '../values/sendable.ts'
+import { serializerKey, type Serializer } from '../values/sendable.ts'
 
 export abstract class End {
   readonly #chan: Chan
@@ -37,7 +38,7 @@ export abstract class End {
   [Symbol.for('nodejs.util.inspect.custom')](): string {
     return this.toString()
   }
-  declare readonly [travel]: TravelKind<End>
+  declare readonly [serializerKey]: Serializer<End>
 }
 
 const senderOwners = new WeakSet<Cell>()
@@ -86,7 +87,9 @@ export class Receiver extends End {
   }
 }
 
-/** What `for await` asks: each value, until the channel is closed and drained. Leaving the loop closes nothing. */
+/**
+ * The iterator for `for await`: yields values until the channel is closed and drained. Leaving the loop closes nothing.
+ */
 class Values implements AsyncIterator<unknown> {
   readonly #chan: Chan
   readonly #owner: Cell | undefined
@@ -105,7 +108,8 @@ export class Channel extends Sender {
 
   constructor(chan: Chan, owner: Cell | undefined) {
     super(chan, owner)
-    chan.isShared ??= owner === undefined || owner.status === 'starting' // the first one is that of its maker
+    // the first handle belongs to the channel's creator
+    chan.isShared ??= owner === undefined || owner.status === 'starting'
   }
   get sender(): Sender {
     return (this.#sender ??= new Sender(this.chan, this.owner))
@@ -127,18 +131,18 @@ export class Channel extends Sender {
   }
 }
 
-/** A goroutine with these sending ends has ended by an error: callers that read them must not wait for ever. */
+/** Reports that a goroutine that held these senders has failed, so that callers that read them do not wait for ever. */
 export function producerDied(senders: readonly Sender[], error: unknown): void {
   for (const sender of senders) End.chanOf(sender).ensureStream().producerDied(error)
 }
 
-const SIDES = [Channel, Sender, Receiver]
+const END_CLASSES = [Channel, Sender, Receiver]
 
-/** In a frame: which of the three it is, then what the other thread must know of the channel. */
-export const endTravel: TravelKind<End> = {
+/** Serializes a channel end as the index of its class, followed by the channel's descriptor. */
+export const endSerializer: Serializer<End> = {
   tag: 'channel',
   wire: [
-    { least: 0, most: SIDES.length - 1 },
+    { least: 0, most: END_CLASSES.length - 1 },
     'channel',
     'place',
     { least: 0, most: Number.MAX_SAFE_INTEGER },
@@ -148,22 +152,22 @@ export const endTravel: TravelKind<End> = {
   ],
   copy(end, to) {
     const { core, cell } = to as ChannelReceiver
-    const Class = end.constructor as (typeof SIDES)[number]
-    return new Class(own(end, core), cell)
+    const Class = end.constructor as (typeof END_CLASSES)[number]
+    return new Class(checkedChanOf(end, core), cell)
   },
   pack(end, from) {
-    const chan = own(end, from)
-    return [SIDES.indexOf(end.constructor as (typeof SIDES)[number]), ...chan.core.channels.entries.give(chan)]
+    const chan = checkedChanOf(end, from)
+    return [END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number]), ...chan.core.channels.entries.give(chan)]
   },
   unpack(plain, to) {
-    const [side, ...given] = plain as [number, ...Given]
+    const [side, ...descriptor] = plain as [number, ...ChannelDescriptor]
     const { core, cell } = to as ChannelReceiver
-    return new SIDES[side]!(core.channels.entries.meet(given), cell)
+    return new END_CLASSES[side]!(core.channels.entries.meet(descriptor), cell)
   },
 }
-Object.defineProperty(End.prototype, travel, { value: endTravel })
+Object.defineProperty(End.prototype, serializerKey, { value: endSerializer })
 
-function own(end: End, core: unknown): Chan {
+function checkedChanOf(end: End, core: unknown): Chan {
   const chan = End.chanOf(end)
   if (chan.core === core) return chan
   throw new NotSendable('', 'a channel of another system')

@@ -1,7 +1,8 @@
-// What those hear who use a channel that is closed or lost.
+// The errors for operations on a closed or lost channel.
 //
-// Invariant: an error names the channel, the call, and what to do; `ran` of a lost channel is unknown, as a value may
-// have arrived before its thread ended.
+// Invariants:
+// - An error names the channel and the call, and says what to do.
+// - For a lost channel `ran` is 'unknown', because a value may have arrived before the thread was lost.
 import type { Chan } from './channel.ts'
 import { type ActorId, ChannelClosed, InvalidCall, type TroupeError } from '../errors.ts'
 
@@ -18,7 +19,7 @@ export function lostError({ core, id }: Chan, thread: number): TroupeError {
   return core.nodes.lossOf(thread, text, { actor: id, ran: 'unknown' })
 }
 
-/** A select had bytes to hand over, and somebody else was given them while it waited. */
+/** The error for a select whose offered bytes were transferred elsewhere while it waited. */
 export function goneError(): InvalidCall {
   return new InvalidCall(
     'select: the moved(…) bytes of a case were handed over elsewhere while the select waited; send a copy',

@@ -1,24 +1,23 @@
-// A channel at home: the thread that holds its buffer and its queues. All that happens to a channel happens here, one
-// thing after the other; where senders and receivers stand makes no difference.
+// A channel's home holds its buffer and wait queues. All operations on the channel are serialized on the home's thread.
 //
 // Invariants, as in Go's chan.go:
-// - nobody waits to receive while a value is there that may be had, nor to send while there is room;
-// - buffer.count + granted <= capacity: `granted` is the room promised to other threads (peers.ts);
-// - values leave in the order in which they came in; waiters are served in the order in which they came.
-// A waiter that is a case of a select is chosen before it is told (claims.ts). One that is busy, because another home
-// has claimed it, is passed over and looked at again later; one that is gone leaves the queue.
+// - No receiver waits while a value is available to it, and no sender waits while there is room.
+// - buffer.count + granted <= capacity, where `granted` is the credit of other threads (peers.ts).
+// - Values and waiters are both served in FIFO order.
+// - A case of a select is chosen before it is completed (claims.ts). A case that another home has claimed is skipped
+//   and retried later. A case whose select has completed leaves the queue.
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { goneError } from './errors.ts'
-import { discard, type Held, spoiled, surrender } from './value.ts'
-import type { Peers } from './peers.ts'
+import { discard, type HeldValue, isDetached, takeOffered } from './value.ts'
+import type { ChannelPeers } from './peers.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** How often busy waiters are looked at again at once. */
-const LOOKS = 8
-/** There is nothing to receive at this moment. */
+/** The number of consecutive retries for busy waiters that run without a timer delay. */
+const MAX_IMMEDIATE_RETRIES = 8
+/** The result of `get` when no value is available now. */
 export const NOTHING: unique symbol = Symbol('nothing')
-/** There never will be: the channel is closed and drained. */
+/** The result of `get` when the channel is closed and drained. */
 export const DRAINED: unique symbol = Symbol('drained')
 
 export class Home {
@@ -26,24 +25,24 @@ export class Home {
   readonly core: ChannelThread
   readonly capacity: number
   readonly overflow: ChannelOverflow
-  readonly buffer = new Ring<Held>()
+  readonly buffer = new Ring<HeldValue>()
   readonly senders = new WaitQueue()
   readonly receivers = new WaitQueue()
-  /** closing: no more is sent, but what was promised to other threads may still come. */
+  /** While the state is 'closing', new sends are refused, but values sent on credit may still arrive. */
   state: 'open' | 'closing' | 'closed' = 'open'
-  /** Room promised to other threads. */
+  /** The buffer space granted to other threads as credit. */
   granted = 0
-  /** The other threads that have an end of it; undefined while none has. */
-  peers: Peers | undefined = undefined
-  /** How often code on this thread has used it. */
+  /** The other threads that hold an end of the channel; undefined if there are none. */
+  peers: ChannelPeers | undefined = undefined
+  /** The numbers of sends and receives by code on this thread. */
   sent = 0
   received = 0
-  /** Why nobody is left who could end the wait of a receiver, or of a sender; undefined while there may be somebody. */
+  /** The errors for waiting receivers when no sender is left, and for waiting senders when no receiver is left. */
   noSender: Error | undefined = undefined
   noReceiver: Error | undefined = undefined
-  #looking = false
-  /** How often in a row somebody was busy. */
-  #looks = 0
+  #isRetryScheduled = false
+  /** The number of consecutive retries for busy waiters. */
+  #retries = 0
 
   constructor(chan: Chan) {
     this.chan = chan
@@ -52,28 +51,31 @@ export class Home {
     this.overflow = chan.overflow
   }
 
-  get #room(): boolean {
+  get #hasRoom(): boolean {
     return this.buffer.count + this.granted < this.capacity
   }
 
-  // ── what can be done at once ────────────────────────────────────────────────────────────────────────────────
+  // ── non-blocking operations ─────────────────────────────────────────────────────────────────────────────────
 
   /** Whether a send would have to wait. */
   get blocked(): boolean {
-    return this.receivers.first === undefined && !this.#room && this.overflow === 'wait'
+    return this.receivers.first === undefined && !this.#hasRoom && this.overflow === 'wait'
   }
 
-  /** Sends a value if that need not wait: to a receiver, into the buffer, or away if that is the rule. */
-  place(value: Held): boolean {
-    // what came before goes first, also where it is still here only because all receivers were busy
+  /**
+   * Sends a value without waiting: hands it to a receiver, buffers it, or applies the overflow policy. Returns false if
+   * the sender must wait.
+   */
+  place(value: HeldValue): boolean {
+    // Earlier values go first, even if they remain only because all receivers were busy.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
     const receiver = isNext ? this.#take(this.receivers) : undefined
     if (receiver !== undefined) {
-      receiver.deliver(surrender(value))
+      receiver.deliver(takeOffered(value))
       return true
     }
-    if (this.#room) {
-      this.buffer.push(surrender(value))
+    if (this.#hasRoom) {
+      this.buffer.push(takeOffered(value))
       if (this.receivers.first !== undefined) this.settle()
       return true
     }
@@ -81,111 +83,111 @@ export class Home {
       if (this.granted > 0) this.peers!.revoke()
       return false
     }
-    const given = surrender(value) // also where it is dropped at once: it was sent
-    let dropped = given
+    const sent = takeOffered(value) // a value that is dropped at once still counts as sent
+    let dropped = sent
     if (this.overflow === 'dropOldest' && this.buffer.count > 0) {
       dropped = this.buffer.shift()
-      this.buffer.push(given)
+      this.buffer.push(sent)
     }
     discard(this.core, dropped)
     this.chan.dropped('overflow')
     return true
   }
 
-  /** A value that has come with a promise: there is room for it. */
-  redeem(value: Held): void {
+  /** Accepts a value that was sent on credit, so its buffer space is reserved. */
+  redeem(value: HeldValue): void {
     this.granted--
     this.place(value)
     this.#finishClosing()
   }
 
-  /** What can be received at once, or NOTHING, or DRAINED. */
-  get(): Held | typeof NOTHING | typeof DRAINED {
+  /** Takes the next value without waiting, or returns NOTHING or DRAINED. */
+  get(): HeldValue | typeof NOTHING | typeof DRAINED {
     const { buffer } = this
     if (buffer.count > 0) {
       const value = buffer.shift()
       if (this.senders.first !== undefined) this.#admit()
-      this.peers?.hasRoom()
+      this.peers?.grantCredit()
       return value
     }
     if (this.state === 'closed') return DRAINED
     const sender = this.state === 'open' ? this.#takeSender() : undefined
     if (sender === undefined) return NOTHING
-    const value = surrender(sender.value)
+    const value = takeOffered(sender.value)
     sender.accepted()
     return value
   }
 
-  // ── who waits ───────────────────────────────────────────────────────────────────────────────────────────────
+  // ── waiters ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** One more waiter: matched at once if it can be. */
+  /** Queues a waiter, and matches it at once if possible. */
   enter(waiter: Waiter, sends: boolean): void {
     ;(sends ? this.senders : this.receivers).add(waiter)
     this.settle()
   }
 
-  /** Lets all go on that can. */
+  /** Completes all waiters that can proceed. */
   settle(): void {
     const { buffer } = this
-    let again = true
-    while (again) {
-      again = this.#admit()
+    let madeProgress = true
+    while (madeProgress) {
+      madeProgress = this.#admit()
       while (buffer.count > 0) {
         const receiver = this.#take(this.receivers)
         if (receiver === undefined) break
-        again = true
+        madeProgress = true
         receiver.deliver(buffer.shift())
       }
     }
     if (buffer.count === 0 && this.state === 'open') this.#pair()
-    if (this.state !== 'open') this.#turnAway()
-    this.#giveUp()
+    if (this.state !== 'open') this.#endWaiters()
+    this.#failUnservable()
     if (this.granted > 0 && this.senders.first !== undefined) this.peers!.revoke()
-    else this.peers?.hasRoom()
+    else this.peers?.grantCredit()
     this.peers?.waiters.letGo()
-    if (!this.#looking) this.#looks = 0
+    if (!this.#isRetryScheduled) this.#retries = 0
   }
 
-  /** Tells those who wait for nobody: those who could meet have met, or are busy. */
-  #giveUp(): void {
+  /** Fails the waiters that no partner can ever serve. All possible matches have been made by now, or are busy. */
+  #failUnservable(): void {
     const { noReceiver, senders, receivers, buffer } = this
-    // a stream whose producer has died stays open, as other code may still send or close
+    // A stream whose producer has died stays open, because other code may still send or close.
     const noSender = this.noSender ?? (this.state === 'open' ? this.chan.stream?.orphanError : undefined)
     if (noSender !== undefined && buffer.count === 0) this.#fail(receivers, senders, noSender)
     if (noReceiver !== undefined) this.#fail(senders, receivers, noReceiver)
   }
   #fail(queue: WaitQueue, partners: WaitQueue, error: Error): void {
-    for (const one of [...queue]) {
-      // one that was told may have taken others of its select with it
-      if (one.queue !== queue || ![...partners].every(other => one.isWith(other))) continue
-      const outcome = choose(one, this.core)
-      if (outcome !== 'busy') queue.remove(one)
-      if (outcome === 'won') one.fail(error)
-      else if (outcome === 'gone') discard(this.core, one.value)
+    for (const waiter of [...queue]) {
+      // Failing one waiter may have removed other cases of its select.
+      if (waiter.queue !== queue || ![...partners].every(other => waiter.isWith(other))) continue
+      const outcome = choose(waiter, this.core)
+      if (outcome !== 'busy') queue.remove(waiter)
+      if (outcome === 'won') waiter.fail(error)
+      else if (outcome === 'gone') discard(this.core, waiter.value)
     }
   }
 
-  /** Senders that wait go into the room that there is. */
+  /** Moves the values of waiting senders into free buffer space. Returns true if it moved any. */
   #admit(): boolean {
     let any = false
-    while (this.state === 'open' && this.#room) {
+    while (this.state === 'open' && this.#hasRoom) {
       const sender = this.#takeSender()
       if (sender === undefined) break
       any = true
-      this.buffer.push(surrender(sender.value))
+      this.buffer.push(takeOffered(sender.value))
       sender.accepted()
     }
     return any
   }
 
-  /** The first waiter that can be chosen, which has left the queue then. */
+  /** Removes and returns the first waiter in the queue that can be chosen. */
   #take(queue: WaitQueue): Waiter | undefined {
     let next: Waiter | undefined
     for (let waiter = queue.first; waiter !== undefined; waiter = next) {
       next = waiter.next
       const outcome = choose(waiter, this.core)
       if (outcome === 'busy') {
-        if (!waiter.asked) this.lookAgain()
+        if (!waiter.asked) this.scheduleRetry()
         continue
       }
       queue.remove(waiter)
@@ -195,21 +197,21 @@ export class Home {
     return undefined
   }
 
-  /** The same for a sender that still has what it offers; others fail. */
+  /** Takes the first sender that still has its value. Senders whose bytes were transferred elsewhere fail. */
   #takeSender(): Waiter | undefined {
     for (;;) {
       const sender = this.#take(this.senders)
-      if (sender === undefined || !spoiled(sender.value)) return sender
+      if (sender === undefined || !isDetached(sender.value)) return sender
       sender.fail(goneError())
     }
   }
 
-  /** Hands values from senders to receivers, where no buffer is between them. */
+  /** Hands values directly from waiting senders to waiting receivers while the buffer is empty. */
   #pair(): void {
     let next: Waiter | undefined
     for (let sender = this.senders.first; sender !== undefined; sender = next) {
       next = sender.next
-      if (spoiled(sender.value)) {
+      if (isDetached(sender.value)) {
         if (choose(sender, this.core) === 'won') sender.fail(goneError())
         continue
       }
@@ -217,10 +219,10 @@ export class Home {
       if (receiver === undefined) continue
       this.senders.remove(sender)
       this.receivers.remove(receiver)
-      const value = surrender(sender.value)
+      const value = takeOffered(sender.value)
       sender.accepted()
       receiver.deliver(value)
-      next = this.senders.first // told, they may have changed the queue
+      next = this.senders.first // completing the pair may have changed the queue
     }
   }
 
@@ -232,7 +234,7 @@ export class Home {
       const outcome = choosePair(sender, receiver, this.core)
       if (outcome === 'won') return receiver
       if (outcome === 'busy') {
-        if (!sender.asked && !receiver.asked) this.lookAgain()
+        if (!sender.asked && !receiver.asked) this.scheduleRetry()
       } else if (outcome === sender) {
         this.senders.remove(sender)
         discard(this.core, sender.value)
@@ -244,21 +246,24 @@ export class Home {
     return undefined
   }
 
-  /** Soon at first; but what other nodes take part in lasts longer than a turn of the event loop. */
-  lookAgain(soon = ++this.#looks < LOOKS): void {
-    if (this.#looking) return
-    this.#looking = true
-    if (soon) void this.core.platform.rest().then(() => this.#look())
-    else this.core.later(1, () => this.#look())
+  /**
+   * Schedules a retry for busy waiters: at first on the next event loop iteration, then after 1 ms, because claims by
+   * other nodes last longer.
+   */
+  scheduleRetry(soon = ++this.#retries < MAX_IMMEDIATE_RETRIES): void {
+    if (this.#isRetryScheduled) return
+    this.#isRetryScheduled = true
+    if (soon) void this.core.platform.yieldToEventLoop().then(() => this.#retry())
+    else this.core.later(1, () => this.#retry())
   }
-  #look(): void {
-    this.#looking = false
+  #retry(): void {
+    this.#isRetryScheduled = false
     if (this.chan.home === this) this.settle()
   }
 
-  // ── the end ─────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** No more can be sent; what has been, and what was promised, can still be received. */
+  /** Closes the channel for sends. Buffered values, and values already sent on credit, can still be received. */
   close(): void {
     this.state = 'closing'
     this.peers?.closed()
@@ -269,29 +274,29 @@ export class Home {
   #finishClosing(): void {
     if (this.state !== 'closing' || this.granted > 0) return
     this.state = 'closed'
-    this.#turnAway()
+    this.#endWaiters()
   }
 
-  /** Tells those who wait for what will not come any more. */
-  #turnAway(): void {
+  /** Ends the waiting senders of a closed channel, and the waiting receivers once it is drained. */
+  #endWaiters(): void {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.state !== 'closed' || this.buffer.count > 0) return
-    for (let one = this.#take(this.receivers); one !== undefined; one = this.#take(this.receivers)) one.ended()
+    for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) waiter.ended()
   }
-  /** Somebody may be there again. */
+  /** Records that the channel has a new holder, so waiters may find a partner again. */
   joined(): void {
     this.noSender = this.noReceiver = undefined
   }
-  /** It is lost: whoever waits is told. */
+  /** Fails all current and future waiters, because the channel is lost. */
   break(error: Error): void {
     this.noSender = this.noReceiver = error
     this.granted = 0
-    const nobody = new WaitQueue()
-    this.#fail(this.senders, nobody, error)
-    this.#fail(this.receivers, nobody, error)
+    const noPartners = new WaitQueue()
+    this.#fail(this.senders, noPartners, error)
+    this.#fail(this.receivers, noPartners, error)
   }
 
-  /** Takes back room that was promised and not used. */
+  /** Takes back unused credit. */
   reclaim(amount: number): void {
     this.granted -= amount
     this.#finishClosing()
@@ -300,12 +305,13 @@ export class Home {
 }
 
 // ── the buffer ───────────────────────────────────────────────────────────────────────────────────────────────
-// A queue of values in a ring that grows as it fills: what a channel has buffered.
+// A growable ring buffer for a channel's values. The caller checks the channel's capacity before `push`.
 //
-// Invariants: the slots outside [first, first + count) are undefined, so nothing is kept alive; a large ring that has
-// run empty is given up. How many there may be is the channel's to check, before `push`.
-const SMALLEST = 8
-const LARGE = 1024
+// Invariants:
+// - Slots outside [first, first + count) are undefined, so the ring keeps no value alive.
+// - A large ring releases its storage when it becomes empty.
+const MIN_RING_SLOTS = 8
+const LARGE_RING_SLOTS = 1024
 
 class Ring<T> {
   #slots: (T | undefined)[] = []
@@ -319,12 +325,12 @@ class Ring<T> {
     this.count++
   }
 
-  /** The oldest; there must be one. */
+  /** Removes and returns the oldest value. The ring must not be empty. */
   shift(): T {
     const value = this.#slots[this.#first] as T
     this.#slots[this.#first] = undefined
     this.#first = (this.#first + 1) & this.#mask
-    if (--this.count === 0 && this.#mask >= LARGE) {
+    if (--this.count === 0 && this.#mask >= LARGE_RING_SLOTS) {
       this.#slots = []
       this.#first = 0
       this.#mask = -1
@@ -337,7 +343,7 @@ class Ring<T> {
   }
 
   #grow(): void {
-    const size = Math.max(SMALLEST, (this.#mask + 1) * 2)
+    const size = Math.max(MIN_RING_SLOTS, (this.#mask + 1) * 2)
     const grown = new Array<T | undefined>(size).fill(undefined)
     for (let i = 0; i < this.count; i++) grown[i] = this.#slots[(this.#first + i) & this.#mask]
     this.#slots = grown

@@ -1,8 +1,9 @@
-// Senders that an actor keeps in its state. When a restart or a stop drops them, the callers that read their channels
-// get an error: nobody is left to close them.
+// Fails the streams whose senders an actor kept in its state. When a restart or a stop drops that state, no code is
+// left to close the channels, so the callers that read them get an error.
 //
-// Invariants: only the state of an actor that has held a sender is searched. The search runs none of the program's
-// code. A channel that no caller reads keeps Go's rules (stream.ts).
+// Invariants:
+// - Only the state of an actor that has held a sender is searched, and the search runs no user code.
+// - A channel that no caller reads keeps Go's rules (stream.ts).
 import { ActorStopped } from '../errors.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
@@ -10,14 +11,14 @@ import { End, hasHeldSender, Sender } from './ends.ts'
 
 const selfStopped = new WeakSet<Cell>()
 /**
- * An actor that calls `ctx.stop()` is like a goroutine that returns: it fails no stream. It may have done its part of
- * one, or have handed its state on, as an idle key does.
+ * Records that an actor called `ctx.stop()`, which fails no stream, like a goroutine that returns. The actor may have
+ * finished its part of the stream, or handed its state on, as an idle keyed actor does.
  */
 export function noteSelfStop(cell: Cell): void {
   if (hasHeldSender(cell)) selfStopped.add(cell)
 }
 
-/** The actor has given up the state `dropped`, and goes on with `kept`, if with any. */
+/** Fails the streams whose senders are in the discarded state `dropped`, but not in the new state `kept`. */
 export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown): void {
   if (dropped === undefined || !hasHeldSender(cell) || selfStopped.has(cell)) return
   const { id } = cell.address
@@ -27,7 +28,7 @@ export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown)
   }
 }
 
-/** The channels whose senders are in this plain data. */
+/** Returns the channels whose senders occur in a plain-data state. */
 function channelsIn(state: unknown): Set<Chan> {
   const channels = new Set<Chan>()
   const objects = new Set<unknown>([state])

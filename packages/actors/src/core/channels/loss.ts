@@ -1,49 +1,51 @@
-// What it means for channels that a thread has ended.
+// Handles the loss of a thread for channels.
 //
-// A channel is lost with its home, and with a thread through which its home, or messages to it, may still have been on
-// their way. It is broken then for everybody who needed that thread: who waits is told, and so is who comes later. A
-// home that did not need it goes on, and tells those who wait for what only that thread could have done.
-// Invariant: nothing that the thread had sent is still to come, but by way of others; that is taken for lost.
+// A channel is lost with its home, and with any thread through which the home or frames to it may have been in transit.
+// The channel then breaks for all threads that depended on the lost one: current and later operations fail. A home that
+// did not depend on it continues, and fails only the waiters that no remaining thread could serve.
+//
+// Invariant: no frame from the lost thread arrives later, unless another thread forwards it. Such a frame counts as
+// lost.
 import * as frame from '../frames/channel-frame.ts'
-import type { Entry } from './entries.ts'
+import type { ChannelEntry } from './entries.ts'
 import { lostError } from './errors.ts'
 import type { Home } from './home.ts'
 import type { Channels } from './channels.ts'
-import type { Peer } from './peers.ts'
+import type { ChannelPeer } from './peers.ts'
 
 export function loseThread(channels: Channels, thread: number): void {
-  // selects that it had chosen, or was about to choose: nobody else would tell them
+  // Fail the selects that the lost thread had chosen or claimed, as no other thread would complete them.
   for (const { selection, chan } of channels.waits) selection?.lostChooser(thread, lostError(chan, thread))
   for (const entry of channels.entries) {
     const home = entry.known?.home
     if (home !== undefined) {
       const { peers } = home
-      const underWay = peers!.placement.unsettled.size > 0 || peers!.ownUnderWay
+      const underWay = peers!.placement.unsettled.size > 0 || peers!.hasOwnFramesInTransit
       if (underWay && entry.formers.includes(thread)) breakHome(channels, entry, home, thread)
       else losePeers(home, thread)
       continue
     }
     if (entry.proxy?.needs(thread) === true || entry.homeThread === thread) breakOff(channels, entry, thread)
     if (entry.homeThread !== thread) continue
-    entry.farewells = 0
-    channels.entries.unsought(entry)
+    entry.pendingByes = 0
+    channels.entries.clearForwarding(entry)
   }
 }
 
-/** For this thread, the channel is lost. */
-export function breakOff(channels: Channels, entry: Entry, thread: number): void {
+/** Breaks the channel for this thread only, after the loss of `thread`. */
+export function breakOff(channels: Channels, entry: ChannelEntry, thread: number): void {
   const chan = entry.known
   if (chan === undefined || chan.broken !== undefined || chan.home !== undefined) return
   chan.broken = lostError(chan, thread)
   entry.lostWith = thread
   for (const wait of channels.waits) if (wait.chan === chan) wait.breakOff(thread, chan.broken)
   const { proxy, key, homeThread } = entry
-  if (!channels.core.peers.hasLost(homeThread)) channels.tell(homeThread, key, frame.DROP, 0, 0, proxy!.life)
+  if (!channels.core.peers.hasLost(homeThread)) channels.sendToPeer(homeThread, key, frame.DROP, 0, 0, proxy!.incarnation)
   proxy!.quit()
 }
 
-/** For everybody: messages to it may be lost. */
-function breakHome(channels: Channels, entry: Entry, home: Home, thread: number): void {
+/** Breaks the channel for all threads, because frames to its home may have been lost. */
+function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: number): void {
   const { chan, peers } = home
   chan.broken ??= lostError(chan, thread)
   entry.lostWith = thread
@@ -51,29 +53,29 @@ function breakHome(channels: Channels, entry: Entry, home: Home, thread: number)
   const all = peers!.disband()
   home.break(chan.broken)
   for (const peer of all) {
-    if (!channels.core.peers.hasLost(peer.thread)) channels.tell(peer.thread, entry.key, frame.BROKEN, 0, thread, 0)
+    if (!channels.core.peers.hasLost(peer.thread)) channels.sendToPeer(peer.thread, entry.key, frame.BROKEN, 0, thread, 0)
   }
-  for (const peer of all) peers!.giveUpEarly(peer)
-  channels.entries.checkKept(home)
+  for (const peer of all) peers!.discardOutOfOrder(peer)
+  channels.entries.releaseIfUnshared(home)
 }
 
-/** A home that has just come here may not have heard of losses that are known here. */
-export function checkArrived(channels: Channels, entry: Entry, home: Home): void {
-  // whoever waits for what this thread had sent on its way to it would wait in vain
+/** Applies the thread losses known here to a home that has just arrived, and may have missed them. */
+export function checkArrived(channels: Channels, entry: ChannelEntry, home: Home): void {
+  // This thread's frames to the home may be lost, so their waiters would wait for ever.
   if (home.chan.broken !== undefined) return breakHome(channels, entry, home, entry.lostWith)
   for (const { thread } of [...home.peers!.all]) if (home.core.peers.hasLost(thread)) losePeers(home, thread)
 }
 
-/** Who waits for what only that thread could have done is told. */
+/** Removes the lost thread's peers, and fails the waiters that only that thread could have served. */
 function losePeers(home: Home, thread: number): void {
   const peers = home.peers!
-  const gone = peers.all.filter(peer => peer.thread === thread)
-  if (gone.length === 0) return
-  for (const peer of gone) peers.leave(peer, true)
+  const lostPeers = peers.all.filter(peer => peer.thread === thread)
+  if (lostPeers.length === 0) return
+  for (const peer of lostPeers) peers.leave(peer, true)
   const error = lostError(home.chan, thread)
-  if (gone.some(couldSend) && home.sent === 0 && !peers.all.some(couldSend)) home.noSender = error
-  if (gone.some(couldReceive) && home.received === 0 && !peers.all.some(couldReceive)) home.noReceiver = error
+  if (lostPeers.some(couldSend) && home.sent === 0 && !peers.all.some(couldSend)) home.noSender = error
+  if (lostPeers.some(couldReceive) && home.received === 0 && !peers.all.some(couldReceive)) home.noReceiver = error
   home.settle()
 }
-const couldSend = ({ sent, received }: Peer): boolean => sent || !received
-const couldReceive = ({ sent, received }: Peer): boolean => received || !sent
+const couldSend = ({ sent, received }: ChannelPeer): boolean => sent || !received
+const couldReceive = ({ sent, received }: ChannelPeer): boolean => received || !sent

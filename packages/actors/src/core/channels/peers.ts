@@ -1,127 +1,130 @@
-// The other threads that have an end of a channel, as its home sees them: what they send, in order, and the room that
-// they have been promised.
+// The home's view of a channel's peers, the other threads that hold an end: orders their frames and grants them credit.
 //
 // Invariants:
-// - A peer's messages are applied in the order of their numbers, each once. While homes move, one may come by another
-//   way than the one before it: what is early waits.
-// - `home.granted` is the sum of the peers' credits. Credit is given to who sends, and only while nobody waits to send;
-//   it comes back as values, when it is not used for a while (proxy.ts), or when it is asked back.
-// - The first message of a peer says that it is there (GREET), its last one that it is not. While there is a peer the
-//   channel's home is kept, whether or not anybody on its own thread still knows the channel.
+// - A peer's frames are applied once each, in sequence order. While the home moves, frames may arrive out of order.
+//   They are then buffered.
+// - `home.granted` is the sum of the peers' credits. Credit goes to a sending peer, and only while no sender waits. It
+//   returns as values, when it stays unused (proxy.ts), or when it is revoked.
+// - A peer's first frame registers it (GREET), and its last unregisters it (BYE).
+// - The home is retained while it has a peer, even if no code on its own thread references the channel.
 import type { ChannelFrame } from '../frames/channel-frame.ts'
-import { discard, type Held } from './value.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { discard, type HeldValue } from './value.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
 import { RemoteWaiters, waiterOf } from './remote-waiter.ts'
 import type { Proxy } from './proxy.ts'
 
-// ── one of them ──────────────────────────────────────────────────────────────────────────────────────────────
+// ── one peer ─────────────────────────────────────────────────────────────────────────────────────────────────
 //
-// Invariant: `next` is the number of the message that is applied next; those in `early` have higher ones. `credit` is
-// room in the channel that was promised to this peer and has come back neither as a value nor unused.
-/** A message that has come before its turn. */
-export interface Early {
+// Invariants:
+// - `next` is the sequence number to apply next. The frames in `early` have higher numbers.
+// - `credit` is buffer space reserved for this peer that it has neither filled nor returned.
+/** A frame that arrived before its predecessors, with its value. */
+export interface OutOfOrderFrame {
   readonly frame: ChannelFrame
-  readonly value: Held
+  readonly value: HeldValue
 }
 
-export class Peer {
+export class ChannelPeer {
   readonly thread: number
-  readonly life: number
-  /** The number of its next message, modulo 2^32. */
+  readonly incarnation: number
+  /** The sequence number of the peer's next frame, modulo 2^32. */
   next: number
-  early: Map<number, Early> | undefined = undefined
+  early: Map<number, OutOfOrderFrame> | undefined = undefined
   credit = 0
-  /** Its credit has been asked back. */
+  /** True if the home has revoked the peer's credit and waits for its return. */
   revoking = false
   sent = false
   received = false
-  constructor(thread: number, life: number, next: number) {
+  constructor(thread: number, incarnation: number, next: number) {
     this.thread = thread
-    this.life = life
+    this.incarnation = incarnation
     this.next = next
   }
 }
 
-// ── all of them ──────────────────────────────────────────────────────────────────────────────────────────────
+// ── all peers of a channel ───────────────────────────────────────────────────────────────────────────────────
 
-/** What one grant promises at most. */
-const MOST_CREDIT = 65_536
+/** The maximum number of values for which one grant gives credit. */
+const MAX_CREDIT_PER_GRANT = 65_536
 
-export class Peers {
+export class ChannelPeers {
   readonly home: Home
-  /** By thread: the proxies that have spoken and not said farewell. One thread has several only in passing. */
-  readonly all: Peer[] = []
-  readonly placement: Placement
+  /** The registered proxies. A thread has more than one only briefly, while an old proxy unregisters. */
+  readonly all: ChannelPeer[] = []
+  readonly placement: HomePlacement
   readonly waiters: RemoteWaiters
-  /** Proxies that have left out of turn: what of theirs still comes, comes too late. */
+  /** The proxies that were dropped without a BYE, as "thread incarnation". Their later frames are discarded. */
   readonly dropped = new Set<string>()
-  /** Who was looked for last. */
-  #last: Peer | undefined = undefined
-  /** Who was given credit last. */
-  #favoured: Peer | undefined = undefined
-  /** This thread's own proxy, from before the home came here, while messages of its are still under way. */
-  own: Peer | undefined = undefined
-  /** How many messages that proxy had sent. */
-  #ownSent = 0
-  #afterOwn: (() => void)[] = []
+  /** Caches the last result of `find`. */
+  #last: ChannelPeer | undefined = undefined
+  /** The peer that sent most recently, and gets the next credit. */
+  #latestSender: ChannelPeer | undefined = undefined
+  /** The proxy that this thread used before the home moved here, while frames from it are still in transit. */
+  formerProxy: ChannelPeer | undefined = undefined
+  /** The number of frames that this thread's former proxy sent in total. */
+  #formerProxySent = 0
+  #afterFormerProxy: (() => void)[] = []
 
-  constructor(home: Home, placement: Placement) {
+  constructor(home: Home, placement: HomePlacement) {
     this.home = home
     this.placement = placement
     this.waiters = new RemoteWaiters(home.core)
   }
 
-  get ownUnderWay(): boolean {
-    return this.own !== undefined
+  get hasOwnFramesInTransit(): boolean {
+    return this.formerProxy !== undefined
   }
-  /** The home has come to the thread of this proxy. What that sent to earlier homes may still be on its way. */
-  comeHome({ life, sent }: Proxy): void {
+  /**
+   * Handles the arrival of the home on this proxy's thread. The proxy's frames to earlier homes may still be in
+   * transit.
+   */
+  absorbProxy({ incarnation, sent }: Proxy): void {
     const thread = this.home.core.platform.thread
-    let peer = this.find(thread, life)
-    if (peer === undefined) this.all.push((peer = new Peer(thread, life, 0)))
+    let peer = this.find(thread, incarnation)
+    if (peer === undefined) this.all.push((peer = new ChannelPeer(thread, incarnation, 0)))
     this.#last = undefined
     if (peer.next === sent) return void this.all.splice(this.all.indexOf(peer), 1)
-    this.own = peer
-    this.#ownSent = sent
+    this.formerProxy = peer
+    this.#formerProxySent = sent
   }
-  /** Does it when what this thread itself had sent before has arrived. */
-  afterOwn(run: () => void): void {
-    this.#afterOwn.push(run)
+  /** Calls `run` once all frames from this thread's former proxy have arrived. */
+  afterOwnFrames(run: () => void): void {
+    this.#afterFormerProxy.push(run)
   }
 
-  /** The channel is lost: nothing that any of them sends counts any more. Gives those who are to hear of that. */
-  disband(): Peer[] {
-    this.own = this.#favoured = this.#last = undefined
+  /** Removes all peers because the channel is lost, and returns them so that the caller can notify them. */
+  disband(): ChannelPeer[] {
+    this.formerProxy = this.#latestSender = this.#last = undefined
     const all = this.all.splice(0)
-    for (const run of this.#afterOwn.splice(0)) run()
+    for (const run of this.#afterFormerProxy.splice(0)) run()
     return all
   }
 
-  find(thread: number, life: number): Peer | undefined {
+  find(thread: number, incarnation: number): ChannelPeer | undefined {
     const last = this.#last
-    if (last !== undefined && last.thread === thread && last.life === life) return last
-    return (this.#last = this.all.find(peer => peer.thread === thread && peer.life === life))
+    if (last !== undefined && last.thread === thread && last.incarnation === incarnation) return last
+    return (this.#last = this.all.find(peer => peer.thread === thread && peer.incarnation === incarnation))
   }
   has(thread: number): boolean {
     return this.all.some(peer => peer.thread === thread)
   }
 
-  // ── what comes ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── incoming frames ─────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A message for the home. `message` is the caller's, and may change afterwards; `value` is this home's. */
-  receive(message: ChannelFrame, value: Held): void {
-    const { origin, life, seq } = message
-    if (message.op === frame.DROP) return this.#drop(origin, life)
-    if (this.home.core.peers.hasLost(origin) || this.dropped.has(`${origin} ${life}`))
-      return this.#tooLate(message, value)
-    // it still sends by way of an earlier home
+  /** Handles a frame for the home. The caller may reuse `message` afterwards. The home takes ownership of `value`. */
+  receive(message: ChannelFrame, value: HeldValue): void {
+    const { origin, life: incarnation, seq } = message
+    if (message.op === frame.DROP) return this.#drop(origin, incarnation)
+    if (this.home.core.peers.hasLost(origin) || this.dropped.has(`${origin} ${incarnation}`))
+      return this.#discardStale(message, value)
+    // The peer still sends through an earlier home.
     if (message.from !== origin && origin !== this.home.core.platform.thread) this.placement.unsettled.add(origin)
-    let peer = this.find(origin, life)
-    if (peer === undefined) this.all.push((peer = new Peer(origin, life, 0)))
+    let peer = this.find(origin, incarnation)
+    if (peer === undefined) this.all.push((peer = new ChannelPeer(origin, incarnation, 0)))
     if (seq !== peer.next) {
-      // a number that has been passed was skipped when a thread on its way was lost
+      // A lower sequence number was skipped when a forwarding thread was lost, so that frame is ignored.
       if (((seq - peer.next) | 0) > 0) (peer.early ??= new Map()).set(seq, { frame: message.copy(), value })
       return
     }
@@ -129,43 +132,43 @@ export class Peers {
     this.#catchUp(peer)
   }
 
-  #drop(thread: number, life: number): void {
-    this.dropped.add(`${thread} ${life}`)
-    this.leave(this.find(thread, life), true)
+  #drop(thread: number, incarnation: number): void {
+    this.dropped.add(`${thread} ${incarnation}`)
+    this.leave(this.find(thread, incarnation), true)
   }
-  /** What was sent by way of an earlier home, and has outlived its sender, or the sender's trust in that way. */
-  #tooLate({ op, ticket }: ChannelFrame, value: Held): void {
+  /** Discards a frame that was forwarded by an earlier home, and whose sender has since been lost or dropped. */
+  #discardStale({ op, ticket }: ChannelFrame, value: HeldValue): void {
     const { home } = this
     discard(home.core, value)
-    if (op === frame.GREET) home.core.channels.entries.greeted(home.chan.key!, ticket)
+    if (op === frame.GREET) home.core.channels.entries.registered(home.chan.key!, ticket)
     else if (op === frame.PUT) home.chan.dropped('lost')
   }
-  /** What a peer has sent that was early has no turn to wait for any more. */
-  giveUpEarly(peer: Peer): void {
+  /** Discards a peer's out-of-order frames, whose predecessors will never arrive. */
+  discardOutOfOrder(peer: ChannelPeer): void {
     const early = [...(peer.early?.values() ?? [])]
     peer.early = undefined
-    for (const { frame, value } of early) this.#tooLate(frame, value)
+    for (const { frame, value } of early) this.#discardStale(frame, value)
   }
 
-  /** The home has come here: what was early may not be any more. */
+  /** Applies the buffered out-of-order frames that are now in sequence, after the home has moved here. */
   begin(): void {
     for (const peer of [...this.all]) this.#catchUp(peer)
   }
-  #catchUp(peer: Peer): void {
+  #catchUp(peer: ChannelPeer): void {
     for (;;) {
-      if (this.home.chan.home !== this.home) return // it went on with the last one
+      if (this.home.chan.home !== this.home) return // the last frame made the home move away
       const next = peer.early?.get(peer.next)
       if (next === undefined) break
       peer.early!.delete(peer.next)
       this.#apply(peer, next.frame, next.value)
     }
-    if (peer !== this.own || ((peer.next - this.#ownSent) | 0) < 0) return
-    this.own = undefined
+    if (peer !== this.formerProxy || ((peer.next - this.#formerProxySent) | 0) < 0) return
+    this.formerProxy = undefined
     this.leave(peer, false)
-    for (const run of this.#afterOwn.splice(0)) run()
+    for (const run of this.#afterFormerProxy.splice(0)) run()
   }
 
-  #apply(peer: Peer, message: ChannelFrame, value: Held): void {
+  #apply(peer: ChannelPeer, message: ChannelFrame, value: HeldValue): void {
     peer.next = (peer.next + 1) | 0
     const { home } = this
     const { channels } = home.core
@@ -173,8 +176,8 @@ export class Peers {
       case frame.GREET:
         home.joined()
         home.chan.stream?.publish(peer.thread)
-        if (home.state !== 'open') this.#tellClosed(peer)
-        return channels.entries.greeted(home.chan.key!, message.ticket)
+        if (home.state !== 'open') this.#notifyClosed(peer)
+        return channels.entries.registered(home.chan.key!, message.ticket)
       case frame.PUT:
         return this.#put(peer, value)
       case frame.SEND:
@@ -182,41 +185,41 @@ export class Peers {
         this.placement.sent(peer.thread)
         this.#wait(message, value, true)
         if (home.senders.first !== undefined) home.chan.stream?.senderWaits()
-        return this.#favour(peer)
+        return this.#noteSender(peer)
       case frame.RECEIVE:
         peer.received = true
         this.placement.received(peer.thread)
         this.#wait(message, undefined, false)
-        return this.#consider()
+        return this.#considerMove()
       case frame.WITHDRAW:
         return this.waiters.withdraw(peer.thread, message.ticket)
       case frame.CLOSE:
-        this.#giveBack(peer, message.ticket)
+        this.#takeBackCredit(peer, message.ticket)
         if (home.state === 'open') home.close()
         else channels.closedTwice(home.chan, peer.thread)
         return
       case frame.RETURN:
-        // promised to it again at once, it would come and go for ever
-        if (this.#favoured === peer) this.#favoured = undefined
-        this.#giveBack(peer, message.ticket)
-        return this.#consider()
+        // Granting the credit to this peer again at once would bounce it back and forth for ever.
+        if (this.#latestSender === peer) this.#latestSender = undefined
+        this.#takeBackCredit(peer, message.ticket)
+        return this.#considerMove()
       case frame.WANT:
         this.placement.wanted(peer.thread)
-        return this.#consider()
+        return this.#considerMove()
       case frame.SWITCHED:
         this.placement.settled(peer.thread)
-        channels.tell(peer.thread, home.chan.key!, frame.SETTLED, message.ticket, 0, peer.life)
-        return this.#consider()
+        channels.sendToPeer(peer.thread, home.chan.key!, frame.SETTLED, message.ticket, 0, peer.incarnation)
+        return this.#considerMove()
       case frame.HELD:
       case frame.BUSY:
         return this.waiters.answered(peer.thread, message.ticket, message.op === frame.HELD)
       case frame.BYE:
-        channels.tell(peer.thread, home.chan.key!, frame.GONE, 0, 0, 0)
+        channels.sendToPeer(peer.thread, home.chan.key!, frame.GONE, 0, 0, 0)
         return this.leave(peer, false)
     }
   }
 
-  #put(peer: Peer, value: Held): void {
+  #put(peer: ChannelPeer, value: HeldValue): void {
     const { home } = this
     peer.sent = true
     this.placement.sent(peer.thread)
@@ -224,18 +227,18 @@ export class Peers {
       if (home.state === 'open') return void home.place(value)
       discard(home.core, value)
       home.chan.dropped('stopped')
-      return this.#tellClosed(peer)
+      return this.#notifyClosed(peer)
     }
     peer.credit--
     home.redeem(value)
-    this.#favoured = peer
-    this.hasRoom()
+    this.#latestSender = peer
+    this.grantCredit()
   }
 
-  #wait(message: ChannelFrame, value: Held, sends: boolean): void {
+  #wait(message: ChannelFrame, value: HeldValue, sends: boolean): void {
     const { home } = this
     if (message.origin === home.core.platform.thread) {
-      // a wait of this very thread, from before the home came here: it has the value itself
+      // The wait began on this thread before the home moved here, so it still has the original value.
       discard(home.core, value)
       const wait = home.core.channels.redeem(message.ticket)
       if (wait !== undefined) home.enter(wait, sends)
@@ -249,121 +252,124 @@ export class Peers {
 
   // ── credit ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #favour(peer: Peer): void {
-    this.#favoured = peer
-    this.hasRoom()
+  #noteSender(peer: ChannelPeer): void {
+    this.#latestSender = peer
+    this.grantCredit()
   }
 
-  /** There may be room: who sends from elsewhere is promised some of it, so that it need not ask for each value. */
-  hasRoom(): void {
+  /** Grants credit to the latest remote sender if the buffer has enough room, which saves a round trip per value. */
+  grantCredit(): void {
     const { home } = this
-    const peer = this.#favoured
-    if (peer === undefined || peer === this.own || peer.revoking) return
+    const peer = this.#latestSender
+    if (peer === undefined || peer === this.formerProxy || peer.revoking) return
     if (home.state !== 'open' || home.senders.first !== undefined) return
     if (this.placement.leaving || home.overflow !== 'wait') return
     const free = home.capacity - home.buffer.count - home.granted
     if (free * 2 < home.capacity || free === 0) return
-    // who sends alone may have all of it
+    // A sole sender may get all of the free space.
     const alone = home.sent === 0 && !this.all.some(other => other !== peer && other.sent)
-    const amount = Math.min(alone ? free : Math.floor(free / 2), MOST_CREDIT)
+    const amount = Math.min(alone ? free : Math.floor(free / 2), MAX_CREDIT_PER_GRANT)
     if (amount === 0 || peer.credit > amount) return
     peer.credit += amount
     home.granted += amount
-    home.core.channels.tell(peer.thread, home.chan.key!, frame.CREDIT, amount, 0, peer.life)
+    home.core.channels.sendToPeer(peer.thread, home.chan.key!, frame.CREDIT, amount, 0, peer.incarnation)
   }
 
-  /** Asks back what has been promised and not been used. */
+  /** Revokes the unused credit of all peers. */
   revoke(): void {
     const { home } = this
     for (const peer of this.all) {
       if (peer.credit === 0 || peer.revoking) continue
       peer.revoking = true
-      home.core.channels.tell(peer.thread, home.chan.key!, frame.REVOKE, 0, 0, peer.life)
+      home.core.channels.sendToPeer(peer.thread, home.chan.key!, frame.REVOKE, 0, 0, peer.incarnation)
     }
   }
 
-  #giveBack(peer: Peer, amount: number): void {
+  #takeBackCredit(peer: ChannelPeer, amount: number): void {
     peer.credit -= amount
     peer.revoking = false
     this.home.reclaim(amount)
   }
 
-  // ── the home's own news ─────────────────────────────────────────────────────────────────────────────────────
+  // ── notices from the home ───────────────────────────────────────────────────────────────────────────────────
 
   closed(): void {
-    for (const peer of this.all) this.#tellClosed(peer)
+    for (const peer of this.all) this.#notifyClosed(peer)
   }
-  #tellClosed({ thread, life }: Peer): void {
+  #notifyClosed({ thread, incarnation }: ChannelPeer): void {
     const { chan, core } = this.home
-    core.channels.tell(thread, chan.key!, frame.CLOSED, 0, 0, life)
+    core.channels.sendToPeer(thread, chan.key!, frame.CLOSED, 0, 0, incarnation)
   }
 
-  /** Goes where it is better placed, if it is, and nothing holds it. */
-  #consider(): void {
+  /** Moves the home to a better thread, if there is one and no pending operation prevents the move. */
+  #considerMove(): void {
     const { home, placement } = this
-    const to = placement.better(home.core.platform.now(), home.received, home.sent)
-    // what a proxy of this thread had sent before it left may still be coming in
+    const to = placement.betterThread(home.core.platform.now(), home.received, home.sent)
+    // `to` may have no peer any more: frames from a proxy can arrive after it has left.
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
-    if (to >= FIRST_FAR) return placement.stay() // it would be lost with that node, of which its own know nothing
+    // On another node the channel would be lost with that node, which its creator does not expect.
+    if (to >= FIRST_REMOTE_THREAD) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true
       return this.revoke()
     }
-    if (this.ownUnderWay || this.waiters.far.size > 0) return
+    if (this.hasOwnFramesInTransit || this.waiters.onRemoteNodes.size > 0) return
     home.core.channels.move(home, to)
   }
 
-  // ── who leaves ──────────────────────────────────────────────────────────────────────────────────────────────
+  // ── peers that leave ────────────────────────────────────────────────────────────────────────────────────────
 
-  leave(peer: Peer | undefined, lost: boolean): void {
+  leave(peer: ChannelPeer | undefined, lost: boolean): void {
     if (peer === undefined) return
     const { home, all } = this
     all.splice(all.indexOf(peer), 1)
-    if (this.#favoured === peer) this.#favoured = undefined
+    if (this.#latestSender === peer) this.#latestSender = undefined
     if (this.#last === peer) this.#last = undefined
     this.placement.settled(peer.thread)
     if (lost) this.waiters.leave(peer.thread)
     if (peer.credit > 0) home.reclaim(peer.credit)
-    this.giveUpEarly(peer)
-    home.core.channels.entries.checkKept(home)
+    this.discardOutOfOrder(peer)
+    home.core.channels.entries.releaseIfUnshared(home)
   }
 }
 
-// Where a channel's home belongs: with its receiver. Then values travel one way and need no answer, and a sender and a
-// receiver on one thread need no other.
+// Placement decides where a channel's home belongs. The best thread is the receiver's: values then travel one way and
+// need no answer, and a sender and receiver on the same thread need no other thread.
 //
-// The rules, first that fits:
-// - somebody tries without waiting (`tryReceive`, `select` past a case that it cannot see): only the home can tell, so
-//   it comes there, once it has been where it is for a while;
-// - one thread has been receiving alone for some time: there;
-// - several threads receive and one alone sends: there, so that no receiver's work delays what another one is to get.
-// Invariant: it moves rarely. What counts as some time doubles with every move, and it does not move before all that
-// was sent to its earlier homes has arrived.
-/** Messages in a row from one thread, before the first move. */
-const RUN = 16
-const SEND_RUN = 64
-/** Times that the receiver has changed, after which there are several. */
-const MIXED = 8
-/** Moves after which the times no longer double. */
-const MOST_DOUBLINGS = 10
-/** ms at one home, for those who try; doubled likewise, up to 64. */
-const STAY = 1
-const STAY_DOUBLINGS = 6
+// The first rule that matches applies:
+// - A thread polls without waiting (`tryReceive`, or a `select` that skips a remote case). Only the home can answer a
+//   poll, so the home moves there after a minimum stay.
+// - One thread has been the only receiver for a while. The home moves there.
+// - Several threads receive and only one sends. The home moves to the sender, so that no receiver delays another.
+//
+// Invariants:
+// - The home moves rarely, because the thresholds double with every move.
+// - The home does not move until all frames sent to its earlier homes have arrived.
+/** The number of consecutive receives from one thread that triggers the first move. The next constant is for sends. */
+const RECEIVES_BEFORE_MOVE = 16
+const SENDS_BEFORE_MOVE = 64
+/** The number of changes of the receiving thread after which a channel counts as having several receivers. */
+const MIN_RECEIVER_CHANGES = 8
+/** The number of moves after which the thresholds stop doubling. */
+const MAX_DOUBLINGS = 10
+/** The minimum stay of a home before it moves to a polling thread. It doubles with each move, up to 64 ms. */
+const MIN_STAY_MS = 1
+const MAX_STAY_DOUBLINGS = 6
 
-export class Placement {
+export class HomePlacement {
   readonly moves: number
   readonly #since: number
-  /** Threads that may have sent to an earlier home what is not here yet. */
+  /** The threads whose frames to an earlier home may still be in transit. */
   readonly unsettled: Set<number>
-  /** It is to go, and waits for what it has promised. */
+  /** True if the home is about to move, and waits for its credit to be returned. */
   leaving = false
   #receiver = -1
   #receives = 0
-  /** How often it was another thread than before that received. */
-  #mixes = 0
+  /** The number of times that the receiving thread has changed. */
+  #receiverChanges = 0
   #sender = -1
   #sends = 0
-  #wanted = -1
+  #pollingThread = -1
   #localReceives = 0
   #localSends = 0
 
@@ -375,51 +381,53 @@ export class Placement {
 
   received(thread: number): void {
     if (thread === this.#receiver) this.#receives++
-    else this.#mix(thread)
+    else this.#changeReceiver(thread)
   }
-  #mix(thread: number): void {
+  #changeReceiver(thread: number): void {
     this.#receiver = thread
     this.#receives = 1
-    this.#mixes++
+    this.#receiverChanges++
   }
   sent(thread: number): void {
     this.#sends = thread === this.#sender ? this.#sends + 1 : 1
     this.#sender = thread
   }
   wanted(thread: number): void {
-    this.#wanted = thread
+    this.#pollingThread = thread
   }
   settled(thread: number): void {
     this.unsettled.delete(thread)
   }
 
-  /** It cannot go now; it is asked again after as long as after a move. */
+  /** Cancels a move that is not possible now, and resets the counters, so the thresholds must be reached again. */
   stay(): void {
     this.leaving = false
-    this.#receives = this.#sends = this.#mixes = 0
+    this.#receives = this.#sends = this.#receiverChanges = 0
   }
 
-  /** The thread that the home should move to, if to any; the counts are of what code here has done. */
-  better(now: number, localReceives: number, localSends: number): number | undefined {
-    const to = this.unsettled.size > 0 ? undefined : this.#better(now, localReceives, localSends)
+  /**
+   * Returns the thread that the home should move to, if any. The two counts are of operations by code on this thread.
+   */
+  betterThread(now: number, localReceives: number, localSends: number): number | undefined {
+    const to = this.unsettled.size > 0 ? undefined : this.#findBetterThread(now, localReceives, localSends)
     if (to === undefined) this.leaving = false
     return to
   }
 
-  #better(now: number, localReceives: number, localSends: number): number | undefined {
+  #findBetterThread(now: number, localReceives: number, localSends: number): number | undefined {
     const receivesHere = localReceives !== this.#localReceives
     const sendsHere = localSends !== this.#localSends
     this.#localReceives = localReceives
     this.#localSends = localSends
-    if (receivesHere && this.#receives > 0) this.#mix(-1)
+    if (receivesHere && this.#receives > 0) this.#changeReceiver(-1)
     if (sendsHere) this.#sends = 0
-    if (this.#wanted >= 0 && now - this.#since >= STAY << Math.min(this.moves, STAY_DOUBLINGS)) {
-      const to = this.#wanted
-      this.#wanted = -1
+    if (this.#pollingThread >= 0 && now - this.#since >= MIN_STAY_MS << Math.min(this.moves, MAX_STAY_DOUBLINGS)) {
+      const to = this.#pollingThread
+      this.#pollingThread = -1
       return to
     }
-    const doublings = Math.min(this.moves, MOST_DOUBLINGS)
-    if (this.#receiver >= 0 && this.#receives >= RUN << doublings) return this.#receiver
-    return this.#mixes >= MIXED && this.#sends >= SEND_RUN << doublings ? this.#sender : undefined
+    const doublings = Math.min(this.moves, MAX_DOUBLINGS)
+    if (this.#receiver >= 0 && this.#receives >= RECEIVES_BEFORE_MOVE << doublings) return this.#receiver
+    return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= SENDS_BEFORE_MOVE << doublings ? this.#sender : undefined
   }
 }

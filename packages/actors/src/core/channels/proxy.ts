@@ -1,45 +1,47 @@
-// A channel whose home is on another thread, as this thread speaks with it.
+// This thread's proxy for a channel whose home is on another thread.
 //
-// Invariants: what it sends is numbered, so that the home applies it in order, whatever way it takes while the home
-// moves. `credit` is room that the home has promised to this thread: a send that finds some goes out and is done; one
-// that does not waits for the home's answer, as do all behind it. Credit that was not used for a while goes back, as
-// others may want it. `routes` are earlier homes through which messages may still be on their way: if one of them is
-// lost, so may these be.
+// Invariants:
+// - Frames have sequence numbers, so the home applies them in order even if they take different routes during a move.
+// - Credit is buffer space that the home has reserved for this thread. A send with credit completes at once. A send
+//   without credit waits for the home's answer, and so do all later sends.
+// - Credit that stays unused is returned, because other threads may need it.
+// - `routes` lists the earlier homes that may still be forwarding frames. If one of them is lost, the frames may be
+//   too.
 import * as frame from '../frames/channel-frame.ts'
 import type { ChannelKey } from '../frames/channel-frame.ts'
 import type { Channels } from './channels.ts'
-import { type Held, packable } from './value.ts'
+import { type HeldValue, packable } from './value.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import { TimerNode } from '../timers.ts'
 import type { ChannelOverflow } from './channel.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** ms after which credit goes back that was not used. */
-const IDLE = 1
-/** ms between two times that a home is asked to come. */
-const PATIENCE = 1
+/** Unused credit is returned after this time. */
+const CREDIT_IDLE_MS = 1
+/** The minimum interval between two requests for the home to move to this thread. */
+const MOVE_REQUEST_INTERVAL_MS = 1
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
   readonly key: ChannelKey
   readonly overflow: ChannelOverflow
-  /** The thread that the home is on, as far as is known here, and how often it had moved by then. */
+  /** The last known thread of the home. `epoch` is the number of times that the home had moved by then. */
   homeThread: number
   epoch: number
-  /** Tells this proxy from those that this thread had for the channel before. */
-  readonly life: number
-  /** How many messages it has sent to the home, modulo 2^32. */
+  /** Distinguishes this proxy from earlier proxies of this thread for the same channel. */
+  readonly incarnation: number
+  /** The number of frames sent to the home, modulo 2^32. */
   sent = 0
   closed = false
   routes: number[] = []
   #credit = 0
   #used = false
-  /** Sends that wait for the home's answer. */
+  /** The number of sends that wait for the home's answer. */
   #sending = 0
-  #wanted = -Infinity
-  /** The channel is lost for this thread, which has nothing more to say. */
-  #over = false
+  #lastMoveRequestAt = -Infinity
+  /** True if the channel is broken for this thread. The proxy then sends no more frames. */
+  #isBroken = false
 
   constructor(channels: Channels, key: ChannelKey, overflow: ChannelOverflow, homeThread: number, epoch: number) {
     super()
@@ -48,49 +50,49 @@ export class Proxy extends TimerNode {
     this.overflow = overflow
     this.homeThread = homeThread
     this.epoch = epoch
-    this.life = channels.nextLife()
+    this.incarnation = channels.nextIncarnation()
   }
 
-  #post(op: number, ticket: number, value?: Held, wait?: Wait): boolean {
-    if (this.#over) return false
+  #post(op: number, ticket: number, value?: HeldValue, wait?: Wait): boolean {
+    if (this.#isBroken) return false
     const { channels } = this.core
     const posted = channels.post(this, op, ticket, value, wait)
     if (posted) this.sent = (this.sent + 1) | 0
     return posted
   }
 
-  /** This thread has an end, that it got from `via`. */
-  greet(via: number): void {
+  /** Registers with the home a channel end that this thread received from thread `via`. */
+  register(via: number): void {
     this.#post(frame.GREET, via)
   }
-  /** Whether it could say farewell. */
+  /** Unregisters from the home. Returns false if the channel is broken, so that no BYE was sent. */
   leave(): boolean {
     if (this.slot >= 0) this.core.timers.clear(this)
-    this.#credit = 0 // it goes back with the farewell
+    this.#credit = 0 // BYE returns the credit
     return this.#post(frame.BYE, 0)
   }
 
-  /** The channel is lost for this thread. */
+  /** Stops the proxy because the channel is broken for this thread. */
   quit(): void {
     if (this.slot >= 0) this.core.timers.clear(this)
     this.#credit = 0
-    this.#over = true
+    this.#isBroken = true
   }
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends, if there is credit, or the channel takes what comes. Throws NotSendable. */
+  /** Sends a value without waiting, if there is credit or the channel drops on overflow. Throws NotSendable. */
   put(value: unknown): boolean {
     if (this.overflow !== 'wait') {
-      if (!this.#post(frame.PUT, 0, this.#readied(value))) {
+      if (!this.#post(frame.PUT, 0, this.#unwrapBytes(value))) {
         this.core.deadLetters.add(this.core.channels.idOf(this.key), 'send', 'full')
       }
       return true
     }
     if (this.#credit === 0 || this.#sending > 0) return false
-    this.#credit-- // before the value's own code runs, which may send as well
+    this.#credit-- // before encoding, which may run user code that also sends
     try {
-      this.#post(frame.PUT, 0, this.#readied(value))
+      this.#post(frame.PUT, 0, this.#unwrapBytes(value))
     } catch (error) {
       this.#credit++
       throw error
@@ -98,30 +100,30 @@ export class Proxy extends TimerNode {
     this.#used = true
     return true
   }
-  /** Encoded at once, so it need not be copied before. */
-  #readied(value: unknown): unknown {
+  /** Unwraps transferred bytes. Other values need no copy, because they are encoded immediately. */
+  #unwrapBytes(value: unknown): unknown {
     return value instanceof MovedBytes ? value.take() : value
   }
 
-  /** Waits at the home. Throws NotSendable. */
+  /** Queues a wait at the remote home. Throws NotSendable. */
   enter(wait: Wait): void {
     this.await(wait)
     if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(wait.value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
-  /** Something that waits here goes along with the home: its answer will come from there. */
+  /** Gives a wait a ticket, by which the remote home's answer finds it. */
   await(wait: Wait): void {
     this.core.channels.ticket(wait)
     if (wait.sends) this.#sending++
   }
-  /** A send that waited has its answer, or waits no longer. */
+  /** Records that a waiting send was answered or cancelled. */
   answered(): void {
     this.#sending--
   }
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
   }
-  /** Whether the select with a ticket is the home's now: HELD, or BUSY. */
+  /** Answers the home's HOLD for the select with this ticket. `op` is HELD or BUSY. */
   answer(op: number, ticket: number): void {
     this.#post(op, ticket)
   }
@@ -131,11 +133,11 @@ export class Proxy extends TimerNode {
     this.#post(frame.CLOSE, this.#takeCredit())
   }
 
-  /** Somebody here tried in vain: what only the home can tell would be better known here. */
-  want(): void {
+  /** Asks the home to move to this thread, after a non-blocking operation that only the home could have answered. */
+  requestHome(): void {
     const now = this.core.platform.now()
-    if (now - this.#wanted < PATIENCE) return
-    this.#wanted = now
+    if (now - this.#lastMoveRequestAt < MOVE_REQUEST_INTERVAL_MS) return
+    this.#lastMoveRequestAt = now
     this.#post(frame.WANT, 0)
   }
 
@@ -144,7 +146,7 @@ export class Proxy extends TimerNode {
   credited(amount: number): void {
     this.#credit += amount
     this.#used = true
-    if (this.slot < 0) this.core.timers.set(this, this.core.platform.now() + IDLE)
+    if (this.slot < 0) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
   }
   revoked(): void {
     this.#post(frame.RETURN, this.#takeCredit())
@@ -154,10 +156,10 @@ export class Proxy extends TimerNode {
     this.#credit = 0
     return credit
   }
-  /** Looks whether the credit has been used since it last looked. */
+  /** Timer callback: returns the credit if it was not used since the last check. */
   fire(): void {
     if (this.#credit === 0) return
-    if (this.#used) this.core.timers.set(this, this.core.platform.now() + IDLE)
+    if (this.#used) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
     else this.#post(frame.RETURN, this.#takeCredit())
     this.#used = false
   }
@@ -171,11 +173,11 @@ export class Proxy extends TimerNode {
     this.homeThread = to
     this.epoch = epoch
   }
-  /** All that was sent by way of earlier homes has arrived. */
+  /** Records that all frames sent through earlier homes have arrived. */
   settled(epoch: number): void {
     if (epoch === this.epoch) this.routes.length = 0
   }
-  /** Whether it cannot do without a thread. */
+  /** True if the loss of `thread` would break the channel for this proxy. */
   needs(thread: number): boolean {
     return this.homeThread === thread || this.routes.includes(thread)
   }

@@ -1,39 +1,38 @@
-// A channel's home as data: how it goes from one thread to another.
+// Serializes a channel's home so that it can move to another thread. A home moves only when it has granted no credit,
+// so it consists of values, waiters and the state of its peers.
 //
-// It goes when nothing is promised to anybody, so all there is are values, waiters, and what is known of the other
-// threads. Invariants: from `ship` on the old thread decides nothing; what comes to it is passed on. The new one has
-// all that had been applied, and what was early; messages of the two threads themselves are numbered on as before, but
-// for those of the old home, whose proxy is new and begins at 0.
+// Invariants:
+// - After `ship`, the old thread makes no decisions and forwards all frames for the channel.
+// - The new home has the effect of every applied frame, and the frames that arrived out of order.
+// - Sequence numbers continue across the move, except that the old home's new proxy starts at 0.
 import type { Chan, ChannelOverflow } from './channel.ts'
 import { ChannelFrame, type ChannelFrameData, type ChannelKey } from '../frames/channel-frame.ts'
 import { Home } from './home.ts'
-import { Peer, Peers, Placement } from './peers.ts'
-import type { Entry } from './entries.ts'
+import { ChannelPeer, ChannelPeers, HomePlacement } from './peers.ts'
+import type { ChannelEntry } from './entries.ts'
 import type { StreamStatus } from './stream.ts'
 import type { Proxy } from './proxy.ts'
 import { waiterOf } from './remote-waiter.ts'
-import { type Held, sealed } from './value.ts'
+import { type HeldValue, sealed } from './value.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { Wait, type Waiter, type WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 import type { Channels } from './channels.ts'
 
-/** A value: a primitive, or anything else as msgpack, with or without channel ends in it. */
-type Packed = string | number | boolean | bigint | null | undefined | readonly [bytes: Uint8Array, ends: boolean]
-type PackedWaiter = [thread: number, ticket: number, claimAt: number, claimWord: number, value: Packed]
+/** A serialized channel value: a primitive, or msgpack bytes with a flag for whether they contain channel ends. */
+type PackedValue = string | number | boolean | bigint | null | undefined | readonly [bytes: Uint8Array, ends: boolean]
+type PackedWaiter = [thread: number, ticket: number, claimAt: number, claimWord: number, value: PackedValue]
 type PackedPeer = [
   thread: number,
-  life: number,
+  incarnation: number,
   next: number,
   sent: boolean,
   received: boolean,
-  early: [frame: ChannelFrameData, value: Packed][],
+  early: [frame: ChannelFrameData, value: PackedValue][],
 ]
 
-/**
- * A home with more values than this stays where it is if it can: packing them keeps its thread from everything else.
- */
-const MOST_VALUES = 4_096
+/** A home with more buffered values than this moves only if it must, because serializing them blocks its thread. */
+const MAX_VALUES_TO_MOVE = 4_096
 
 export interface ChannelState {
   readonly key: ChannelKey
@@ -43,47 +42,50 @@ export interface ChannelState {
   readonly epoch: number
   readonly moves: number
   readonly formers: readonly number[]
-  readonly values: readonly Packed[]
+  readonly values: readonly PackedValue[]
   readonly senders: readonly PackedWaiter[]
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
   readonly dropped: readonly string[]
-  /** Nodes of release 8 send neither. */
+  /** Release 8 sends neither `isShared` nor `stream`. */
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
 
 /**
- * The home as it is now, ready to go; undefined where it cannot: a value cannot be packed (a codec of the user's
- * fails), there are too many of them, or no words for the selects that wait here. Nothing has changed then.
+ * Serializes the home's values and peers for a move. Returns undefined, and changes nothing, if a user's codec fails,
+ * there are too many values, or no claim words are free for the selects that wait here.
  */
-export function pack(home: Home, entry: Entry, most = MOST_VALUES): Packing | undefined {
+export function pack(home: Home, entry: ChannelEntry, maxValues = MAX_VALUES_TO_MOVE): Packing | undefined {
   const { buffer, senders, receivers, core } = home
-  if (buffer.count > most) return undefined
+  if (buffer.count > maxValues) return undefined
   const { entries } = core.channels
-  const given: ChannelKey[] = []
+  const exportedKeys: ChannelKey[] = []
   entries.begin()
   try {
     for (const queue of [senders, receivers]) {
       for (const waiter of queue) if (waiter instanceof Wait) waiter.selection?.publish()
     }
-    const values = [...buffer].map(value => packed(core, value, given))
-    const sent = [...senders].map(({ value }) => packed(core, value, given))
-    return { values, sent, peers: home.peers!.all.map(peer => packedPeer(core, peer, given)), entry }
+    const values = [...buffer].map(value => packed(core, value, exportedKeys))
+    const sent = [...senders].map(({ value }) => packed(core, value, exportedKeys))
+    return { values, sent, peers: home.peers!.all.map(peer => packPeer(core, peer, exportedKeys)), entry }
   } catch {
     entries.undo()
-    for (const key of given) entries.unpin(key)
+    for (const key of exportedKeys) entries.unpin(key)
     return undefined
   }
 }
 interface Packing {
-  readonly values: Packed[]
-  readonly sent: Packed[]
+  readonly values: PackedValue[]
+  readonly sent: PackedValue[]
   readonly peers: PackedPeer[]
-  readonly entry: Entry
+  readonly entry: ChannelEntry
 }
 
-/** Lets it go. `proxy` is what the thread that it leaves has instead; what waits here gets tickets. Cannot fail. */
+/**
+ * Returns the home's state for the new thread. `proxy` replaces the home here, and gives local waiters tickets. Cannot
+ * fail.
+ */
 export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy): ChannelState {
   const { senders, receivers, state } = home
   const here = home.core.platform.thread
@@ -96,85 +98,85 @@ export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy:
     moves: home.peers!.placement.moves + 1,
     formers: [...entry.formers, here],
     values,
-    senders: [...senders].map((waiter, i) => packedWaiter(waiter, senders, sent[i], proxy)),
-    receivers: [...receivers].map(waiter => packedWaiter(waiter, receivers, undefined, proxy)),
-    peers: [[here, proxy.life, 0, home.sent > 0, home.received > 0, []], ...peers],
+    senders: [...senders].map((waiter, i) => packWaiter(waiter, senders, sent[i], proxy)),
+    receivers: [...receivers].map(waiter => packWaiter(waiter, receivers, undefined, proxy)),
+    peers: [[here, proxy.incarnation, 0, home.sent > 0, home.received > 0, []], ...peers],
     dropped: [...home.peers!.dropped],
     isShared: home.chan.isShared === true,
     ...(home.chan.stream && { stream: home.chan.stream.status }),
   }
 }
 
-/** Whose ends it gives away is added to `given`. */
-function packed(core: ChannelThread, value: Held, given: ChannelKey[]): Packed {
-  if (typeof value !== 'object' || value === null) return value as Packed
+/** Serializes a value, and adds the keys of the channel ends in it to `exportedKeys`. */
+function packed(core: ChannelThread, value: HeldValue, exportedKeys: ChannelKey[]): PackedValue {
+  if (typeof value !== 'object' || value === null) return value as PackedValue
   const { entries } = core.channels
   entries.begin()
   const bytes = sealed(core, value)
   const ends = entries.take()
-  given.push(...ends)
+  exportedKeys.push(...ends)
   return [bytes, value instanceof EndsParcel || ends.length > 0]
 }
-function unpacked(packed: Packed): Held {
+function unpackValue(packed: PackedValue): HeldValue {
   if (typeof packed !== 'object' || packed === null) return packed
   const [bytes, ends] = packed
   return ends ? new EndsParcel(bytes, 0, bytes.length) : new Parcel(bytes, 0, bytes.length)
 }
 
-function packedWaiter(waiter: Waiter, queue: WaitQueue, value: Packed, proxy: Proxy): PackedWaiter {
+function packWaiter(waiter: Waiter, queue: WaitQueue, value: PackedValue, proxy: Proxy): PackedWaiter {
   queue.remove(waiter)
   if (waiter instanceof Wait) proxy.await(waiter)
   return [waiter.thread, waiter.ticket, waiter.claimAt, waiter.claimWord, value]
 }
 
-function packedPeer(core: ChannelThread, peer: Peer, given: ChannelKey[]): PackedPeer {
-  const { thread, life, next, sent, received, early } = peer
-  const waiting = [...(early ?? []).values()].map(({ frame, value }): [ChannelFrameData, Packed] => [
+function packPeer(core: ChannelThread, peer: ChannelPeer, exportedKeys: ChannelKey[]): PackedPeer {
+  const { thread, incarnation, next, sent, received, early } = peer
+  const waiting = [...(early ?? []).values()].map(({ frame, value }): [ChannelFrameData, PackedValue] => [
     frame.data(),
-    packed(core, value, given),
+    packed(core, value, exportedKeys),
   ])
-  return [thread, life, next, sent, received, waiting]
+  return [thread, incarnation, next, sent, received, waiting]
 }
 
-/** The home as it goes on here. `proxy` is what this thread had until now, `from` the thread that it comes from. */
-export function unpack(chan: Chan, given: ChannelState, proxy: Proxy | undefined, from: number): Home {
+/** Rebuilds a home that arrives from thread `from`. `proxy` is this thread's proxy for the channel, if it had one. */
+export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefined, from: number): Home {
   const { core } = chan
   const here = core.platform.thread
   const home = new Home(chan)
-  home.state = given.state
-  chan.isShared = given.isShared === true
-  for (const value of given.values) home.buffer.push(unpacked(value))
-  const peers = given.peers.map(peer => unpackedPeer(given.key, peer))
+  home.state = shipped.state
+  chan.isShared = shipped.isShared === true
+  for (const value of shipped.values) home.buffer.push(unpackValue(value))
+  const peers = shipped.peers.map(peer => unpackPeer(shipped.key, peer))
   const unsettled = new Set(peers.map(({ thread }) => thread))
   unsettled.delete(from)
   unsettled.delete(here)
-  home.peers = new Peers(home, new Placement(given.moves, core.platform.now(), unsettled))
+  home.peers = new ChannelPeers(home, new HomePlacement(shipped.moves, core.platform.now(), unsettled))
   home.peers.all.push(...peers)
-  for (const proxy of given.dropped) home.peers.dropped.add(proxy)
-  if (proxy !== undefined) home.peers.comeHome(proxy)
-  enter(home, home.senders, given.senders)
-  enter(home, home.receivers, given.receivers)
+  for (const proxy of shipped.dropped) home.peers.dropped.add(proxy)
+  if (proxy !== undefined) home.peers.absorbProxy(proxy)
+  enqueueWaiters(home, home.senders, shipped.senders)
+  enqueueWaiters(home, home.receivers, shipped.receivers)
   return home
 }
 
-/** Values of waiters of the thread that the home has come to, which have them themselves. */
-export function doubles({ senders }: ChannelState, here: number): Held[] {
-  return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpacked(value))
+/** Returns the values in an arriving home that belong to senders on this thread, which still have the originals. */
+export function duplicateValues({ senders }: ChannelState, here: number): HeldValue[] {
+  return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpackValue(value))
 }
 
-function unpackedPeer(key: ChannelKey, [thread, life, next, sent, received, early]: PackedPeer): Peer {
-  const peer = new Peer(thread, life, next)
+function unpackPeer(key: ChannelKey, [thread, incarnation, next, sent, received, early]: PackedPeer): ChannelPeer {
+  const peer = new ChannelPeer(thread, incarnation, next)
   peer.sent = sent
   peer.received = received
   if (early.length > 0) peer.early = new Map()
   for (const [frame, value] of early) {
     const message = ChannelFrame.of(key, frame)
-    peer.early!.set(message.seq, { frame: message, value: unpacked(value) })
+    peer.early!.set(message.seq, { frame: message, value: unpackValue(value) })
   }
   return peer
 }
 
-function enter(home: Home, queue: WaitQueue, waiters: readonly PackedWaiter[]): void {
+function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWaiter[]): void {
   const { core } = home
   for (const [thread, ticket, claimAt, claimWord, value] of waiters) {
     if (thread === core.platform.thread) {
@@ -182,41 +184,41 @@ function enter(home: Home, queue: WaitQueue, waiters: readonly PackedWaiter[]): 
       if (wait !== undefined) queue.add(wait)
       continue
     }
-    const waiter = waiterOf(home, thread, ticket, unpacked(value), claimAt, claimWord)
+    const waiter = waiterOf(home, thread, ticket, unpackValue(value), claimAt, claimWord)
     home.peers!.waiters.add(waiter)
     queue.add(waiter)
   }
 }
 
-// ── a thread that ends ───────────────────────────────────────────────────────────────────────────────────────
-// How a thread that is to end in order gives its channels away, so that nobody loses one with it.
+// ── a retiring thread ────────────────────────────────────────────────────────────────────────────────────────
+// A thread that shuts down gracefully hands over its channels, so that none is lost with it.
 //
-// Its homes go to who takes its place; its own ends say farewell, as nobody there has any use for them; and where
-// others may still take it for a home, its successor is told where the home is.
-// Invariant: it is all given away only when nothing of it is under way any more, here or at the homes.
-/** Where the home of a channel is, that somebody may look for at the thread that ends. */
-export type Formerly = [key: ChannelKey, home: number, epoch: number, capacity: number, overflow: ChannelOverflow]
+// Its homes move to its successor, and its own channel ends unregister. The successor also receives the location of
+// each home that other threads may still look for on the retiring thread.
+// Invariant: the handover completes only when no channel operation of the thread is in progress, here or at a home.
+/** The current home of a channel that other threads may still look for on the retiring thread. */
+export type ForwardingRecord = [key: ChannelKey, home: number, epoch: number, capacity: number, overflow: ChannelOverflow]
 
-/** Does what can be done now; whether nothing is left. */
+/** Hands over as many channels to thread `to` as is possible now. Resolves to true if none is left. */
 export async function leaveChannels(channels: Channels, to: number): Promise<boolean> {
-  const formerly: Formerly[] = []
+  const forwardingRecords: ForwardingRecord[] = []
   let left = false
   for (const entry of channels.entries) {
     const home = entry.known?.home
     if (home !== undefined) sendHome(channels, home, to)
     else if (entry.pins === 0) channels.entries.disown(entry)
-    if (!isFormer(entry)) left ||= channels.entries.get(entry.key) === entry
-    else formerly.push([entry.key, entry.homeThread, entry.epoch, entry.capacity, entry.overflow])
+    if (!isForwardingOnly(entry)) left ||= channels.entries.get(entry.key) === entry
+    else forwardingRecords.push([entry.key, entry.homeThread, entry.epoch, entry.capacity, entry.overflow])
   }
   if (left || channels.waiting > 0) return false
-  if (formerly.length > 0) await channels.core.calls.ask(to, 'formerly', formerly)
+  if (forwardingRecords.length > 0) await channels.core.calls.ask(to, 'formerly', forwardingRecords)
   channels.successor = to
   return true
 }
 
-/** All that is left of it is that somebody may take this thread for its home. */
-function isFormer({ former, farewells, pins, proxy, known }: Entry): boolean {
-  return former && farewells === 0 && pins === 0 && proxy === undefined && known?.home === undefined
+/** True if the entry remains only to forward frames from threads that still take this thread for the home. */
+function isForwardingOnly({ isFormerHome, pendingByes, pins, proxy, known }: ChannelEntry): boolean {
+  return isFormerHome && pendingByes === 0 && pins === 0 && proxy === undefined && known?.home === undefined
 }
 
 function sendHome(channels: Channels, home: Home, to: number): void {
@@ -225,6 +227,6 @@ function sendHome(channels: Channels, home: Home, to: number): void {
     peers.placement.leaving = true
     return peers.revoke()
   }
-  if (!peers.ownUnderWay && peers.placement.unsettled.size === 0 && peers.waiters.far.size === 0)
+  if (!peers.hasOwnFramesInTransit && peers.placement.unsettled.size === 0 && peers.waiters.onRemoteNodes.size === 0)
     channels.move(home, to, Infinity)
 }

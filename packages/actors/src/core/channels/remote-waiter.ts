@@ -1,19 +1,19 @@
-// Code on another thread that waits at a channel whose home is here.
+// Represents a send or receive that waits on another thread for a channel whose home is on this thread.
 //
-// Invariant: it knows that thread and a ticket, and nothing else; whatever ends it is told to that ticket, once.
+// Invariant: the waiter is identified only by a thread and a ticket. Its outcome is sent to that ticket exactly once.
 import * as frame from '../frames/channel-frame.ts'
 import type { Home } from './home.ts'
 import { packError } from '../errors.ts'
-import { discard, type Held, packable } from './value.ts'
+import { discard, type HeldValue, packable } from './value.ts'
 import type { Selection } from './select.ts'
 import { type Wait, Waiter } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
-import { FIRST_FAR } from '../platform.ts'
-import type { Outcome } from './claims.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import type { ClaimOutcome } from './claims.ts'
 
 export class RemoteWaiter extends Waiter {
   readonly home: Home
-  constructor(home: Home, thread: number, ticket: number, value: Held) {
+  constructor(home: Home, thread: number, ticket: number, value: HeldValue) {
     super()
     this.home = home
     this.thread = thread
@@ -26,12 +26,12 @@ export class RemoteWaiter extends Waiter {
   get local(): Selection | undefined {
     return undefined
   }
-  deliver(value: Held): void {
+  deliver(value: HeldValue): void {
     const { core, chan } = this.home
     try {
       this.tell(frame.VALUE, packable(value))
     } catch (error) {
-      // a codec of the user's, which did pack it before
+      // A user's codec failed on a value that it had packed earlier.
       chan.dropped('unreadable')
       this.fail(core.failures.unsendable(error, 'channel: value', chan.id, 'send', 'yes'))
     }
@@ -50,17 +50,17 @@ export class RemoteWaiter extends Waiter {
     discard(this.home.core, this.value)
     this.tell(frame.FAILED, packError(error))
   }
-  protected tell(op: number, value?: Held): void {
+  protected tell(op: number, value?: HeldValue): void {
     const { chan, core } = this.home
-    core.channels.tell(this.thread, chan.key!, op, this.ticket, 0, 0, value)
+    core.channels.sendToPeer(this.thread, chan.key!, op, this.ticket, 0, 0, value)
   }
 }
 
-/** Those of a channel that are in a queue, by thread and ticket. */
+/** The queued remote waiters of one channel, by thread and ticket. */
 export class RemoteWaiters {
   readonly #core: ChannelThread
-  /** Selects of other nodes that have been asked, or are held. */
-  readonly far = new Set<FarWaiter>()
+  /** The selects on other nodes that this home has asked to hold, or that are held for it. */
+  readonly onRemoteNodes = new Set<RemoteNodeWaiter>()
   readonly #all = new Map<number, RemoteWaiter>()
 
   constructor(core: ChannelThread) {
@@ -74,24 +74,24 @@ export class RemoteWaiters {
     this.#all.delete(key(waiter.thread, waiter.ticket))
   }
 
-  /** The select of another node is held for this home, or is not. */
+  /** Handles another node's answer to HOLD. `held` is true if its select is now reserved for this home. */
   answered(thread: number, ticket: number, held: boolean): void {
-    const waiter = this.#all.get(key(thread, ticket)) as FarWaiter | undefined
+    const waiter = this.#all.get(key(thread, ticket)) as RemoteNodeWaiter | undefined
     if (waiter?.asked !== true) return
     if (held) waiter.held()
     else waiter.refused()
   }
-  /** Lets those go that were held in vain. */
+  /** Releases the selects that were held for this home but not chosen. */
   letGo(): void {
-    for (const waiter of this.far) waiter.letGo()
+    for (const waiter of this.onRemoteNodes) waiter.letGo()
   }
 
-  /** It waits no longer. */
+  /** Removes a waiter whose thread has cancelled the wait. */
   withdraw(thread: number, ticket: number): void {
     const waiter = this.#all.get(key(thread, ticket))
-    if (waiter !== undefined) this.#drop(waiter) // or it has been told, and that crosses this
+    if (waiter !== undefined) this.#drop(waiter) // otherwise its outcome was sent, and crossed the withdrawal
   }
-  /** Nobody on that thread waits any longer. */
+  /** Removes all waiters of a thread. */
   leave(thread: number): void {
     for (const waiter of [...this.#all.values()]) if (waiter.thread === thread) this.#drop(waiter)
   }
@@ -106,38 +106,39 @@ function key(thread: number, ticket: number): number {
 }
 
 // ── selects of other nodes ───────────────────────────────────────────────────────────────────────────────────
-// A select on another node that waits at a channel whose home is here. Its word (claims.ts) is in that process's
-// memory, so no atomic operation chooses it: its own thread is asked to hold it, and from then on only this home may
-// choose it.
+// The claim word (claims.ts) of a select on another node is in that node's memory, so this home cannot change it. The
+// home asks the select's thread to hold the select. From then on only this home may choose it.
 //
-//   free ─ there is something for it: HOLD ─▶ asked ─ HELD ─▶ held ─ chosen: VALUE, TAKEN, ENDED, FAILED
-//                                              asked ─ BUSY: claimed by another ─▶ free      held ─ LET_GO ─▶ free
+// - free → asked: the home has a match for the select, and sends HOLD.
+// - asked → held on HELD. asked → free on BUSY, which means that another home has claimed the select.
+// - held → chosen with VALUE, TAKEN, ENDED or FAILED. held → free with LET_GO.
 //
-// Invariants: who is asked, or held, is passed over by others as busy; what was there for it may be gone by the time it
-// is held, then it is let go. Of two selects that are to be had together the one that comes first in the order of all
-// is held first, and kept while the other is busy; one that comes later is let go. A home does not move while it has
-// asked, or holds.
+// Invariants:
+// - Other operations skip an asked or held select as busy. If its match is gone once it is held, it is released.
+// - Of two selects that match each other, the earlier in the global order is held first, and stays held while the other
+//   is busy. The later one is released.
+// - A home does not move while it has an asked or held select.
 /**
- * ms for which a select is not asked again that was busy, or held in vain: longer than it takes until others look again
- * whether it is free (home.ts), so that they get their turn.
+ * The delay before a select that was busy or released is asked again. It exceeds the retry delay of other homes
+ * (home.ts), so that they get their turn.
  */
-const PAUSE = 2.5
+const HOLD_RETRY_DELAY_MS = 2.5
 
-export class FarWaiter extends RemoteWaiter {
+export class RemoteNodeWaiter extends RemoteWaiter {
   #state: 'free' | 'asked' | 'held' = 'free'
-  /** It stays held though it has not been chosen: the other one of a pair is busy. */
+  /** True if the select stays held without being chosen, because the other select of its pair is busy. */
   #kept = false
-  /** When it may be asked. */
-  #from = 0
+  /** The earliest time at which the select may be asked again. */
+  #notBefore = 0
 
   override get asked(): boolean {
     return this.#state === 'asked'
   }
-  override claim(): Outcome {
+  override claim(): ClaimOutcome {
     if (this.#state === 'held') return 'won'
-    if (this.#state === 'free' && this.home.core.platform.now() >= this.#from) {
+    if (this.#state === 'free' && this.home.core.platform.now() >= this.#notBefore) {
       this.#state = 'asked'
-      this.home.peers!.waiters.far.add(this)
+      this.home.peers!.waiters.onRemoteNodes.add(this)
       this.tell(frame.HOLD)
     }
     return 'busy'
@@ -147,20 +148,20 @@ export class FarWaiter extends RemoteWaiter {
   }
   override removed(): void {
     super.removed()
-    const { far } = this.home.peers!.waiters
-    // one may have been kept for this one
-    if (far.delete(this) && far.size > 0) this.home.lookAgain()
+    const { onRemoteNodes } = this.home.peers!.waiters
+    // Another select may have been kept held as the partner of this one.
+    if (onRemoteNodes.delete(this) && onRemoteNodes.size > 0) this.home.scheduleRetry()
   }
   held(): void {
     this.#state = 'held'
     this.home.settle()
   }
-  /** It was busy over there. */
+  /** Handles BUSY: another home had claimed the select. */
   refused(): void {
     this.#free()
-    this.home.lookAgain(false)
+    this.home.scheduleRetry(false)
   }
-  /** There may be nothing for it now. */
+  /** Releases a held select that was not chosen, unless it is kept for a busy partner. */
   letGo(): void {
     const kept = this.#kept
     this.#kept = false
@@ -170,29 +171,32 @@ export class FarWaiter extends RemoteWaiter {
   }
   #free(): void {
     this.#state = 'free'
-    this.#from = this.home.core.platform.now() + PAUSE
-    this.home.peers!.waiters.far.delete(this)
+    this.#notBefore = this.home.core.platform.now() + HOLD_RETRY_DELAY_MS
+    this.home.peers!.waiters.onRemoteNodes.delete(this)
   }
 }
 
-/** Code on another thread that waits here. A claim of another node's is no word of this process's memory. */
+/**
+ * Creates the waiter for an operation of another thread. A select on another node gets a RemoteNodeWaiter, because its
+ * claim word is not in this process's memory.
+ */
 export function waiterOf(
   home: Home,
   thread: number,
   ticket: number,
-  value: Held,
+  value: HeldValue,
   claimAt: number,
   claimWord: number,
 ): RemoteWaiter {
-  const Class = claimAt >= 0 && thread >= FIRST_FAR ? FarWaiter : RemoteWaiter
+  const Class = claimAt >= 0 && thread >= FIRST_REMOTE_THREAD ? RemoteNodeWaiter : RemoteWaiter
   return Object.assign(new Class(home, thread, ticket, value), { claimAt, claimWord })
 }
 
 /**
- * The home of a channel asks to hold the select that waits there, or lets it go. One that has ended says so anyway: its
- * waits are withdrawn.
+ * Handles a home's HOLD or LET_GO for a select on this thread. A completed select sends no answer, as it has withdrawn
+ * its waits.
  */
-export function askedFor(wait: Wait | undefined, toHold: boolean): void {
+export function handleHoldRequest(wait: Wait | undefined, toHold: boolean): void {
   if (!toHold) return wait?.letGo()
   const outcome = wait?.selection?.hold(wait)
   if (outcome === 'won' || outcome === 'busy')

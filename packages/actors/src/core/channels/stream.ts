@@ -1,13 +1,13 @@
-// What a channel needs beyond Go's rules to be a streamed reply: its senders learn that the caller has left, and its
-// receivers learn that it has failed.
+// Extends Go's channel rules for streamed replies: senders learn that the caller has left, and receivers learn of
+// failures.
 //
-//   any thread ── notice: a reader came or left; it failed; a producer died ──▶ home ── status ──▶ all threads with an end
+// Any thread reports changes to the home: a reader came or left, the stream failed, or a producer died.
 //
 // Invariants:
-// - Only the home changes the status. It sends it to every peer when it changes, when the peer arrives, and when the
-//   home has moved. So a receiver has the failure before the answer that the channel has ended.
-// - Each thread rejects its own sends. The home treats them as always.
-// - Notices travel as FAILED frames for a ticket that nobody has. Nodes of release 8 ignore them, and so keep Go's rules.
+// - Only the home changes the status. It sends the status to its peers on each change, when a peer registers, and after
+//   a move. A receiver therefore has the failure before it learns that the channel has ended.
+// - Each thread rejects its own sends. The home treats sends as usual.
+// - Notices are FAILED frames with an unused ticket. Release 8 ignores them, and so keeps Go's rules.
 import { ChannelClosed, type PackedError, packError, unpackError } from '../errors.ts'
 import { type ChannelKey, FAILED } from '../frames/channel-frame.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -15,31 +15,31 @@ import type { Chan, Received } from './channel.ts'
 import type { Channels } from './channels.ts'
 import { Wait } from './waiter.ts'
 
-/** The ticket of notices. */
+/** The ticket that marks a FAILED frame as a stream notice. */
 export const NO_TICKET = -1
 
-/** Plain data. */
+/** The status of a stream, as the home sends it to its peers. The field names are fixed. */
 export interface StreamStatus {
-  /** Grows with each change: a status from an earlier home may arrive late. */
+  /** Increases with each change, because a status from an earlier home may arrive late. */
   readonly version: number
-  /** The callers that read it. Undefined until the first one has come. */
+  /** The number of callers that read the stream. Undefined until the first one arrives. */
   readonly readers?: number
-  /** What receivers get in place of the end, or of waiting for a value. */
+  /** The error that receivers get instead of the end of the channel, or instead of waiting. */
   readonly failure?: PackedError
-  /** Why a producer has died. It becomes the failure if a caller reads the channel. */
+  /** The error with which a producer died. It becomes the `failure` if a caller reads the channel. */
   readonly death?: PackedError
 }
-type Change = { readonly readers: 1 | 0 | -1 } | { readonly failure: PackedError } | { readonly death: PackedError }
-export type Notice = { readonly change: Change } | { readonly status: StreamStatus }
+type StreamChange = { readonly readers: 1 | 0 | -1 } | { readonly failure: PackedError } | { readonly death: PackedError }
+export type StreamNotice = { readonly change: StreamChange } | { readonly status: StreamStatus }
 
 const readerLeftErrors = new WeakSet<object>()
-/** Whether a producer was ended by its reader's leaving. That is no fault: any caller can hang up. */
+/** True if the error means that a stream's reader has left. That is not a fault, since any caller can disconnect. */
 export function isReaderLeft(error: unknown): boolean {
-  // some functions that take a signal wrap its reason
+  // Some functions that take a signal wrap its abort reason.
   return error instanceof Error && (readerLeftErrors.has(error) || readerLeftErrors.has(error.cause as object))
 }
 
-/** A channel's status, as one thread knows it. Channels that never stream or fail have none. */
+/** One thread's copy of a channel's stream status. A channel that never streams or fails has none. */
 export class Stream {
   readonly #chan: Chan
   status: StreamStatus = { version: 0 }
@@ -51,7 +51,7 @@ export class Stream {
   get signal(): AbortSignal {
     return this.#left.signal
   }
-  /** What a `send` rejects with; undefined while it may go on. A channel that drops values never holds a sender up. */
+  /** The error for a `send` after the reader has left. Always undefined for a channel that drops values on overflow. */
   get sendError(): Error | undefined {
     return this.#chan.overflow === 'wait' ? (this.#left.signal.reason as Error | undefined) : undefined
   }
@@ -61,13 +61,13 @@ export class Stream {
     return failure && (core.copyFor(unpackError(failure), core) as Error)
   }
 
-  /** The failure, if it is a producer's death. */
+  /** The stream's failure, if a producer's death caused it. */
   get orphanError(): Error | undefined {
     return this.status.death && this.failure
   }
 
   /** Applies a change at the home, or sends it there. */
-  report(change: Change): void {
+  report(change: StreamChange): void {
     const chan = this.#chan
     const { home } = chan
     if (chan.broken !== undefined) return
@@ -86,11 +86,14 @@ export class Stream {
     this.publish()
     if (death !== undefined) home.settle()
   }
-  /** At the home: a send of another thread finds no room. If the reader has left, that thread must hear it again. */
+  /**
+   * Called at the home when a remote send blocks. If the reader has left, resends the status so that the send is
+   * rejected.
+   */
   senderWaits(): void {
     if (this.status.readers === 0) this.report({ readers: 0 })
   }
-  /** From the home to its peers, or to one of them. */
+  /** Sends the status from the home to the peer on `thread`, or by default to all peers. */
   publish(thread?: number): void {
     const { core, home, key } = this.#chan
     if (this.status.version === 0) return
@@ -115,7 +118,7 @@ export class Stream {
     readerLeftErrors.add(error)
     this.#left.abort(error)
     for (const wait of [...(chan.home?.senders ?? []), ...chan.core.channels.waits])
-      if (wait instanceof Wait && wait.chan === chan && wait.sends && !wait.over)
+      if (wait instanceof Wait && wait.chan === chan && wait.sends && !wait.hasEnded)
         wait.abandon(this.signal.reason as Error)
   }
 
@@ -124,7 +127,7 @@ export class Stream {
     this.report({ failure: this.#packed(error) })
     this.#chan.close()
   }
-  /** Code that sends here has ended by an error, and may not have closed the channel. */
+  /** Reports that a producer has failed, and may have left the channel open. */
   producerDied(error: unknown): void {
     const { closed, core } = this.#chan
     if (!closed && core.channels.closed === undefined && !isReaderLeft(error))
@@ -135,11 +138,11 @@ export class Stream {
   }
 }
 
-function sendNotice(channels: Channels, thread: number, key: ChannelKey, notice: Notice): void {
-  if (!channels.core.peers.hasLost(thread)) channels.tell(thread, key, FAILED, NO_TICKET, 0, 0, notice)
+function sendNotice(channels: Channels, thread: number, key: ChannelKey, notice: StreamNotice): void {
+  if (!channels.core.peers.hasLost(thread)) channels.sendToPeer(thread, key, FAILED, NO_TICKET, 0, 0, notice)
 }
-/** A notice has come from another thread. */
-export function receiveNotice(channels: Channels, key: ChannelKey, notice: Notice): void {
+/** Handles a stream notice from another thread, and forwards a change if the home is elsewhere. */
+export function receiveNotice(channels: Channels, key: ChannelKey, notice: StreamNotice): void {
   const entry = channels.entries.get(key)
   if (entry === undefined) return
   const chan = entry.known
@@ -150,13 +153,13 @@ export function receiveNotice(channels: Channels, key: ChannelKey, notice: Notic
 }
 
 /**
- * Whether a `send` of this owner is rejected although the channel has room. A handler may still fill that room, for a
- * reader that comes back. A goroutine, or code that runs on behind its turn, only works for the reader.
+ * True if the sender works only for the current reader: a goroutine, or code outside a turn. Its sends are rejected
+ * once the reader has left, whereas a handler may still fill the buffer for a reader that returns.
  */
 export const isProducer = (owner: Cell | undefined): boolean =>
   owner?.turn === undefined || owner.extra?.run !== undefined
 
-/** A caller outside the system that reads a channel. */
+/** Reads a channel on behalf of a caller outside the system. */
 export class StreamReader {
   readonly #chan: Chan
   #wait: Wait | undefined
@@ -171,19 +174,19 @@ export class StreamReader {
     const error = chan.broken ?? chan.core.channels.closed
     if (error !== undefined) throw error
     const ready = chan.receiveNow(undefined)
-    if (ready !== undefined) return chan.core.channels.tired() ? await chan.core.channels.rest(ready) : ready
+    if (ready !== undefined) return chan.core.channels.shouldYield() ? await chan.core.channels.yieldThen(ready) : ready
     const wait = (this.#wait = new Wait(chan, undefined, false, undefined, 0))
     const received = wait.promise() as Promise<Received>
     chan.enter(wait)
     return await received
   }
-  /** A `receive` that waits takes no value any more, and resolves with the end. */
+  /** Unregisters the reader. A pending `receive` resolves as done, without taking a value. */
   leave(): void {
     if (this.#hasLeft) return
     this.#hasLeft = true
     const chan = this.#chan
     if (chan.core.channels.closed !== undefined) return
-    if (this.#wait?.over === false) {
+    if (this.#wait?.hasEnded === false) {
       this.#wait.withdraw()
       this.#wait.resolve({ done: true, value: undefined })
     }

@@ -1,9 +1,9 @@
-// What channels need of their thread.
+// The interface that channels require of their thread.
 import type { Cell } from '../turns/cell.ts'
 import type { Channels } from './channels.ts'
 import type { Claims } from './claims.ts'
 import type { DeadLetters } from '../actors/dead-letters.ts'
-import type { ChannelState, Formerly } from './relocation.ts'
+import type { ChannelState, ForwardingRecord } from './relocation.ts'
 import type { MessagingThread } from '../messaging/thread.ts'
 
 export interface ChannelThread extends MessagingThread {
@@ -11,21 +11,21 @@ export interface ChannelThread extends MessagingThread {
   readonly channels: Channels
   readonly claims: Claims
   readonly deadLetters: DeadLetters
-  /** How many instances of classes the last copy has, refs and channel ends among them. */
+  /** `kinds` is the number of class instances in the last copied value, including refs and channel ends. */
   readonly copied: MessagingThread['copied'] & { readonly kinds: number }
-  /** Runs something in so many ms; gives how to prevent it. */
+  /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
   later(ms: number, run: () => void): () => void
-  /** A promise that code gets to wait for; a simulation notes who does. */
+  /** Returns a promise that user code will await. In a simulation, also records what that code waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
   readonly calls: MessagingThread['calls'] & {
-    /** Tells who takes this thread's place where homes of channels are that were here. */
-    ask(thread: number, operation: 'formerly', all: readonly Formerly[]): Promise<unknown>
-    /** Gives a home to another thread. */
+    /** Sends this thread's successor the current homes of the channels whose home used to be here. */
+    ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
+    /** Moves a channel's home to another thread. */
     send(thread: number, operation: 'adopt', state: ChannelState): void
   }
 }
 
-/** Who gets channel ends: an actor, or a thread for code that is no actor. */
+/** The recipient of a channel end: an actor, or only a thread for code outside actors. */
 export interface ChannelReceiver {
   readonly core: ChannelThread
   readonly cell: Cell | undefined

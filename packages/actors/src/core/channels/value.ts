@@ -1,10 +1,12 @@
-// A value on its way through a channel, between the copy that its sender gave and the one that its receiver gets.
+// The forms of a value inside a channel, after the sender has given it up and before the receiver gets it.
 //
-// Invariants: what is held belongs to nobody: primitives and plain copies go to the receiver as they are; a Carrier
-// holds refs or channel ends and is copied once more for the receiver, so that they become its own; a Parcel came in a
-// frame, is passed on to another thread as it is, and is decoded by whoever receives it. Bytes that a select would hand
-// over stay with it, as MovedBytes, until its case is chosen; everywhere else they are taken at once. What happens to a
-// value once its sender and receiver have been chosen cannot fail.
+// Invariants:
+// - A held value has no owner. Primitives and plain copies go to the receiver unchanged.
+// - A Carrier contains refs or channel ends. It is copied again for the receiver, which then owns them.
+// - A Parcel arrived in a frame. It is forwarded undecoded, and its receiver decodes it.
+// - A select keeps the bytes that it would transfer, as MovedBytes, until its case is chosen. A send takes them at
+//   once.
+// - Handing a value over cannot fail once its sender and receiver have been chosen.
 import { packed } from '../values/sealed.ts'
 import type { Cell } from '../turns/cell.ts'
 import { EndsParcel, Parcel } from '../frames/frame.ts'
@@ -19,57 +21,59 @@ class Carrier {
   }
 }
 
-/** A primitive, a copy, or one of Carrier, Parcel, MovedBytes. */
-export type Held = unknown
+/** A value inside a channel: a primitive, a plain copy, a Carrier, a Parcel or MovedBytes. */
+export type HeldValue = unknown
 
-/** Takes a value from its sender. Throws NotSendable, or InvalidCall for bytes that cannot be handed over. */
-export function hold(core: ChannelThread, value: unknown): Held {
+/** Copies a value from its sender. Throws NotSendable, or InvalidCall for bytes that cannot be transferred. */
+export function hold(core: ChannelThread, value: unknown): HeldValue {
   if (typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' || value === undefined) {
     return value
   }
   return value instanceof MovedBytes ? value.take() : copied(core, value)
 }
-/** The same for a case of a select, which may lose. */
-export function offer(core: ChannelThread, value: unknown): Held {
+/** Like `hold`, for a case of a select. Bytes are not transferred yet, because the case may lose. */
+export function offer(core: ChannelThread, value: unknown): HeldValue {
   if (!(value instanceof MovedBytes)) return hold(core, value)
-  if (value.gone) value.take() // says so
+  if (value.isTransferred) value.take() // throws InvalidCall
   return value
 }
-function copied(core: ChannelThread, value: unknown): Held {
+function copied(core: ChannelThread, value: unknown): HeldValue {
   const copy = core.copyFor(value, undefined, 'channel: value')
   return core.copied.kinds > 0 ? new Carrier(copy) : copy
 }
 
-/** Whether a select can no longer hand over what it offered. */
-export function spoiled(value: Held): boolean {
-  return value instanceof MovedBytes && value.gone
+/** True if the bytes that a select offered have since been transferred elsewhere. */
+export function isDetached(value: HeldValue): boolean {
+  return value instanceof MovedBytes && value.isTransferred
 }
-/** What a select had offered, now that it is chosen. */
-export function surrender(value: Held): Held {
+/** Takes the value that a select offered, now that its case is chosen. */
+export function takeOffered(value: HeldValue): HeldValue {
   return value instanceof MovedBytes ? value.takeOrCopy() : value
 }
 
-/** Gives it to its receiver. Throws where a codec of the user's fails, or is not known on this thread. */
-export function release(core: ChannelThread, value: Held, to: Cell | undefined): unknown {
+/**
+ * Converts a held value to the receiver's value. Throws if a user's codec fails or is not registered on this thread.
+ */
+export function release(core: ChannelThread, value: HeldValue, to: Cell | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Parcel) return core.platform.codec.decode(value.bytes, value.start, value.end, to ?? core)
   return value instanceof Carrier ? core.copyFor(value.value, to) : value
 }
 
-/** As it goes into a frame; what a select offers stays with it meanwhile. A Parcel stays one. */
-export function packable(value: Held): unknown {
+/** Unwraps a held value for encoding into a frame. Offered bytes are not transferred, and a Parcel stays a Parcel. */
+export function packable(value: HeldValue): unknown {
   if (value instanceof Carrier) return value.value
   return value instanceof MovedBytes ? value.bytes : value
 }
 
-/** As bytes of its own, for a home that goes to another thread. Throws where a codec of the user's fails. */
-export function sealed(core: ChannelThread, value: Held): Uint8Array {
+/** Encodes a held value into new bytes, for a home that moves to another thread. Throws if a user's codec fails. */
+export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   if (value instanceof Parcel) return value.bytes.slice(value.start, value.end)
   return packed(core, packable(value))
 }
 
-/** A value that is lent for a call, as something that lasts. */
-export function lasting(value: Held): Held {
+/** Copies a value whose bytes are borrowed for one call, so that it can be retained. */
+export function retain(value: HeldValue): HeldValue {
   if (!(value instanceof Parcel)) return value
   const bytes = value.bytes.slice(value.start, value.end)
   return value instanceof EndsParcel ? new EndsParcel(bytes, 0, bytes.length) : new Parcel(bytes, 0, bytes.length)
@@ -78,18 +82,18 @@ export function lasting(value: Held): Held {
 const TICK = Promise.resolve()
 
 /**
- * Nobody gets it, which may be lent: whoever gave away the ends in it need not wait for them. To let them go is to
- * decode it, and that may run a codec of the user's, which must not find a channel in the middle of something: so it
- * comes a microtask later. Once for each value, or a thread would forget an end that is still under way.
+ * Drops a possibly borrowed value, and releases the channel ends in it so that their sender can unpin them. Releasing
+ * decodes the value, which may run a user's codec. That is deferred by a microtask, so that the codec never sees a
+ * channel in mid-update. Call this once per value, or a thread would forget an end that is still in transit.
  */
-export function discard(core: ChannelThread, value: Held): void {
+export function discard(core: ChannelThread, value: HeldValue): void {
   if (!(value instanceof EndsParcel)) return
-  const dropped = lasting(value)
+  const dropped = retain(value)
   void TICK.then(() => {
     try {
       release(core, dropped, undefined)
     } catch {
-      // it could not have been received either
+      // A receiver could not have decoded the value either.
     }
   })
 }

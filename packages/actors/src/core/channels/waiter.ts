@@ -1,65 +1,67 @@
-// Who waits at a channel: for a value, or to be rid of one.
+// A waiter is a blocked send or receive, queued at the channel's home. It is a Wait if the blocked code runs on the
+// home's thread. Otherwise the home queues a RemoteWaiter (remote-waiter.ts), and the answer finds the Wait by its
+// ticket.
 //
-// A waiter stands in the queue of the channel's home. It is a Wait if whoever waits is on that thread too, and a
-// RemoteWaiter (in home.ts) if not: then the Wait itself has a ticket on its own thread, by which the answer finds it.
-// Invariants: a waiter is in one queue at most, in the order in which it came. A Wait ends once: by its channel, by its
-// select when another case was chosen, or with the life of its owner; then it is in no queue and has no ticket. Whoever
-// wants to end a waiter from the channel's side must have chosen it first (`choose`).
-import { FIRST_FAR } from '../platform.ts'
+// Invariants:
+// - A waiter is in at most one queue, in arrival order.
+// - A Wait ends once: through its channel, when its select chooses another case, or when its owner's incarnation ends.
+//   Afterwards it has no queue and no ticket.
+// - The channel must win `choose` for a waiter before it completes that waiter.
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Chan } from './channel.ts'
 import { closedError } from './errors.ts'
 import { SystemClosed, TurnEnded } from '../errors.ts'
 import type { Selection } from './select.ts'
-import type { Held } from './value.ts'
-import type { Claims, Outcome } from './claims.ts'
-import type { Listed, Waits } from '../turns/waits.ts'
+import type { HeldValue } from './value.ts'
+import type { Claims, ClaimOutcome } from './claims.ts'
+import type { WaitNode, Waits } from '../turns/waits.ts'
 import type { ChannelThread } from './thread.ts'
 
 export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
   previous: Waiter | undefined = undefined
   next: Waiter | undefined = undefined
-  /** The thread that waits, and the number by which it knows this wait; -1 while it needs none. */
+  /** The waiting thread. `ticket` identifies the wait on that thread, and is -1 while no ticket is needed. */
   thread = 0
   ticket = -1
-  /** Its select's word (claims.ts), if that waits at other threads too; -1: it has none. */
+  /** The index of the select's claim word (claims.ts) if the select also waits on other threads; otherwise -1. */
   claimAt = -1
   claimWord = 0
-  /** What a sender sends. */
-  value: Held = undefined
+  /** The value to send, if this waiter is a sender. */
+  value: HeldValue = undefined
 
-  /** Whether this is another case of the same select, which cannot be its own partner. */
+  /** True if `other` is a case of the same select. Two cases of one select never match each other. */
   abstract isWith(other: Waiter): boolean
-  /** The select in hand here, where no other thread takes part in its choice. */
+  /** The waiter's select, if the select runs on this thread. */
   abstract get local(): Selection | undefined
-  /** Gives a receiver its value. */
-  abstract deliver(value: Held): void
-  /** The sender's value has been taken. */
+  /** Completes a receive with a value. */
+  abstract deliver(value: HeldValue): void
+  /** Completes a send whose value has been taken. */
   abstract accepted(): void
-  /** The channel is closed, and for a receiver empty. */
+  /** Completes the wait because the channel is closed and, for a receiver, empty. */
   abstract ended(): void
   abstract fail(error: Error): void
-  /** It has left its queue. */
+  /** Called when the waiter leaves its queue. */
   abstract removed(): void
 
-  /** Chooses its select, which waits on several threads. */
-  claim(claims: Claims): Outcome {
-    return claims.one(this.claimAt, this.claimWord)
+  /** Tries to choose the waiter's select, which waits on several threads. */
+  claim(claims: Claims): ClaimOutcome {
+    return claims.choose(this.claimAt, this.claimWord)
   }
-  /** Whether that is of another node, and has been asked: the answer comes by itself. */
+  /** True if the select is on another node and a HOLD request is outstanding, so no retry is needed. */
   get asked(): boolean {
     return false
   }
-  /** It stays chosen though its partner is busy. */
+  /** Keeps a select on another node held while its partner is busy. */
   keep(): void {}
 }
 
-/** What `choose` needs of a core. */
+/** The parts of a thread that `choose` needs. */
 type Chooser = Pick<ChannelThread, 'claims' | 'places'>
 
-/** Makes sure that a waiter is not chosen elsewhere; from `won` on it must be told. */
-export function choose(waiter: Waiter, { claims }: Chooser): Outcome {
+/** Claims a waiter so that no other channel can choose it. After 'won', the caller must complete the waiter. */
+export function choose(waiter: Waiter, { claims }: Chooser): ClaimOutcome {
   if (waiter.claimAt >= 0) return waiter.claim(claims)
   const { local } = waiter
   if (local === undefined) return 'won'
@@ -68,17 +70,17 @@ export function choose(waiter: Waiter, { claims }: Chooser): Outcome {
   return 'won'
 }
 
-/** The same for a sender and a receiver, together or not at all. Says which of them was gone. */
+/** Claims a sender and a receiver, both or neither. If one of them has already completed, returns that waiter. */
 export function choosePair(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
-  if (isFar(a) || isFar(b)) return chooseFar(a, b, core)
+  if (isOnRemoteNode(a) || isOnRemoteNode(b)) return chooseAcrossNodes(a, b, core)
   if (a.claimAt >= 0 && b.claimAt >= 0) {
-    const outcome = core.claims.two(a.claimAt, a.claimWord, b.claimAt, b.claimWord)
+    const outcome = core.claims.choosePair(a.claimAt, a.claimWord, b.claimAt, b.claimWord)
     if (outcome === 'first gone') return a
     return outcome === 'second gone' ? b : outcome
   }
-  // what is decided on this thread alone cannot change meanwhile: looked at first, chosen last
-  const [near, far] = a.claimAt >= 0 ? [b, a] : [a, b]
-  return chooseInOrder(far, near, core)
+  // A waiter without a claim word cannot change concurrently, so it is checked first and chosen last.
+  const [local, shared] = a.claimAt >= 0 ? [b, a] : [a, b]
+  return chooseInOrder(shared, local, core)
 }
 function chooseInOrder(first: Waiter, last: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
   if (last.local?.settled === true) return last
@@ -87,9 +89,11 @@ function chooseInOrder(first: Waiter, last: Waiter, core: Chooser): 'won' | 'bus
   choose(last, core)
   return 'won'
 }
-/** A select of another node is held first, and chosen by being told. */
-function chooseFar(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
-  const inOrder = isFar(b) && (!isFar(a) || comesBefore(b, a, core)) ? [b, a] : [a, b]
+/**
+ * Like `choosePair`, if a select is on another node. That select is held first, and chosen when it is sent its result.
+ */
+function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
+  const inOrder = isOnRemoteNode(b) && (!isOnRemoteNode(a) || comesBefore(b, a, core)) ? [b, a] : [a, b]
   const [first, second] = inOrder as [Waiter, Waiter]
   if (second.claimAt < 0) return chooseInOrder(first, second, core)
   if (choose(first, core) !== 'won') return 'busy'
@@ -97,33 +101,33 @@ function chooseFar(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter
   if (outcome === 'busy' && comesBefore(first, second, core)) first.keep()
   return outcome === 'gone' ? second : outcome
 }
-const isFar = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_FAR
+const isOnRemoteNode = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_REMOTE_THREAD
 
-/** Whether a select comes before another in the order of all that there are. */
-function comesBefore(one: Waiter, other: Waiter, { places }: Chooser): boolean {
-  const [a, b] = [places.node(one.thread), places.node(other.thread)]
-  return a === b ? one.claimAt < other.claimAt : a < b
+/** True if the first select precedes the second in the global order of selects: by node, then by claim word. */
+function comesBefore(first: Waiter, second: Waiter, { places }: Chooser): boolean {
+  const [a, b] = [places.node(first.thread), places.node(second.thread)]
+  return a === b ? first.claimAt < second.claimAt : a < b
 }
 
 const TICK = Promise.resolve()
 
-/** Code on this thread that waits at a channel: a send, a receive, or one case of a select. */
-export class Wait extends Waiter implements Listed {
+/** A blocked operation of code on this thread: a send, a receive, or one case of a select. */
+export class Wait extends Waiter implements WaitNode {
   listed: Waits | undefined = undefined
-  prior: Listed | undefined = undefined
-  later: Listed | undefined = undefined
+  prior: WaitNode | undefined = undefined
+  later: WaitNode | undefined = undefined
   readonly chan: Chan
   readonly owner: Cell | undefined
   readonly sends: boolean
   readonly selection: Selection | undefined
-  /** Which case of its select. */
+  /** The index of this case in its select. */
   readonly index: number
-  /** A loop waits for the next value: it ends with the system as it does with the channel. */
+  /** True for the receive of a `for await` loop, which ends normally when the system closes. */
   loops = false
-  /** It has ended. */
-  over = false
-  /** What its code was given, unless a select waits. */
-  given: Promise<unknown> | undefined = undefined
+  /** True once the wait has ended. */
+  hasEnded = false
+  /** The promise returned to user code; undefined for a case of a select. */
+  userPromise: Promise<unknown> | undefined = undefined
   resolve!: (value: unknown) => void
   reject!: (error: Error) => void
 
@@ -137,7 +141,7 @@ export class Wait extends Waiter implements Listed {
     this.thread = chan.core.platform.thread
   }
 
-  /** What the code waits for, unless a select does. */
+  /** Creates the promise of a plain send or receive, and registers the wait with its owner. */
   promise(): Promise<unknown> {
     this.chan.core.channels.waitsOf(this.owner).add(this)
     return new Promise((resolve, reject) => {
@@ -153,14 +157,14 @@ export class Wait extends Waiter implements Listed {
     return this.selection
   }
 
-  deliver(value: Held): void {
+  deliver(value: HeldValue): void {
     const { chan, selection, owner } = this
     this.leave()
     let result: { value: unknown; done: undefined }
     try {
       result = { value: chan.core.channels.take(value, owner), done: undefined }
     } catch (error) {
-      // a codec of the user's failed, or is not known here
+      // A user's codec failed, or is not registered on this thread.
       return selection === undefined ? this.reject(error as Error) : selection.lose(error)
     }
     if (selection === undefined) this.#resume(result)
@@ -172,8 +176,8 @@ export class Wait extends Waiter implements Listed {
     else this.selection.win(this, undefined)
   }
   /**
-   * Goes on. With a buffer in between, one microtask late: so whoever woke it gets ahead by one, and from then on
-   * neither finds the buffer empty, or full, each time that it comes.
+   * Resolves the wait. On a buffered channel this is delayed by one microtask, so that the other side gets one value
+   * ahead. The two sides then stop finding the buffer empty or full on every operation.
    */
   #resume(result: unknown): void {
     if (this.chan.capacity === 0) this.resolve(result)
@@ -195,73 +199,75 @@ export class Wait extends Waiter implements Listed {
 
   removed(): void {}
 
-  /** Waits no longer: leaves the queue, or takes its ticket back. */
+  /** Ends the wait: removes it from its queue, and releases its ticket. */
   leave(): void {
-    this.over = true
+    this.hasEnded = true
     if (this.queue !== undefined) this.queue.remove(this)
     if (this.ticket >= 0) this.chan.core.channels.takeBack(this)
     this.listed?.remove(this)
   }
-  /** The same where the channel's home does not know it yet. */
+  /** Cancels the wait, and notifies the channel's home if that is on another thread. */
   withdraw(): void {
     const { ticket } = this
     this.leave()
     if (ticket >= 0) this.chan.proxy?.withdraw(ticket)
   }
-  /** The thread with its channel's home has ended. */
+  /** Fails the wait because the thread of the channel's home was lost. */
   breakOff(thread: number, error: Error): void {
     if (this.selection === undefined) return this.fail(error)
     this.letGo()
     this.selection.lostHome(thread, error)
   }
-  /** The home of its channel, on another node, does not need its select any more. */
+  /** Releases the select after a home on another node has held it. */
   letGo(): void {
     this.selection?.letGo(this)
   }
-  /** Its owner's life is over, or the system is closed. */
+  /** Fails the wait because its owner's incarnation has ended or the system is closed. */
   abandon(error: Error): void {
     if (this.selection !== undefined) return this.selection.abandon(error)
     this.withdraw()
-    this.given?.catch(() => {}) // nobody may be left to hear of it
+    this.userPromise?.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     if (error instanceof SystemClosed) {
       if (this.loops) return this.resolve(END)
       const what = this.sends ? 'send' : 'receive'
       return this.reject(new SystemClosed(`${this.chan.id}: the system was closed while a ${what} waited`))
     }
-    // who has returned does not wait for its sends, and would never know
+    // A handler that has returned does not await its sends, so report the value as a dead letter.
     if (this.sends && error instanceof TurnEnded) this.chan.dropped('stopped')
     this.reject(error)
     if (this.sends && error instanceof TurnEnded) this.chan.stream?.producerDied(error)
   }
 }
 
-/** What a receive gives when the channel is closed and drained. */
+/** The result of a receive on a closed and drained channel. */
 export const END: { readonly done: true; readonly value: undefined } = Object.freeze({ done: true, value: undefined })
 
-/** A rejection with the stop that an owner has yet to hear of, or with its end. */
-export function due(owner: Cell | undefined): Promise<never> | undefined {
+/** Returns a rejected promise if the owner has stopped or has an undelivered stop request; otherwise undefined. */
+export function pendingStop(owner: Cell | undefined): Promise<never> | undefined {
   if (owner === undefined) return undefined
-  return owner.status === 'stopped' ? tooLate(owner) : owner.extra?.waits?.takeDue()
+  return owner.status === 'stopped' ? rejectAsEnded(owner) : owner.extra?.waits?.takeDue()
 }
-/** Comes when the event loop has turned: code that goes on regardless must not keep it from turning. */
-export function tooLate(owner: Cell): Promise<never> {
-  const told = owner.core.platform.rest().then(() => {
-    throw overError(owner)
+/**
+ * Rejects with TurnEnded on a later event loop iteration, so that code that ignores the error cannot starve the loop.
+ */
+export function rejectAsEnded(owner: Cell): Promise<never> {
+  const rejection = owner.core.platform.yieldToEventLoop().then(() => {
+    throw ownerEndedError(owner)
   })
-  told.catch(() => {}) // nobody may be left to hear of it
-  return told
+  rejection.catch(() => {}) // avoids an unhandled rejection if no code awaits it
+  return rejection
 }
-/** Throws TurnEnded where the owner has ended: nothing is sent or received in its name any more. */
-export function checkGoing(owner: Cell | undefined): void {
-  if (owner !== undefined && owner.status === 'stopped') throw overError(owner)
+/** Throws TurnEnded if the owner has stopped, because a stopped actor may not send or receive. */
+export function checkNotStopped(owner: Cell | undefined): void {
+  if (owner !== undefined && owner.status === 'stopped') throw ownerEndedError(owner)
 }
-function overError({ address: { id } }: Cell): TurnEnded {
+function ownerEndedError({ address: { id } }: Cell): TurnEnded {
   return new TurnEnded(`${id} has ended, so its ends of channels cannot be used any more; await all work inside it`, {
     actor: id,
   })
 }
 
-/** Waiters in the order in which they came. */
+/** A FIFO queue of waiters, as a doubly linked list. */
 export class WaitQueue {
   first: Waiter | undefined = undefined
   last: Waiter | undefined = undefined

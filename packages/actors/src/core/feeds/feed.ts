@@ -1,84 +1,90 @@
-// An actor's feed: what it has said, and who follows it. A follower is an actor as well: one that listens for a
-// program, or a gateway, or one that follows by itself (hearing.ts).
+// An actor's feed: its recent events and its followers. A follower is always an actor: a thread's listener, which
+// serves programs and gateways, or an actor that follows directly (actor-subscriptions.ts).
 //
-// Invariants: events are numbered when their turn has ended well, and told then, in order; a follower hears each once,
-// or by the numbers that some are missing. The feed is a part of the actor: it moves, is in its checkpoints, and
-// outlives a restart. It tells by refs that the actor holds, so a replicated actor's is the same on each replica, and
-// is told by whoever leads.
+// Invariants:
+// - Events are numbered and sent, in order, when their turn has succeeded.
+// - A follower receives each event once, or detects the gap from the numbers.
+// - The feed is part of the actor: it moves with it, is in its checkpoints, and survives a restart.
+// - The feed sends through refs that the actor holds, so all replicas have the same feed, and only the leader sends.
 import type { ActorRef } from '../actors/ref.ts'
 import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { GONE, HEARD, STORE } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
-import { type After, bornAt, History, type Said } from './history.ts'
-import type { Followed } from '../turns/followed.ts'
+import { type ResumePoint, newGeneration, History, type FeedEvent } from './history.ts'
+import type { ActorFeed } from '../turns/actor-feed.ts'
 import { announce } from './presence.ts'
 import { watch } from '../supervision/death-watch.ts'
 import type { Turn } from '../turns/turn.ts'
 import { sealedBy } from '../values/sealed.ts'
 
-/** What a follower wants. Only the first message says `begin`; later ones, what is new. */
-export interface Wish {
+/**
+ * A follower's subscription request. Only the first has `begin`; later ones carry changes. The field names are fixed.
+ */
+export interface FollowRequestWire {
   readonly begin?: true
-  /** Where to go on. */
-  readonly after?: After
-  /** Who follows by way of it, each by a number; and the numbers of those who do no more. */
+  /** The event after which to resume. */
+  readonly after?: ResumePoint
+  /**
+   * `here` lists the pages that have joined through this follower, each with a number. `gone` lists those that have
+   * left.
+   */
   readonly here?: readonly (readonly [number: number, who: Identity | undefined])[]
   readonly gone?: readonly number[]
-  /** To hear once when something may have changed. */
+  /** True to request one notice when the actor's state may have changed. */
   readonly armed?: boolean
-  /** `checksumOf` all who are here. If the actor has another one, a message was lost. */
+  /** The `checksumOf` the follower's pages. If the actor computes a different one, a message was lost. */
   readonly checksum?: string
 }
-/** What a follower is told. */
-export interface News {
-  /** The id of the last event so far. */
+/** An update from a feed to a follower. The field names are fixed. */
+export interface FeedUpdateWire {
+  /** The id of the feed's latest event. */
   readonly at: string
-  /** The last of them; there may be none. */
-  readonly events: readonly Said[]
+  /** The new events, ending with the event `at`. The list may be empty. */
+  readonly events: readonly FeedEvent[]
   readonly missed?: boolean
   readonly changed?: boolean
-  /** Numbers of those who have been dismissed. */
+  /** The numbers of the pages that have been dismissed. */
   readonly out?: readonly number[]
-  /** A turn has called `dismiss`, and has not tested those with higher numbers than this: they had not arrived. */
+  /** Set if a turn has called `dismiss`. Pages with higher numbers had not yet joined, and were not tested. */
   readonly testedUpTo?: number
-  /** The actor does not know this follower, or has ended: it has to begin again. */
+  /** True if the actor does not know this follower or has stopped, so the follower must subscribe again. */
   readonly lost?: true
-  /** With `lost`: the actor has ended, and `at` is its very last event. */
+  /** Set together with `lost` if the actor has stopped. `at` is then its final event. */
   readonly ended?: true
 }
 interface Follower {
   readonly ref: ActorRef
   readonly token: number
-  /** The number of the last event that it was told. */
-  told: number
+  /** The number of the last event sent to the follower. */
+  lastSent: number
   armed: boolean
   missed: boolean
-  /** It has asked, and is told whatever there is. */
+  /** True if the follower has just subscribed or renewed, and gets an update even if nothing is new. */
   isNew: boolean
   readonly here: Map<number, Identity | undefined>
   out: number[]
   testedUpTo: number | undefined
-  /** It waits for a notice of change that has been sent already, and may have been lost. */
+  /** True if the follower still waits for a change notice that was already sent, and may have been lost. */
   isStale: boolean
 }
-interface Pending {
+interface PendingChange {
   readonly turn: Turn | undefined
-  readonly said?: Said
-  /** Who is to store it, until that has been told. */
+  readonly event?: FeedEvent
+  /** The store for a durable event. Cleared once the event has been sent to the store. */
   to?: { readonly store: ActorRef; readonly event: Uint8Array; readonly logTime: number | undefined } | undefined
   readonly out?: { readonly of: Follower; readonly numbers: readonly number[]; readonly testedUpTo: number }
 }
-/** Plain data. */
+/** A feed as plain data, for moves and checkpoints. */
 export type FeedData = readonly [
   born: string,
   last: number,
-  kept: Said[],
+  kept: FeedEvent[],
   followers: readonly (readonly [
     ref: ActorRef,
     token: number,
-    told: number,
+    lastSent: number,
     armed: boolean,
     here: readonly (readonly [number, Identity | undefined])[],
   ])[],
@@ -90,58 +96,64 @@ export function checksumOf(here: ReadonlyMap<number, unknown>): string {
   return `${here.size} ${here.keys().reduce((sum, number) => sum + number, 0)}`
 }
 
-export class Feed implements Followed {
+export class Feed implements ActorFeed {
   readonly #cell: Cell
   readonly #history: History
   readonly #followers = new Map<string, Follower>()
-  #pending: Pending[] = []
-  /** The events since the last `speak`. One turn may emit more than the history keeps. */
-  #unsent: Said[] = []
+  #pending: PendingChange[] = []
+  /** The events since the last update to the followers. One turn may emit more than the history retains. */
+  #unsent: FeedEvent[] = []
   #hasChanged = false
-  #hasLifeEnded = false
+  #hasIncarnationEnded = false
 
   private constructor(cell: Cell, history: History) {
     this.#cell = cell
     this.#history = history
   }
-  /** That of the actor whose turn it is, made now where it has none. */
+  /** Returns the feed of the actor whose turn is running, and creates it if there is none. */
   static of(ctx: Context, cell: Cell): Feed {
-    const { more } = cell
-    return (more.feed ??= new Feed(cell, new History(bornAt(ctx.random())))) as Feed
+    const more = cell.ensureExtra()
+    return (more.feed ??= new Feed(cell, new History(newGeneration(ctx.random())))) as Feed
   }
-  /** One that has come with its actor. `isOld`: there may have been events since, whose numbers must not come again. */
-  static from(cell: Cell, [born, last, kept, followers]: FeedData, isOld: boolean): Feed {
-    const feed = new Feed(cell, new History(isOld ? bornAt(cell.core.platform.random()) : born, last, kept))
-    for (const [ref, token, told, armed, here] of followers)
-      feed.#followers.set(keyOf(ref, token), { ...fresh(ref, token), told, armed, here: new Map(here), isNew: isOld })
+  /**
+   * Restores a feed from plain data. If `isOld`, later events may have existed, so a new generation avoids reusing
+   * their ids.
+   */
+  static from(cell: Cell, [generation, last, kept, followers]: FeedData, isOld: boolean): Feed {
+    const feed = new Feed(cell, new History(isOld ? newGeneration(cell.core.platform.random()) : generation, last, kept))
+    for (const [ref, token, lastSent, armed, here] of followers)
+      feed.#followers.set(keyOf(ref, token), { ...newFollower(ref, token), lastSent, armed, here: new Map(here), isNew: isOld })
     return feed
   }
   data(): FeedData {
-    const { born, last, kept } = this.#history
-    const followers = [...this.#followers.values()].map(({ ref, token, told, armed, here }) => {
-      return [ref, token, told, armed, [...here]] as const
+    const { born: generation, last, kept } = this.#history
+    const followers = [...this.#followers.values()].map(({ ref, token, lastSent, armed, here }) => {
+      return [ref, token, lastSent, armed, [...here]] as const
     })
-    return [born, last, kept, followers]
+    return [generation, last, kept, followers]
   }
 
   // ── turns ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** `logTime`: of a replicated actor's turn. It lets the store tell a new event from a retry (nats/duplicates.ts). */
-  say(turn: Turn | undefined, name: string, data: unknown, store?: ActorRef, logTime?: number): void {
+  /**
+   * Buffers an event until its turn ends. `logTime` is the time of a replicated actor's turn, by which the store
+   * distinguishes a new event from a retry (nats/duplicates.ts).
+   */
+  emit(turn: Turn | undefined, name: string, data: unknown, store?: ActorRef, logTime?: number): void {
     const { core } = this.#cell
-    const said: Said = [name, core.copyFor(data, core, `${name}: data`)]
-    this.#pending.push({ turn, said, to: store && { store, event: sealedBy(core, data).bytes, logTime } })
+    const emitted: FeedEvent = [name, core.copyFor(data, core, `${name}: data`)]
+    this.#pending.push({ turn, event: emitted, to: store && { store, event: sealedBy(core, data).bytes, logTime } })
   }
   count(turn: Turn | undefined): number {
-    return this.#pending.filter(one => one.turn === turn).length
+    return this.#pending.filter(change => change.turn === turn).length
   }
   store(turn: Turn | undefined): Promise<unknown> | undefined {
     if (this.#pending.length === 0) return undefined
     const stores = new Map<string, { store: ActorRef; events: Uint8Array[]; logTime: number | undefined }>()
-    for (const one of this.#pending) {
-      if (one.turn !== turn || one.to === undefined) continue
-      const { store, event, logTime } = one.to
-      one.to = undefined
+    for (const change of this.#pending) {
+      if (change.turn !== turn || change.to === undefined) continue
+      const { store, event, logTime } = change.to
+      change.to = undefined
       const known = stores.get(store.id)
       if (known === undefined) stores.set(store.id, { store, events: [event], logTime })
       else known.events.push(event)
@@ -152,32 +164,32 @@ export class Feed implements Followed {
       return Promise.all(
         all.map(({ store, events }) => store.bound(undefined, { deadline: Infinity }).askUnknown(STORE, [events])),
       )
-    // whoever leads the replicas tells it, until it is stored
+    // The leader of the replicas resends the message until the events are stored.
     for (const { store, events, logTime } of all) store.bound(this.#cell).tellUnknown(STORE, [events, logTime])
     return undefined
   }
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void {
     for (const of of this.#followers.values()) {
-      if (!listens(of.ref)) continue
+      if (!isListener(of.ref)) continue
       const numbers = [...of.here].flatMap(([number, who]) => (who !== undefined && test(who) ? [number] : []))
       const testedUpTo = of.here.keys().reduce((highest, number) => Math.max(highest, number), 0)
       this.#pending.push({ turn, out: { of, numbers, testedUpTo } })
     }
   }
-  forget(turn?: Turn, count = 0): void {
-    let own = 0
-    this.#pending = this.#pending.filter(one => (turn !== undefined && one.turn !== turn) || own++ < count)
+  discard(turn?: Turn, count = 0): void {
+    let keptCount = 0
+    this.#pending = this.#pending.filter(change => (turn !== undefined && change.turn !== turn) || keptCount++ < count)
   }
-  keep(turn: Turn | undefined, isReadonly: boolean): void {
+  commit(turn: Turn | undefined, isReadonly: boolean): void {
     if (!isReadonly) this.#hasChanged = true
     if (this.#pending.length === 0) return
-    const own = this.#pending.filter(one => one.turn === turn)
-    if (own.length === 0) return
-    this.#pending = this.#pending.filter(one => one.turn !== turn)
-    for (const { said, out } of own) {
-      if (said !== undefined) {
-        this.#history.add(said)
-        this.#unsent.push(said)
+    const changes = this.#pending.filter(change => change.turn === turn)
+    if (changes.length === 0) return
+    this.#pending = this.#pending.filter(change => change.turn !== turn)
+    for (const { event: emitted, out } of changes) {
+      if (emitted !== undefined) {
+        this.#history.add(emitted)
+        this.#unsent.push(emitted)
       }
       if (out === undefined) continue
       const { of, numbers, testedUpTo } = out
@@ -186,33 +198,33 @@ export class Feed implements Followed {
     }
     this.#cell.extra!.touch()
   }
-  /** The actor restarts or stops. That ends its watches, and its state with all that it knew of who is here. */
+  /** Records that the actor restarts or stops, which ends its watches and discards its state about present pages. */
   lifeEnded(): void {
-    this.#hasLifeEnded = true
+    this.#hasIncarnationEnded = true
   }
-  begun(): void {
+  onStarted(): void {
     const cell = this.#cell
-    for (const [key, { ref, here }] of this.#hasLifeEnded ? this.#followers : []) {
-      if (listens(ref)) watch(cell, ref.actor, cell.methodNamed(GONE), [])
+    for (const [key, { ref, here }] of this.#hasIncarnationEnded ? this.#followers : []) {
+      if (isListener(ref)) watch(cell, ref.actor, cell.methodNamed(GONE), [])
       for (const [number, who] of here) announce(cell, 'join', who, key, number)
     }
-    this.#hasLifeEnded = false
+    this.#hasIncarnationEnded = false
     this.#hasChanged = true
-    this.speak()
+    this.publish()
   }
 
   // ── followers ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  follow(ctx: Context, ref: ActorRef, token: number, wish: Wish): void {
-    const { begin, after, here = [], gone = [], armed, checksum } = wish
+  follow(ctx: Context, ref: ActorRef, token: number, request: FollowRequestWire): void {
+    const { begin, after, here = [], gone = [], armed, checksum } = request
     const key = keyOf(ref, token)
     let follower = this.#followers.get(key)
     const isInStep = follower !== undefined && (checksum === undefined || checksum === checksumOf(follower.here))
-    if (!isInStep && begin !== true) return tell(ref, token, { at: this.#history.id, events: [], lost: true })
+    if (!isInStep && begin !== true) return sendUpdate(ref, token, { at: this.#history.id, events: [], lost: true })
     if (follower === undefined) {
-      follower = fresh(ref, token)
+      follower = newFollower(ref, token)
       this.#followers.set(key, follower)
-      if (listens(ref)) ctx.watch(ref, GONE)
+      if (isListener(ref)) ctx.watch(ref, GONE)
     }
     if (begin === true) {
       const staying = new Map(here)
@@ -220,7 +232,7 @@ export class Feed implements Followed {
     } else if (after !== undefined && armed === true) follower.isStale = !follower.armed
     if (after !== undefined) {
       const { number, missed } = this.#history.since(after)
-      Object.assign(follower, { told: number, missed, isNew: true })
+      Object.assign(follower, { lastSent: number, missed, isNew: true })
     }
     for (const [number, who] of here) this.#join(follower, number, who)
     for (const number of gone) this.#leave(follower, number)
@@ -230,7 +242,7 @@ export class Feed implements Followed {
   unfollow(ref: ActorRef, token: number): void {
     this.#drop(keyOf(ref, token))
   }
-  /** A follower has ended, with all that it follows for. */
+  /** Removes all subscriptions of a follower that has stopped. */
   gone(id: string): void {
     for (const [key, { ref }] of this.#followers) if (ref.id === id) this.#drop(key)
   }
@@ -247,7 +259,7 @@ export class Feed implements Followed {
     this.#hasChanged = true
     announce(this.#cell, 'join', who, keyOf(ref, token), number)
   }
-  /** Returns whether that page was here. */
+  /** Removes a page, and returns true if it was present. */
   #leave({ ref, token, here }: Follower, number: number): boolean {
     const who = here.get(number)
     if (!here.delete(number)) return false
@@ -255,47 +267,49 @@ export class Feed implements Followed {
     announce(this.#cell, 'leave', who, keyOf(ref, token), number)
     return true
   }
-  /** Whether a program or a gateway follows. Actors do not count: nobody notices when such a follower ends. */
+  /**
+   * True if a program or a gateway follows this feed. Actors do not count, because the feed does not notice their end.
+   */
   get hasListeners(): boolean {
-    return this.#followers.values().some(({ ref }) => listens(ref))
+    return this.#followers.values().some(({ ref }) => isListener(ref))
   }
 
-  here(kind: string): Identity[] {
+  subscribersOf(kind: string): Identity[] {
     const all = [...this.#followers.values()].flatMap(({ here }) => [...here.values()])
     return all.filter(who => who?.['~identity'] === kind) as Identity[]
   }
 
-  speak(): void {
+  publish(): void {
     const { id, last } = this.#history
     const hasChanged = this.#hasChanged
     this.#hasChanged = false
     for (const [key, follower] of this.#followers) {
-      const { ref, token, told, missed, isNew, out, testedUpTo } = follower
+      const { ref, token, lastSent, missed, isNew, out, testedUpTo } = follower
       const changed = (hasChanged || follower.isStale) && follower.armed
-      if (told === last && !changed && !isNew && testedUpTo === undefined) continue
+      if (lastSent === last && !changed && !isNew && testedUpTo === undefined) continue
       if (this.#isUnreachable(ref)) {
         this.#drop(key)
         continue
       }
-      const news = { at: id, events: this.#eventsAfter(told), ...(missed && { missed }), ...(changed && { changed }) }
+      const update = { at: id, events: this.#eventsAfter(lastSent), ...(missed && { missed }), ...(changed && { changed }) }
       if (changed) follower.armed = false
-      Object.assign(follower, { told: last, isNew: false }, nothingToTell())
-      tell(ref, token, testedUpTo === undefined ? news : { ...news, out, testedUpTo })
+      Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
+      sendUpdate(ref, token, testedUpTo === undefined ? update : { ...update, out, testedUpTo })
     }
     if (this.#unsent.length > 0) this.#unsent = []
-    if (this.#hasChanged) this.speak() // pages have left with an unreachable follower
+    if (this.#hasChanged) this.publish() // pages have left with an unreachable follower
   }
-  over(): void {
+  end(): void {
     const { id } = this.#history
-    for (const { ref, token, told } of this.#followers.values())
-      tell(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(told), lost: true, ended: true })
+    for (const { ref, token, lastSent } of this.#followers.values())
+      sendUpdate(ref.bound(undefined), token, { at: id, events: this.#eventsAfter(lastSent), lost: true, ended: true })
     this.#followers.clear()
   }
-  #eventsAfter(number: number): Said[] {
+  #eventsAfter(number: number): FeedEvent[] {
     const isUpToDate = number === this.#history.last - this.#unsent.length
     return isUpToDate ? this.#unsent : this.#history.after(number)
   }
-  /** A replica does not look: what it finds here must be the same everywhere. */
+  /** True if the follower cannot be reached. Always false on a replica, whose result must be the same on all nodes. */
   #isUnreachable(ref: ActorRef): boolean {
     const { core, extra } = this.#cell
     if (ref instanceof RoutedRef || extra?.recorded !== undefined) return false
@@ -304,15 +318,18 @@ export class Feed implements Followed {
   }
 }
 
-const fresh = (ref: ActorRef, token: number): Follower => {
-  return { ref, token, told: 0, armed: false, isNew: true, here: new Map(), ...nothingToTell() }
+const newFollower = (ref: ActorRef, token: number): Follower => {
+  return { ref, token, lastSent: 0, armed: false, isNew: true, here: new Map(), ...clearedFlags() }
 }
-const nothingToTell = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
+const clearedFlags = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
 
-/** The name of the actor that listens for the programs of a thread. */
+/** The behavior name of a thread's listener: the actor that follows feeds on behalf of programs. */
 export const LISTENER = '~listener'
-/** Others follow by themselves: what is said to them once they have ended reaches nobody, and is no loss. */
-const listens = ({ address }: ActorRef): boolean => address.protocol.name === LISTENER
-function tell(ref: ActorRef, token: number, news: News): void {
-  ref.tellUnknown(HEARD, [token, news])
+/**
+ * True if the follower is a thread's listener. Only listeners are watched: updates to other stopped followers are
+ * harmless.
+ */
+const isListener = ({ address }: ActorRef): boolean => address.protocol.name === LISTENER
+function sendUpdate(ref: ActorRef, token: number, update: FeedUpdateWire): void {
+  ref.tellUnknown(HEARD, [token, update])
 }

@@ -1,63 +1,68 @@
-// Feeds as one thread has them: the handlers that each actor has for them, an actor that listens for whoever is none,
-// and the look now and then whether something has been lost.
+// The feed service of one thread: the built-in feed handlers of every actor, the listener actor for code outside
+// actors, and the periodic renewal that detects lost messages.
 //
-// Invariants: the handlers are no part of a behavior's protocol: an earlier release that lacks them says so. There is
-// one listener a thread, from the first program that follows something on; it does not move. Nothing runs here while
-// nobody follows.
+// Invariants:
+// - The handlers are not part of a behavior's protocol. A node that lacks them answers with UnknownMethod.
+// - Each thread has one listener, spawned when a program first follows a feed. The listener never moves.
+// - No timer runs while there are no subscriptions.
 import { ActorRef } from '../actors/ref.ts'
 import { type BehaviorValue, type Handler, source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
 import type { Context } from '../context/context.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod } from '../errors.ts'
 import { FOLLOW, GONE, HEARD, UNFOLLOW } from '../behaviors/built-in.ts'
-import { Feed, type FeedData, LISTENER, type News, type Wish } from './feed.ts'
-import { Following, type Heard } from './following.ts'
-import { follow, hear, type HearingData, renew, stopHearing } from './hearing.ts'
-import type { Hearing } from '../turns/followed.ts'
-import type { After } from './history.ts'
-import { host } from '../context/scope.ts'
+import { Feed, type FeedData, LISTENER, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
+import { Following, type FeedUpdate } from './following.ts'
+import { follow, receiveUpdate, type SubscriptionData, renew, unsubscribeAll } from './actor-subscriptions.ts'
+import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import type { ResumePoint } from './history.ts'
+import { scopeOwner } from '../context/scope.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { type FeedThread, threadOf } from './thread.ts'
 
-/** ms after which those who follow ask again; and where a thread or node was lost. */
-const [RENEW, SOON] = [10_000, 250]
-/** How long a follower keeps trying to tell an actor that it has left. */
-const [UNFOLLOW_RETRY_MS, UNFOLLOW_TRIES] = [2_000, 150]
+/** The interval at which followers renew their subscriptions. */
+const RENEW_INTERVAL_MS = 10_000
+/** The delay before followers renew their subscriptions after the loss of a thread or node. */
+const RENEW_AFTER_LOSS_MS = 250
+/** The delay between two attempts to send an unfollow message. */
+const UNFOLLOW_RETRY_MS = 2_000
+/** The maximum number of attempts to send an unfollow message. */
+const UNFOLLOW_TRIES = 150
 
 const handlers: Record<string, Handler> = {
-  [FOLLOW](ctx, ref, token, wish) {
-    const [own, cell] = inside(ctx)
-    Feed.of(own, cell).follow(own, ref as ActorRef, token as number, wish as Wish)
+  [FOLLOW](ctx, ref, token, request) {
+    const [context, cell] = contextAndCell(ctx)
+    Feed.of(context, cell).follow(context, ref as ActorRef, token as number, request as FollowRequestWire)
   },
   [UNFOLLOW](ctx, ref, token) {
-    ;(inside(ctx)[1].extra?.feed as Feed | undefined)?.unfollow(ref as ActorRef, token as number)
+    ;(contextAndCell(ctx)[1].extra?.feed as Feed | undefined)?.unfollow(ref as ActorRef, token as number)
   },
   [GONE](ctx, ended) {
-    ;(inside(ctx)[1].extra?.feed as Feed | undefined)?.gone((ended as { actor: string }).actor)
+    ;(contextAndCell(ctx)[1].extra?.feed as Feed | undefined)?.gone((ended as { actor: string }).actor)
   },
-  [HEARD](ctx, token, news) {
-    const [own, cell] = inside(ctx)
-    threadOf(cell).feeds.heard(cell, token as number, news as News, own.sender)
+  [HEARD](ctx, token, update) {
+    const [context, cell] = contextAndCell(ctx)
+    threadOf(cell).feeds.heard(cell, token as number, update as FeedUpdateWire, context.sender)
   },
 }
-const inside = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[host]()]
+const contextAndCell = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[scopeOwner]()]
 
-/** An actor that does nothing of its own. */
+/** The behavior of the listener actor, which has only the built-in feed handlers. */
 const listener: BehaviorValue = {
   name: LISTENER,
   version: 1,
   state: () => undefined,
   handlers: {},
-  supervision: { onFault: 'resume' }, // what a program's listener throws is no reason to stop
+  supervision: { onFault: 'resume' }, // an error from a program's callback must not stop the listener
   [source]: { url: '', name: LISTENER },
 }
 
 export class Feeds {
   readonly #core: FeedThread
   readonly #followings = new Map<number, Following>()
-  /** Actors here that follow others. */
-  readonly #hearing = new Set<Cell>()
-  #made = 0
+  /** The local actors that follow other actors. */
+  readonly #subscribingActors = new Set<Cell>()
+  #lastToken = 0
   #listener: ActorRef | undefined
   #methods: readonly Method[] | undefined
   #cancel: (() => void) | undefined
@@ -67,14 +72,14 @@ export class Feeds {
     this.#core = core
   }
 
-  /** What each actor has besides its own handlers. */
+  /** The built-in feed methods that every actor has in addition to its own handlers. */
   get methods(): readonly Method[] {
     return (this.#methods ??= Object.entries(handlers).map(([name, handler]) => {
       const id = this.#core.platform.methods.intern(name)
       return { id, name, handler, interleave: false, readonly: true, limit: undefined, hasCaller: false }
     }))
   }
-  /** The number of one of them. */
+  /** Returns the method number of a built-in feed handler, or undefined for any other name. */
   methodNamed(name: string): number | undefined {
     return Object.hasOwn(handlers, name) ? this.#core.platform.methods.intern(name) : undefined
   }
@@ -83,11 +88,11 @@ export class Feeds {
   }
 
   /**
-   * An actor says something to those who follow it: they hear it once its turn has ended well, and `store` has it, if
-   * it is to last. Throws NotSendable or InvalidCall.
+   * Emits an event from an actor. Followers receive it once the turn has succeeded and, for a durable event, once
+   * `store` has saved it. Throws NotSendable or InvalidCall.
    */
   say(ctx: Context, name: string, data: unknown, store?: ActorRef): void {
-    const cell = ctx[host]()
+    const cell = ctx[scopeOwner]()
     const { turn } = ctx
     if (ctx.isReading) {
       const { id } = cell.address
@@ -101,34 +106,40 @@ export class Feeds {
       })
     }
     const feed = Feed.of(ctx, cell)
-    feed.say(turn, name, data, store, cell.extra?.recorded && ctx.now())
+    feed.emit(turn, name, data, store, cell.extra?.recorded && ctx.now())
     if (hasTurn) return
-    // code that goes on behind its turn
-    feed.keep(undefined, false)
-    feed.speak()
+    // Code that runs after its turn has ended publishes at once.
+    feed.commit(undefined, false)
+    feed.publish()
   }
 
   // ── programs ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Follows an actor for a program, from the last `first` events on; it has to `begin`. Throws SystemClosed. */
-  follow(to: ActorRef, first: After, heard: (news: Heard) => void, failed: (error: Error) => void): Following {
-    const token = ++this.#made
-    const following = new Following({ to, self: this.#listens(), token }, first, heard, failed)
+  /**
+   * Creates a program's subscription to an actor, starting at `first`. The caller must call `begin`. Throws
+   * SystemClosed.
+   */
+  follow(to: ActorRef, first: ResumePoint, onUpdate: (update: FeedUpdate) => void, onFailure: (error: Error) => void): Following {
+    const token = ++this.#lastToken
+    const following = new Following({ to, self: this.#ensureListener(), token }, first, onUpdate, onFailure)
     this.#followings.set(token, following)
-    this.#renewIn(RENEW)
+    this.#renewIn(RENEW_INTERVAL_MS)
     return following
   }
   end(following: Following): void {
     if (this.#followings.delete(following.token)) this.#unfollow(following, UNFOLLOW_TRIES)
   }
-  /** A lost message would leave the follower's pages present for ever, so it is repeated until the actor has it. */
+  /**
+   * Sends UNFOLLOW, and retries until it is acknowledged. A lost message would leave the follower's pages present for
+   * ever.
+   */
   #unfollow(following: Following, tries: number): void {
     following.end().catch((error: unknown) => {
       const isFinal = error instanceof ActorStopped || error instanceof UnknownMethod || this.#core.closing
       if (!isFinal && tries > 1) this.#core.later(UNFOLLOW_RETRY_MS, () => this.#unfollow(following, tries - 1))
     })
   }
-  #listens(): ActorRef {
+  #ensureListener(): ActorRef {
     const core = this.#core
     if (core.closing) throw new SystemClosed('the system is closed, so nobody can be followed')
     if (this.#listener?.address.cell !== undefined) return this.#listener
@@ -143,43 +154,45 @@ export class Feeds {
 
   // ── actors ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  heard(cell: Cell, token: number, news: News, sender: ActorRef | undefined): void {
-    if (cell.address !== this.#listener?.address) return hear(cell, token, news, sender)
+  heard(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {
+    if (cell.address !== this.#listener?.address) return receiveUpdate(cell, token, update, sender)
     const following = this.#followings.get(token)
-    if (following !== undefined) following.take(news)
+    if (following !== undefined) following.take(update)
     else sender?.tellUnknown(UNFOLLOW, [this.#listener, token])
   }
-  /** An actor follows another one. Throws where it has no such handler. */
-  followBy(cell: Cell, hearing: Hearing): void {
+  /** Subscribes an actor to another actor's events. Throws if the subscriber has no such handler, or is replicated. */
+  followBy(cell: Cell, hearing: SubscriptionWire): void {
     const recorded = cell.extra?.recorded
     if (recorded !== undefined)
       throw recorded.refused('event.follow', 'each replica would follow; let another actor do that, and tell this one')
-    const args = hearing.args.map(one => cell.core.copyFor(one, cell))
+    const args = hearing.args.map(arg => cell.core.copyFor(arg, cell))
     follow(cell, { ...hearing, args })
   }
-  /** An actor here follows another one. */
+  /** Registers a local actor that follows another, so that its subscriptions are renewed. */
   hears(cell: Cell): void {
-    this.#hearing.add(cell)
-    this.#renewIn(RENEW)
+    this.#subscribingActors.add(cell)
+    this.#renewIn(RENEW_INTERVAL_MS)
   }
-  /** Its life is over, and with it what it has begun to follow. */
+  /** Ends the actor's subscriptions, because its incarnation has ended. */
   stopHearing(cell: Cell): void {
     ;(cell.extra?.feed as Feed | undefined)?.lifeEnded()
-    if (cell.extra?.hears !== undefined) stopHearing(cell)
+    if (cell.extra?.subscriptions !== undefined) unsubscribeAll(cell)
   }
-  /** An actor has come, with what it has said and whom it follows. */
-  take(cell: Cell, [feed, hears]: readonly [FeedData | undefined, readonly HearingData[]], isOld: boolean): void {
-    if (feed !== undefined) cell.more.feed = Feed.from(cell, feed, isOld)
+  /** Restores the feed and the subscriptions of an actor that has moved here or been revived. */
+  take(cell: Cell, [feed, hears]: readonly [FeedData | undefined, readonly SubscriptionData[]], isOld: boolean): void {
+    if (feed !== undefined) cell.ensureExtra().feed = Feed.from(cell, feed, isOld)
     if (hears.length === 0) return
-    cell.more.hears = new Map(hears)
+    cell.ensureExtra().subscriptions = new Map(hears)
     this.hears(cell)
   }
 
-  // ── what was lost ─────────────────────────────────────────────────────────────────────────────────────────────
+  // ── renewal ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A thread or a node is lost: who was followed there may go on elsewhere. */
+  /**
+   * Schedules an early renewal after the loss of a thread or node, as followed actors may have been revived elsewhere.
+   */
   lost(): void {
-    if (this.#followings.size + this.#hearing.size > 0) this.#renewIn(SOON)
+    if (this.#followings.size + this.#subscribingActors.size > 0) this.#renewIn(RENEW_AFTER_LOSS_MS)
   }
   #renewIn(ms: number): void {
     const due = this.#core.platform.now() + ms
@@ -193,11 +206,11 @@ export class Feeds {
     this.#cancel = undefined
     if (this.#core.closing) return
     for (const following of this.#followings.values()) following.renew()
-    for (const cell of this.#hearing) {
+    for (const cell of this.#subscribingActors) {
       const { status, extra } = cell
-      if (status === 'moved' || status === 'stopped' || extra?.hears === undefined) this.#hearing.delete(cell)
+      if (status === 'moved' || status === 'stopped' || extra?.subscriptions === undefined) this.#subscribingActors.delete(cell)
       else if (status === 'running') renew(cell)
     }
-    if (this.#followings.size + this.#hearing.size > 0) this.#renewIn(RENEW)
+    if (this.#followings.size + this.#subscribingActors.size > 0) this.#renewIn(RENEW_INTERVAL_MS)
   }
 }

@@ -1,135 +1,139 @@
-// A feed from the side of whoever follows it, outside of actors: a program, or a gateway, which has one for all that
-// follow an actor by way of it.
+// A subscription to a feed from outside actors: that of a program, or of a gateway, which shares one among all its
+// pages.
 //
-// Invariants: what it has heard last goes along with each question, so a lost message, thread or node costs no event
-// that is still kept; what is missing is said. Each renewal also compares who is here and whether a change is awaited, so
-// the same holds for these.
+// Invariants:
+// - Each renewal carries the last received event id, so a lost message, thread or node costs no event that is still
+//   retained. Any gap is reported.
+// - Each renewal also reconciles the present pages, and whether a change notice is awaited.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Identity } from '../actors/caller.ts'
 import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
-import { checksumOf, type News, type Wish } from './feed.ts'
-import { type After, History, KEPT, parts, type Said } from './history.ts'
+import { checksumOf, type FeedUpdateWire, type FollowRequestWire } from './feed.ts'
+import { type ResumePoint, History, MAX_RETAINED_EVENTS, parseEventId, type FeedEvent } from './history.ts'
 
-/** What is new. */
-export interface Heard {
-  readonly events: readonly Said[]
-  /** Events are missing in front of these. */
+/** An update as delivered to the subscriber, without duplicate events. */
+export interface FeedUpdate {
+  readonly events: readonly FeedEvent[]
+  /** True if events before these were missed. */
   readonly missed: boolean
-  /** Something may have changed: said once after each `arm`. */
+  /** True if the actor's state may have changed. Reported once after each `arm`. */
   readonly changed: boolean
-  /** Numbers of those who have been dismissed. */
+  /** The numbers of the pages that have been dismissed. */
   readonly out: readonly number[]
-  /** Set after a dismissal: those with higher numbers came too late for its test. */
+  /** Set after a dismissal. Pages with higher numbers joined too late to be tested. */
   readonly testedUpTo: number | undefined
 }
 
 export class Following {
-  /** Whom it follows. */
+  /** The followed actor. */
   readonly #to: ActorRef
   readonly #self: ActorRef
   readonly token: number
-  readonly #heard: (news: Heard) => void
-  /** The actor cannot be followed: why. */
-  readonly #failed: (error: Error) => void
-  readonly #first: After
-  readonly #here = new Map<number, Identity | undefined>()
+  readonly #onUpdate: (update: FeedUpdate) => void
+  /** Called with the error if the actor cannot be followed. */
+  readonly #onFailure: (error: Error) => void
+  readonly #first: ResumePoint
+  readonly #pages = new Map<number, Identity | undefined>()
   #isArmed = false
   #isBeginning = false
-  /** The first question is on its way: what is said from now on comes behind it. */
+  /** True once the first request has been sent, so that later requests arrive after it. */
   #hasBegun = false
-  #isOver = false
-  /** The actor has ended, and all its events have come. All events of the next actor of its key are new. */
+  #isEnded = false
+  /**
+   * True if the actor has stopped and all its events have arrived. All events of the next actor of its key are then
+   * new.
+   */
   #awaitsSuccessor = false
-  /** The actor did not know this follower, so changes may have gone unreported. */
+  /** True if the actor did not know this follower, so changes may have gone unreported. */
   #wasLost = false
-  /** What it has heard; undefined until the actor has answered. */
+  /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
 
-  /** `first`: how many past events to begin with. */
+  /** `first` is the number of past events to start with, or the id of the event to resume after. */
   constructor(
     { to, self, token }: { readonly to: ActorRef; readonly self: ActorRef; readonly token: number },
-    first: After,
-    heard: (news: Heard) => void,
-    failed: (error: Error) => void,
+    first: ResumePoint,
+    onUpdate: (update: FeedUpdate) => void,
+    onFailure: (error: Error) => void,
   ) {
     this.#to = to
     this.#self = self
     this.token = token
     this.#first = first
-    this.#heard = heard
-    this.#failed = failed
+    this.#onUpdate = onUpdate
+    this.#onFailure = onFailure
   }
 
-  /** Settles when the actor knows of this follower; what it says may come later. */
+  /** Subscribes, and settles when the actor has registered this follower. The first update may arrive later. */
   async begin(): Promise<void> {
-    if (this.#isBeginning || this.#isOver) return
+    if (this.#isBeginning || this.#isEnded) return
     this.#isBeginning = this.#hasBegun = true
     try {
-      const after = this.#awaitsSuccessor ? KEPT : (this.history?.id ?? this.#first)
-      const wish: Wish = { begin: true, after, here: [...this.#here], armed: this.#isArmed }
-      await this.#to.askUnknown(FOLLOW, [this.#self, this.token, wish])
+      const after = this.#awaitsSuccessor ? MAX_RETAINED_EVENTS : (this.history?.id ?? this.#first)
+      const request: FollowRequestWire = { begin: true, after, here: [...this.#pages], armed: this.#isArmed }
+      await this.#to.askUnknown(FOLLOW, [this.#self, this.token, request])
     } catch (error) {
-      if (!this.#isOver) this.#failed(error as Error)
+      if (!this.#isEnded) this.#onFailure(error as Error)
     } finally {
       this.#isBeginning = false
     }
   }
-  /** Asks whether there is more than has come. */
+  /** Renews the subscription, which makes the actor resend any lost events. */
   renew(): void {
     if (this.history === undefined || this.#wasLost) void this.begin()
-    else this.#wish({ after: this.history.id, checksum: checksumOf(this.#here), ...(this.#isArmed && { armed: true }) })
+    else this.#sendRequest({ after: this.history.id, checksum: checksumOf(this.#pages), ...(this.#isArmed && { armed: true }) })
   }
-  /** To hear once when something may have changed from now on. */
+  /** Requests one notice when the actor's state may next have changed. */
   arm(): void {
     if (this.#isArmed) return
     this.#isArmed = true
-    this.#wish({ armed: true })
+    this.#sendRequest({ armed: true })
   }
-  /** Somebody follows by way of this one. */
-  come(number: number, who: Identity | undefined): void {
-    this.#here.set(number, who)
-    this.#wish({ here: [[number, who]] })
+  /** Reports to the actor that a page has joined through this subscription. */
+  pageJoined(number: number, who: Identity | undefined): void {
+    this.#pages.set(number, who)
+    this.#sendRequest({ here: [[number, who]] })
   }
-  go(number: number): void {
-    if (this.#here.delete(number)) this.#wish({ gone: [number] })
+  pageLeft(number: number): void {
+    if (this.#pages.delete(number)) this.#sendRequest({ gone: [number] })
   }
-  /** Resolves when the actor knows. */
+  /** Unsubscribes, and resolves when the actor has acknowledged it. */
   async end(): Promise<void> {
-    this.#isOver = true
+    this.#isEnded = true
     await this.#to.askUnknown(UNFOLLOW, [this.#self, this.token])
   }
-  #wish(wish: Wish): void {
-    if (!this.#isOver && this.#hasBegun) this.#to.tellUnknown(FOLLOW, [this.#self, this.token, wish])
+  #sendRequest(request: FollowRequestWire): void {
+    if (!this.#isEnded && this.#hasBegun) this.#to.tellUnknown(FOLLOW, [this.#self, this.token, request])
   }
 
-  take(news: News): void {
-    if (this.#isOver) return
-    const { lost, ended, events } = news
+  take(update: FeedUpdateWire): void {
+    if (this.#isEnded) return
+    const { lost, ended, events } = update
     try {
-      if (lost !== true || events.length > 0) this.#apply(news)
+      if (lost !== true || events.length > 0) this.#apply(update)
     } finally {
-      if (ended === true) this.#awaitsSuccessor = this.history?.id === news.at
+      if (ended === true) this.#awaitsSuccessor = this.history?.id === update.at
       if (lost === true) {
         this.#wasLost = true
         void this.begin()
       }
     }
   }
-  #apply({ at, events, missed = false, changed = false, out = [], testedUpTo }: News): void {
-    const [born, last] = parts(at)
+  #apply({ at, events, missed = false, changed = false, out = [], testedUpTo }: FeedUpdateWire): void {
+    const [generation, last] = parseEventId(at)
     const first = last - events.length
     const known = this.history
-    // the actor's own `missed` can be wrong: it may be about events that were on their way when this one asked
-    const continues = known?.born === born && first <= known.last
+    // The actor's `missed` flag may be wrong: it may refer to events that were in transit during the renewal.
+    const continues = known?.born === generation && first <= known.last
     const isComplete = known === undefined ? !missed : continues || (this.#awaitsSuccessor && first === 0)
-    if (!continues) this.history = new History(born, first)
+    if (!continues) this.history = new History(generation, first)
     const history = this.history!
     const fresh = events.slice(history.last - first)
-    for (const said of fresh) history.add(said)
+    for (const event of fresh) history.add(event)
     const mayHaveChanged = changed || this.#wasLost
     this.#awaitsSuccessor = this.#wasLost = false
     if (mayHaveChanged) this.#isArmed = false
-    for (const number of out) this.#here.delete(number)
-    this.#heard({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo })
+    for (const number of out) this.#pages.delete(number)
+    this.#onUpdate({ events: fresh, missed: !isComplete, changed: mayHaveChanged, out, testedUpTo })
   }
 }

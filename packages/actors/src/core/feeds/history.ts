@@ -1,25 +1,27 @@
-// Events in the order in which they were said, and the last of them, for whoever comes back: `a3k.17` is the id of the
-// seventeenth.
+// A feed's most recent events in order, for followers that reconnect. An event id is `<generation>.<number>`: `a3k.17`
+// is the seventeenth event of generation `a3k`.
 //
-// Invariants: numbers grow by one and never come again under one `born`; so of two ids one can tell what lies between
-// them. Who wants more than is kept, or asks by an id of another `born`, has missed something, and goes on from now.
+// Invariants:
+// - Numbers are consecutive and never reused within a generation, so two ids determine the events between them.
+// - A follower that resumes from an evicted event or another generation has missed events, and continues from the
+//   latest.
 
-/** An event: its name, and what it says. */
-export type Said = readonly [name: string, data: unknown]
-/** What somebody has heard last; or how many past events are wanted. */
-export type After = string | number
+/** An event: its name and its data. */
+export type FeedEvent = readonly [name: string, data: unknown]
+/** Where a follower starts: the id of the last event that it received, or the number of past events that it wants. */
+export type ResumePoint = string | number
 
-/** How many are kept. */
-export const KEPT = 100
+/** The number of events that a history retains. */
+export const MAX_RETAINED_EVENTS = 100
 
 export class History {
   readonly born: string
-  /** The number of the last one. */
+  /** The number of the latest event. */
   last: number
-  readonly kept: Said[]
+  readonly kept: FeedEvent[]
 
-  constructor(born: string, last = 0, kept: Said[] = []) {
-    this.born = born
+  constructor(generation: string, last = 0, kept: FeedEvent[] = []) {
+    this.born = generation
     this.last = last
     this.kept = kept
   }
@@ -29,28 +31,28 @@ export class History {
   idOf(number: number): string {
     return `${this.born}.${number}`
   }
-  add(said: Said): void {
+  add(event: FeedEvent): void {
     this.last++
-    if (this.kept.push(said) > KEPT) this.kept.shift()
+    if (this.kept.push(event) > MAX_RETAINED_EVENTS) this.kept.shift()
   }
-  /** Where to go on; `missed`: not everything since then is there. */
-  since(after: After): { readonly number: number; readonly missed: boolean } {
+  /** Returns the event number after which to resume. `missed` is true if some events since `after` are not retained. */
+  since(after: ResumePoint): { readonly number: number; readonly missed: boolean } {
     const oldest = this.last - this.kept.length
     if (typeof after === 'number') return { number: Math.max(oldest, this.last - after), missed: false }
-    const [born, number] = parts(after)
-    const isKnown = born === this.born && number >= oldest && number <= this.last
+    const [generation, number] = parseEventId(after)
+    const isKnown = generation === this.born && number >= oldest && number <= this.last
     return isKnown ? { number, missed: false } : { number: this.last, missed: true }
   }
-  /** Those with higher numbers, as far as they are kept. */
-  after(number: number): Said[] {
+  /** Returns the retained events whose numbers are higher than `number`. */
+  after(number: number): FeedEvent[] {
     const count = Math.min(this.last - number, this.kept.length)
     return count <= 0 ? [] : this.kept.slice(-count)
   }
 }
 
-export function parts(id: string): [born: string, number: number] {
+export function parseEventId(id: string): [born: string, number: number] {
   const dot = id.lastIndexOf('.')
   return [id.slice(0, dot), Number(id.slice(dot + 1))]
 }
-/** One that nobody else has had; `random`: from 0 to 1. */
-export const bornAt = (random: number): string => Math.floor(random * 36 ** 6).toString(36)
+/** Returns a new random generation id. `random` is a number from 0 to 1. */
+export const newGeneration = (random: number): string => Math.floor(random * 36 ** 6).toString(36)

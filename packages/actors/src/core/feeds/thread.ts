@@ -1,7 +1,7 @@
-// What feeds need of their thread: to make an actor that listens for programs, and to look again after a while.
+// The interface that feeds require of their thread, to spawn the listener actor and to schedule renewals.
 //
-// Invariant: every thread is all this, as it is a Core (core/thread/core.ts). So `threadOf` gives the one that a cell
-// knows, with more of it in sight.
+// Invariant: every thread is a Core (core/thread/core.ts) and implements this interface, so the cast in `threadOf` is
+// safe.
 import type { Feeds } from './feeds.ts'
 import type { OffloadThread } from '../offload/thread.ts'
 
@@ -10,7 +10,7 @@ export interface FeedThread extends OffloadThread {
   readonly feeds: Feeds
 }
 
-/** The thread of an actor, or of code that is none, as this room needs it. */
+/** Returns the thread of an actor or of a non-actor scope, typed as a FeedThread. */
 export function threadOf({ core }: { readonly core: object }): FeedThread {
   return core as FeedThread
 }

@@ -1,57 +1,58 @@
-// Actors that come to this thread: their copies are made ready, and become live when the source says so.
+// The target side of a move: prepares a copy of each offered actor, and makes it live when the source commits.
 //
-// Invariants: a copy runs nothing before its commit, and is dropped without one; its mailbox is here before that, as it
-// was.
+// Invariants:
+// - A copy runs no code before its commit, and is dropped if no commit arrives.
+// - The actor's mailbox arrives unchanged before the commit.
 import type { Address } from '../actors/address.ts'
-import { type Arrived, stays } from './snapshot.ts'
+import { type ReceivedSnapshot, moveFailure } from './snapshot.ts'
 import type { Source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
-import { MoveFailed, packError, SystemClosed, type TroupeError, words } from '../errors.ts'
-import * as say from '../frames/move-frame.ts'
+import { MoveFailed, packError, SystemClosed, type TroupeError, messageOf } from '../errors.ts'
+import * as moveFrame from '../frames/move-frame.ts'
 import type { HandoffFrame } from './moves.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import * as life from '../supervision/lifecycle.ts'
-import { askAgain } from '../supervision/dependents.ts'
+import * as lifecycle from '../supervision/lifecycle.ts'
+import { recheckRelatives } from '../supervision/dependents.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
-import { refusesFrom } from '../peers/places.ts'
+import { refusesFrom } from '../peers/thread-ids.ts'
 import { type LiveRoute, routeOf } from './live-route.ts'
 import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
 import { unpack } from './restore.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { type MovingThread, threadOf } from './thread.ts'
 
-/** One that is coming. */
+/** An incoming move in progress. */
 interface Arrival {
   readonly from: number
   readonly ticket: number
   readonly epoch: number
   cell: Cell | undefined
-  /** Who has asked the way, as the commit said: it has come, and waits until its source has heard that. */
-  knowers: number[] | undefined
-  /** Calls and fences that came meanwhile: they find it here once it lives. */
+  /** The route's subscribers, taken from the commit. Once set, the actor only waits for the source's confirmation. */
+  subscribers: number[] | undefined
+  /** Calls and fences that arrived during the move. They are delivered once the actor is live. */
   readonly waiting: HeldFrame[]
 }
 
 export class Arrivals {
   readonly #core: MovingThread
   readonly #arrivals = new Map<LiveRoute, Arrival>()
-  /** Where the code of those is that may come: told by other threads, before they send one. */
+  /** The source modules of behaviors whose actors may move here. Other threads announce them before the first move. */
   readonly sources = new Map<Protocol, Source>()
 
   constructor(core: MovingThread) {
     this.#core = core
   }
-  /** How many are not live yet. */
+  /** The number of arriving actors that are not yet live. */
   get size(): number {
     return this.#arrivals.size
   }
 
   offered({ address, from, ticket, epoch, value }: HandoffFrame): void {
     const core = this.#core
-    // it has ended, and the offer, which was taken back, is late
+    // The actor has stopped, so this is a stale offer that was cancelled.
     if (core.routes.isGone(address)) return
     const route = core.routes.routeTo(address)
-    const arrival: Arrival = { from, ticket, epoch, cell: undefined, knowers: undefined, waiting: [] }
+    const arrival: Arrival = { from, ticket, epoch, cell: undefined, subscribers: undefined, waiting: [] }
     if (core.closing) {
       return this.#refuse(
         route,
@@ -60,13 +61,13 @@ export class Arrivals {
       )
     }
     if (refusesFrom(core, from))
-      return this.#refuse(route, arrival, stays(address, 'gone', 'its node leaves the cluster'))
-    if (!route.offered(epoch)) return this.#refuse(route, arrival, stays(address, 'gone', 'it has moved already'))
+      return this.#refuse(route, arrival, moveFailure(address, 'gone', 'its node leaves the cluster'))
+    if (!route.offered(epoch)) return this.#refuse(route, arrival, moveFailure(address, 'gone', 'it has moved already'))
     this.#arrivals.set(route, arrival)
     const failed = (error: unknown): void => this.#failed(route, arrival, error)
     try {
-      const cell = unpack(core, route.address, value() as Arrived)
-      if (cell instanceof Promise) void cell.then(made => this.#ready(route, arrival, made)).catch(failed)
+      const cell = unpack(core, route.address, value() as ReceivedSnapshot)
+      if (cell instanceof Promise) void cell.then(restored => this.#ready(route, arrival, restored)).catch(failed)
       else this.#ready(route, arrival, cell)
     } catch (error) {
       failed(error)
@@ -77,20 +78,20 @@ export class Arrivals {
     const { outbound, platform } = this.#core
     arrival.cell = route.cell = cell
     this.#core.stalls.noteGuest(arrival.from, route.address.home, (cell.parent ?? route.address).home)
-    outbound.handoff(arrival.from, route.address, say.READY, arrival.ticket, arrival.epoch, platform.thread)
+    outbound.handoff(arrival.from, route.address, moveFrame.READY, arrival.ticket, arrival.epoch, platform.thread)
     this.installed(route)
   }
   #failed(route: LiveRoute, arrival: Arrival, error: unknown): void {
     if (this.#arrivals.get(route) !== arrival) return
     this.#drop(route)
-    const text = `it cannot be made again there: ${words(error)}`
-    this.#refuse(route, arrival, error instanceof MoveFailed ? error : stays(route.address, 'state', text, error))
+    const text = `it cannot be made again there: ${messageOf(error)}`
+    this.#refuse(route, arrival, error instanceof MoveFailed ? error : moveFailure(route.address, 'state', text, error))
   }
   #refuse({ address }: LiveRoute, { from, ticket, epoch }: Arrival, error: TroupeError): void {
     const { outbound, failures } = this.#core
-    outbound.handoff(from, address, say.REFUSED, ticket, epoch, 0, { value: packError(failures.own(error)) })
+    outbound.handoff(from, address, moveFrame.REFUSED, ticket, epoch, 0, { value: packError(failures.toTroupeError(error)) })
   }
-  /** It stands ready. */
+  /** A hook for subclasses, called when the copy is ready. */
   protected installed(_route: LiveRoute): void {}
 
   cancelled(address: Address, from: number, ticket: number): void {
@@ -100,86 +101,91 @@ export class Arrivals {
     this.#drop(route!)
   }
 
-  /** Keeps a call or fence for one that is not live yet: its copy can take in messages, and nothing else. */
-  defers(route: LiveRoute, own: () => HeldFrame): boolean {
-    return this.#arrivals.get(route)?.waiting.push(own()) !== undefined
+  /**
+   * Queues a call or fence for an arriving actor, whose copy accepts only messages. Returns false if none is arriving.
+   */
+  defers(route: LiveRoute, frame: () => HeldFrame): boolean {
+    return this.#arrivals.get(route)?.waiting.push(frame()) !== undefined
   }
 
-  /** The actor has ended, before its copy became live. */
+  /** Cancels the arrival of an actor that stopped before its copy became live. */
   ended(route: LiveRoute): void {
     const arrival = this.#arrivals.get(route)
     this.#arrivals.delete(route)
-    for (const own of arrival?.waiting ?? []) this.#core.inbound.undeliverable(own)
+    for (const frame of arrival?.waiting ?? []) this.#core.inbound.undeliverable(frame)
   }
 
-  /** The copy here is the live one, as soon as its source cannot take that back. */
+  /** Handles a COMMIT. The copy becomes live as soon as the source can no longer undo the commit. */
   committed({ address, from, ticket, epoch, value }: HandoffFrame): void {
     const core = this.#core
     const route = routeOf(core.routes.of(address))
     const arrival = route && this.#arrivals.get(route)
     if (arrival?.from !== from || arrival.ticket !== ticket) return
-    arrival.knowers = numbersOf(value() as ThreadNumber[])
-    // a commit may be lost with a node that is only cut off, and be taken back: so nothing runs before the source knows
-    if (from < FIRST_FAR) this.#begin(route!, arrival)
-    else core.outbound.handoff(from, route!.address, say.ARRIVED, ticket, epoch, core.platform.thread)
+    arrival.subscribers = numbersOf(value() as ThreadNumber[])
+    // A partitioned node may undo its commit, so a copy from another node runs only after the source confirms.
+    if (from < FIRST_REMOTE_THREAD) this.#activate(route!, arrival)
+    else core.outbound.handoff(from, route!.address, moveFrame.ARRIVED, ticket, epoch, core.platform.thread)
   }
-  /** The source, on another node, has heard that the commit has come. */
+  /** Handles CONFIRMED: the source, on another node, knows that the commit has arrived. */
   confirmed(address: Address, from: number, ticket: number): void {
     const route = routeOf(this.#core.routes.of(address))
     const arrival = route && this.#arrivals.get(route)
-    if (arrival?.from === from && arrival.ticket === ticket && arrival.knowers !== undefined)
-      this.#begin(route!, arrival)
+    if (arrival?.from === from && arrival.ticket === ticket && arrival.subscribers !== undefined)
+      this.#activate(route!, arrival)
   }
-  /** It is live here. */
-  #begin(route: LiveRoute, { from, epoch, knowers, cell: made, waiting }: Arrival): void {
+  /** Makes the arriving actor live on this thread. */
+  #activate(route: LiveRoute, { from, epoch, subscribers, cell: restored, waiting }: Arrival): void {
     const core = this.#core
-    const cell = made!
+    const cell = restored!
     this.#arrivals.delete(route)
     route.address.learn(cell.loaded!.protocol)
-    route.committed(epoch, knowers!, from)
+    route.committed(epoch, subscribers!, from)
     core.arrived(cell)
     core.scheduler.balancer?.arrived(cell, epoch)
     core.handoffs.senders.arrived(cell, from)
     for (const timer of cell.extra?.timers?.values() ?? []) if (!timer.idle) core.timers.set(timer, timer.due)
-    for (const thread of interestedIn(cell))
-      core.outbound.handoff(thread, cell.address, say.MOVED, 0, epoch, route.self)
-    if (from >= FIRST_FAR && cell.extra?.name !== undefined)
+    for (const thread of threadsInterestedIn(cell))
+      core.outbound.handoff(thread, cell.address, moveFrame.MOVED, 0, epoch, route.self)
+    if (from >= FIRST_REMOTE_THREAD && cell.extra?.name !== undefined)
       core.names.moved(cell.extra.name, route.address, route.self)
     core.routes.settled(route)
-    core.routes.watch()
+    core.routes.scheduleSweep()
     core.checkpoints.arrived(cell)
-    life.arrive(cell, true)
-    for (const own of waiting) core.inbound.takeIn(own, cell)
+    lifecycle.arrive(cell, true)
+    for (const frame of waiting) core.inbound.takeIn(frame, cell)
     if (core.closing) void core.stop(cell.address, false)
-    if (core.peers.someLost) askAgain(cell, from >= FIRST_FAR)
+    if (core.peers.someLost) recheckRelatives(cell, from >= FIRST_REMOTE_THREAD)
   }
 
-  /** The thread that it was to come from has ended. What had been committed cannot be taken back any more. */
+  /** Handles the loss of a source thread. Committed moves complete, and the other copies are dropped. */
   lost(thread: number): void {
     for (const [route, arrival] of [...this.#arrivals]) {
       if (arrival.from !== thread) continue
-      if (arrival.knowers === undefined) this.#drop(route)
-      else this.#begin(route, arrival)
+      if (arrival.subscribers === undefined) this.#drop(route)
+      else this.#activate(route, arrival)
     }
   }
   #drop(route: LiveRoute): void {
     this.#arrivals.delete(route)
     route.cancelled()
     route.cell = undefined
-    this.#core.takeover.check(route) // where it was may have been lost meanwhile
+    this.#core.takeover.check(route) // the actor's last known thread may have been lost meanwhile
     this.#core.checkClosed()
   }
 }
 
-/** The threads of those who must know where it is, to hear of the loss of its thread. */
-export function interestedIn(cell: Cell): Set<number> {
+/**
+ * Returns the threads that need the actor's location to notice the loss of its thread: those of its parent, children
+ * and watchers, and of the name registry.
+ */
+export function threadsInterestedIn(cell: Cell): Set<number> {
   const core = threadOf(cell)
   const { parent, extra } = cell
   const threads = new Set<number>()
-  if (extra?.name !== undefined) threads.add(core.names.keeper)
-  if (parent !== undefined) threads.add(core.routes.placeOf(parent))
-  for (const watcher of extra?.watchers?.values() ?? []) threads.add(core.routes.placeOf(watcher))
-  for (const child of extra?.away?.values() ?? []) threads.add(core.routes.placeOf(child))
+  if (extra?.name !== undefined) threads.add(core.names.registryThread)
+  if (parent !== undefined) threads.add(core.routes.threadIdOf(parent))
+  for (const watcher of extra?.watchers?.values() ?? []) threads.add(core.routes.threadIdOf(watcher))
+  for (const child of extra?.remoteChildren?.values() ?? []) threads.add(core.routes.threadIdOf(child))
   threads.delete(core.platform.thread)
   return threads
 }

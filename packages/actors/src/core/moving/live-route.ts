@@ -1,29 +1,29 @@
-// A route on a real thread: with the actor's address, and the actor where it is here.
+// Binds a Route to a real thread: adds the actor's address, and its cell while the actor is on this thread.
 //
-// Invariant: `cell` is set while the actor is live here or about to be, and as long as its old copy is kept.
-import type { Address, Whereabouts } from '../actors/address.ts'
+// Invariant: `cell` is set while the actor is live here or arriving, and while its old copy is retained after a commit.
+import type { Address, ActorLocation } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type Effect, Route } from './route.ts'
+import { type RouteEffect, Route } from './route.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { MovingThread } from './thread.ts'
 
-/** What this thread keeps of an actor that has moved: Routes makes it, and puts it there. */
+/** Returns this thread's route for an actor that has moved. Routes creates the route and stores it on the address. */
 export function routeOf({ route }: Address): LiveRoute | undefined {
   return route as LiveRoute | undefined
 }
 
-export class LiveRoute extends Route<HeldFrame> implements Whereabouts {
+export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   readonly address: Address
-  /** The actor, while it is live here, or about to be. */
+  /** The actor's cell, while the actor is live on this thread or arriving. */
   cell: Cell | undefined = undefined
-  /** The ticket of a mark of this thread's own that is behind all that has been passed on; 0 where there is none. */
-  marked = 0
-  /** Who takes frames in: the actor, or its copy that is to be live soon. */
-  get taker(): Cell | undefined {
+  /** The ticket of this thread's barrier that was sent after all forwarded frames; 0 if there is no such barrier. */
+  barrierTicket = 0
+  /** The cell that accepts frames: the live actor, or its arriving copy. */
+  get receivingCell(): Cell | undefined {
     return this.phase === 'arriving' || this.resident ? this.cell : undefined
   }
-  constructor(self: number, address: Address, out: (effect: Effect, of: Route<HeldFrame>) => void) {
-    super(self, address.core.peers.standIn(address.home), out)
+  constructor(self: number, address: Address, emit: (effect: RouteEffect, of: Route<HeldFrame>) => void) {
+    super(self, address.core.peers.lastReplacement(address.home), emit)
     this.address = address
   }
   get #core(): MovingThread {
@@ -33,18 +33,18 @@ export class LiveRoute extends Route<HeldFrame> implements Whereabouts {
     const core = this.#core
     return core.peers.someLost && core.peers.hasLost(thread)
   }
-  protected override isRetiring(thread: number, vouched: boolean): boolean {
+  protected override isRetiring(thread: number, isConfirmed: boolean): boolean {
     const { retirements } = this.#core
-    return retirements.has(thread) || (!vouched && retirements.isStrange(thread))
+    return retirements.has(thread) || (!isConfirmed && retirements.isStrange(thread))
   }
-  protected override inherits(thread: number): boolean {
+  protected override takesOver(thread: number): boolean {
     return this.#core.retirements.inherits(thread)
   }
-  protected override isOpen(thread: number): boolean {
+  protected override awaitsReplacement(thread: number): boolean {
     const { peers } = this.#core
-    return peers.isOpen(peers.standIn(thread))
+    return peers.awaitsReplacement(peers.lastReplacement(thread))
   }
-  protected override standIn(thread: number): number {
-    return this.#core.peers.standIn(thread)
+  protected override replacementOf(thread: number): number {
+    return this.#core.peers.lastReplacement(thread)
   }
 }

@@ -1,32 +1,32 @@
-// Moves, as one thread sees them: those that leave (departures.ts), those that come (arrivals.ts), what they send
-// meanwhile (sender-fence.ts), and what other threads say about all of that.
+// Dispatches the messages of the move protocol on one thread: to outgoing moves (departures.ts), incoming moves
+// (arrivals.ts), sender fences (sender-fence.ts) and routes.
 //
-// Invariant: of an actor that has ended, no thread begins to keep anything again.
+// Invariant: no thread creates new state for an actor that has stopped.
 import type { Receiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Arrivals } from './arrivals.ts'
-import type { Arrived } from './snapshot.ts'
+import type { ReceivedSnapshot } from './snapshot.ts'
 import { Departures } from './departures.ts'
 import { FIRST_SENDER, PACKED, STAMP } from '../frames/frame.ts'
-import * as say from '../frames/move-frame.ts'
+import * as moveFrame from '../frames/move-frame.ts'
 import { routeOf } from './live-route.ts'
 import { SenderFences } from './sender-fence.ts'
 import { readPrimitives } from '../values/primitives.ts'
 import type { MovingThread } from './thread.ts'
 
-/** What a frame of kind HANDOFF says. */
+/** The decoded fields of a HANDOFF frame. */
 export interface HandoffFrame {
   readonly op: number
   readonly address: Address
   readonly ticket: number
   readonly epoch: number
   readonly about: number
-  readonly kind: say.FenceAnswer
+  readonly kind: moveFrame.FenceAnswer
   readonly from: number
   readonly value: () => unknown
 }
 
-/** Reads a frame of kind HANDOFF that begins at word `base`; its bytes are lent. */
+/** Decodes the HANDOFF frame that starts at word `base`. The bytes are borrowed, so `value` must be called at once. */
 export function readHandoff(
   core: MovingThread,
   address: Address,
@@ -39,22 +39,22 @@ export function readHandoff(
   const head = words[base + 1]!
   const op = words[base + 4]! & 0xffff
   const last = words[base + 8]!
-  const state = (base + say.HANDOFF_WORDS) * 4
-  const at = state + (op === say.OFFER ? last : 0)
+  const state = (base + moveFrame.HANDOFF_WORDS) * 4
+  const at = state + (op === moveFrame.OFFER ? last : 0)
   const list = (to: Receiver): unknown => {
     if ((head & 3) === PACKED) return core.platform.codec.decode(bytes, at, end, to)
     return readPrimitives(bytes, at, (head >>> 2) & 63)
   }
-  const arrived = { state: { bytes, start: state, end: at }, rest: list as Arrived['rest'] } satisfies Arrived
+  const arrived = { state: { bytes, start: state, end: at }, rest: list as ReceivedSnapshot['rest'] } satisfies ReceivedSnapshot
   return {
     op,
     address,
     ticket: words[base + 5]!,
     epoch: words[base + STAMP]!,
     about: words[base + FIRST_SENDER]!,
-    kind: say.FENCE_KINDS[last] ?? 'way',
+    kind: moveFrame.FENCE_KINDS[last] ?? 'way',
     from,
-    value: () => (op === say.OFFER ? arrived : list(core)),
+    value: () => (op === moveFrame.OFFER ? arrived : list(core)),
   }
 }
 
@@ -71,7 +71,7 @@ export class Handoffs {
     this.senders = new SenderFences(core)
   }
 
-  /** Moves that are under way here, and what is still to be heard of earlier ones; 0 once all have come to rest. */
+  /** The number of moves in progress on this thread, plus the outstanding answers about earlier moves. */
   get pending(): number {
     return this.departures.leaving.length + this.arrivals.size + this.senders.pending
   }
@@ -80,105 +80,105 @@ export class Handoffs {
     const { op, address, ticket, epoch, about, kind, from } = message
     const { routes, takeover } = this.#core
     switch (op) {
-      case say.OFFER:
+      case moveFrame.OFFER:
         return this.arrivals.offered(message)
-      case say.COMMIT:
+      case moveFrame.COMMIT:
         return this.arrivals.committed(message)
-      case say.CANCEL:
+      case moveFrame.CANCEL:
         return this.arrivals.cancelled(address, from, ticket)
-      case say.ARRIVED:
+      case moveFrame.ARRIVED:
         return this.departures.arrived(message)
-      case say.CONFIRMED:
+      case moveFrame.CONFIRMED:
         return this.arrivals.confirmed(address, from, ticket)
-      case say.READY:
-      case say.REFUSED:
+      case moveFrame.READY:
+      case moveFrame.REFUSED:
         return this.departures.answered(message)
-      case say.MOVED:
-        return this.#moved(message)
-      case say.KNOWN:
-        return routeOf(routes.of(address))?.known(epoch)
-      case say.FENCED:
-        // to a fence that was sent again: this thread is among the knowers once more, and only a route gets it out
-        if (kind === 'way' && routes.of(address).route === undefined) return this.#moved({ ...message, ticket: 0 })
+      case moveFrame.MOVED:
+        return this.#onMoved(message)
+      case moveFrame.KNOWN:
+        return routeOf(routes.of(address))?.recordOriginEpoch(epoch)
+      case moveFrame.FENCED:
+        // This answers a resent fence, which subscribed this thread again. Only a route can unsubscribe, so create one.
+        if (kind === 'way' && routes.of(address).route === undefined) return this.#onMoved({ ...message, ticket: 0 })
         return routes.answered(address, kind, ticket, about, epoch)
-      case say.ENDED:
+      case moveFrame.ENDED:
         takeover.endedElsewhere(address)
         this.#core.retirements.ended(address)
         return void routes.endedElsewhere(address)
-      case say.SETTLED:
+      case moveFrame.SETTLED:
         return this.senders.settled(address)
-      case say.WHERE:
-        return this.#asked(message)
-      case say.MARK:
-        return routes.mark(address, about, ticket)
-      case say.FORWARDED:
+      case moveFrame.WHERE:
+        return this.#answerWhere(message)
+      case moveFrame.MARK:
+        return routes.sendBarrier(address, about, ticket)
+      case moveFrame.FORWARDED:
         return this.#core.forwarded(ticket, address)
     }
   }
   /**
-   * Another thread wants to know where an actor is: it holds what it has for it, and asks again until there is an
-   * answer.
+   * Answers a WHERE query for an actor's location. The asking thread holds its frames and repeats the query until it
+   * gets an answer.
    */
-  #asked({ address, epoch, about: asker }: HandoffFrame): void {
+  #answerWhere({ address, epoch, about: asker }: HandoffFrame): void {
     const { routes, takeover, outbound, platform, peers } = this.#core
-    const known = routes.of(address)
-    const { local } = known
-    const route = routeOf(known)
-    const cell = this.#core.directory.at(known)
+    const canonical = routes.of(address)
+    const { local } = canonical
+    const route = routeOf(canonical)
+    const cell = this.#core.directory.at(canonical)
     if (asker === platform.thread || route?.phase === 'given') return
-    const tell = (op: number, own: number, place: number): void => outbound.handoff(asker, known, op, 0, own, place)
+    const reply = (op: number, knownEpoch: number, location: number): void => outbound.handoff(asker, canonical, op, 0, knownEpoch, location)
     if (cell !== undefined || route?.resident === true) {
-      return tell(say.MOVED, route?.epoch ?? cell!.extra?.epoch ?? 0, platform.thread)
+      return reply(moveFrame.MOVED, route?.epoch ?? cell!.extra?.epoch ?? 0, platform.thread)
     }
     if (route !== undefined && route.epoch > epoch && !route.guessed && route.phase === 'away') {
-      return tell(say.MOVED, route.epoch, route.place)
+      return reply(moveFrame.MOVED, route.epoch, route.threadId)
     }
     if (!local) {
-      const home = peers.standIn(known.home)
-      if (!this.#core.peers.hasLost(home)) return outbound.handoff(home, known, say.WHERE, 0, epoch, asker)
-      // nobody answers for it but who has inherited from where it was last: this thread
-      if (route === undefined && takeover.isSettled && !this.#core.retirements.isHeir) tell(say.ENDED, 0, 0)
+      const home = peers.lastReplacement(canonical.home)
+      if (!this.#core.peers.hasLost(home)) return outbound.handoff(home, canonical, moveFrame.WHERE, 0, epoch, asker)
+      // The origin is lost, so only this thread can answer: it replaces the actor's last known thread.
+      if (route === undefined && takeover.isSettled && !this.#core.retirements.isReplacement) reply(moveFrame.ENDED, 0, 0)
       return
     }
-    // it is believed to be with the asker, who knows that it is not: it has ended there, while its origin was lost
-    const back = route?.phase === 'away' && route.place === asker && route.epoch === epoch && takeover.isSettled
-    if (!back && !routes.isGone(known)) return
-    tell(say.ENDED, 0, 0)
-    if (back) routes.ended(known)
+    // The route points at the asker, which does not have the actor: it stopped there while its origin was lost.
+    const back = route?.phase === 'away' && route.threadId === asker && route.epoch === epoch && takeover.isSettled
+    if (!back && !routes.isGone(canonical)) return
+    reply(moveFrame.ENDED, 0, 0)
+    if (back) routes.ended(canonical)
   }
   flushing(op: number, ticket: number, from: number): void {
-    if (op === say.FLUSH) this.senders.asked(from, ticket)
+    if (op === moveFrame.FLUSH) this.senders.asked(from, ticket)
     else this.senders.answered(from, ticket)
   }
   marked(ticket: number): void {
     this.senders.marked(ticket)
   }
 
-  /** A frame that its thread can no longer read. */
+  /** Handles a HANDOFF frame that was returned because its destination thread is lost. */
   returned(words: Int32Array, base: number): void {
     const { inbound, nodes } = this.#core
     const op = words[base + 4]! & 0xffff
-    if (op === say.BOUNCE) nodes.losses.bounced(words[base + 5]!)
+    if (op === moveFrame.BOUNCE) nodes.losses.bounced(words[base + 5]!)
     else this.departures.returned(inbound.target(words, base), op, words[base + 5]!)
   }
 
-  #moved({ address, about: place, epoch, ticket, from }: HandoffFrame): void {
+  #onMoved({ address, about: location, epoch, ticket, from }: HandoffFrame): void {
     const { routes, takeover, platform } = this.#core
-    const revived = ticket === say.REVIVED
-    const known = routes.of(address)
-    if (place === platform.thread) return routeOf(known)?.outdated(epoch)
-    if (takeover.hasEndedElsewhere(known)) return
-    // of one that has ended, the origin has no route; and whoever has it knows better
-    if ((!revived && routes.isGone(known)) || (known.route === undefined && known.cell !== undefined)) return
-    const route = routes.routeTo(known)
-    // who is told where it is about to be tells others: that its copy is live over there, only that one can say
-    if (route.phase === 'given' && route.epoch === epoch && from !== place) return
-    if (epoch > route.epoch) this.#core.retirements.moved(known, epoch, place)
-    route.heard(place, epoch)
+    const revived = ticket === moveFrame.REVIVED
+    const canonical = routes.of(address)
+    if (location === platform.thread) return routeOf(canonical)?.outdated(epoch)
+    if (takeover.hasEndedElsewhere(canonical)) return
+    // Ignore the update if this thread is the origin of a stopped actor, or hosts the actor itself.
+    if ((!revived && routes.isGone(canonical)) || (canonical.route === undefined && canonical.cell !== undefined)) return
+    const route = routes.routeTo(canonical)
+    // Third parties may repeat the location of a pending commit. Only the target can confirm that its copy is live.
+    if (route.phase === 'given' && route.epoch === epoch && from !== location) return
+    if (epoch > route.epoch) this.#core.retirements.moved(canonical, epoch, location)
+    route.updateLocation(location, epoch)
     takeover.check(route)
   }
 
-  /** A thread has ended. */
+  /** Handles the loss of a thread. */
   lost(thread: number): void {
     this.departures.lost(thread)
     this.arrivals.lost(thread)

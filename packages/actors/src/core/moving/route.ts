@@ -1,25 +1,30 @@
-// What one thread knows of one actor that moves, and what becomes of it with each event: the pure part of the
-// handoff. All that the thread sends to the actor, its own frames and those that it passes on, is their *stream*.
+// The pure state machine of the move protocol: one thread's view of one moving actor. All frames that the thread sends
+// or forwards to the actor form its *stream*. A stream is *clean* when all of it is known to have been delivered.
 //
-// Invariants: at most one thread is `here` or `leaving`, or has given the actor away and not heard of it yet. Epochs
-// count an actor's moves; a thread believes the highest. The mailbox goes ahead of the commit, as nobody may send to
-// the new place by another way before what is in it: a stream that is clean has been taken in where the actor was,
-// maybe into this mailbox. A stream changes its way only while it is clean, so it is first in, first out, whatever
-// moves.
+// Invariants:
+// - At most one thread is in phase `here` or `leaving`, or has committed a move that is not yet confirmed.
+// - The epoch counts an actor's moves. A thread believes the highest epoch that it has seen.
+// - The mailbox is sent before the commit. A clean stream may have been delivered into that mailbox, and its later
+//   frames must not overtake it on a direct route.
+// - A stream changes its next hop only while it is clean, so it stays FIFO across moves.
 import type { FenceKind } from '../frames/move-frame.ts'
 
 // ── the states ───────────────────────────────────────────────────────────────────────────────────────────────
 //
-// A move: the source offers a packed actor and goes on keeping its mailbox; the target makes it ready; the source sends
-// the mailbox, and then commits, which alone makes the copy over there live. From then on the source passes on whatever
-// still comes. README.md has the glossary, the table of messages, and the diagram of these states.
+// In a move, the source offers a serialized actor and keeps filling its mailbox. The target prepares a copy. The source
+// sends the mailbox and then the commit, which alone makes the copy live. From then on the source forwards all frames
+// for the actor. README.md has the glossary, the table of messages, and the state diagram.
 /**
- * away: elsewhere. arriving: its copy is here, not live. here: live. leaving: live, but begins no turn until its offer
- * is answered. given: the copy over there is the live one; this one is kept until that has been heard.
+ * The state of an actor on one thread.
+ * - away: the actor is on another thread.
+ * - arriving: its copy is here, but not live.
+ * - here: the actor is live here.
+ * - leaving: the actor is live here, but starts no turn until the target answers the offer.
+ * - given: the move is committed. The local copy is retained until the target confirms.
  */
-export type Phase = 'away' | 'arriving' | 'here' | 'leaving' | 'given'
+export type RoutePhase = 'away' | 'arriving' | 'here' | 'leaving' | 'given'
 
-export type Step =
+export type RouteStep =
   | 'offered'
   | 'committed'
   | 'cancelled'
@@ -30,8 +35,8 @@ export type Step =
   | 'returned'
   | 'superseded'
 
-/** From which phase to which; what is not listed is a fault in the protocol. */
-export const steps: Readonly<Record<Phase, Partial<Record<Step, Phase>>>> = {
+/** The transition table of the phases. A step that is not listed is a protocol error. */
+export const steps: Readonly<Record<RoutePhase, Partial<Record<RouteStep, RoutePhase>>>> = {
   away: { offered: 'arriving' },
   arriving: { committed: 'here', cancelled: 'away' },
   here: { offer: 'leaving', superseded: 'away' },
@@ -39,86 +44,87 @@ export const steps: Readonly<Record<Phase, Partial<Record<Step, Phase>>>> = {
   given: { heard: 'away', returned: 'here' },
 }
 
-/** What a route asks of its thread, in this order. */
-export type Effect =
-  /** Down the way of the stream, behind all of it. */
+/** An action that a route requests from its thread. The thread performs effects in the order of their emission. */
+export type RouteEffect =
+  /** Send a fence to the stream's next hop, after all frames of the stream. */
   | { do: 'fence'; to: number; stamp: number; kind: FenceKind; ticket: number }
-  /** To a thread that may not know it yet. */
+  /** Send the actor's location and epoch to a thread that may not know them. */
   | { do: 'tell'; to: number; place: number; epoch: number }
-  /** The origin to the actor's place: its stream goes there. */
+  /** Sent by the origin: notify the actor's thread that the origin's stream now goes there directly. */
   | { do: 'known'; to: number; epoch: number }
-  /** To who stands in for its place, which is lost: where is it? */
+  /** Ask the replacement of the actor's lost thread where the actor is. */
   | { do: 'ask'; to: number; epoch: number }
-  /** What is held can go. */
+  /** Send the held frames. */
   | { do: 'flush' }
-  /** Nothing of it needs to be kept. */
+  /** Delete the route, which is not needed any more. */
   | { do: 'forget' }
   | { do: 'drop' }
 
 // ── one actor ────────────────────────────────────────────────────────────────────────────────────────────────
 // How a stream stays in order:
-// - A fence is sent down the old way, and what comes meanwhile is held until the fence has been answered.
-// - Each frame carries the epoch by which its last sender chose the way (`stamp`). One that was sent for this very stay
-//   is taken in at once; one that was sent for an earlier stay goes the way of the thread's own stream, as others
-//   before it may have. Waits therefore lead from lower to higher epochs only, and never in a circle.
-// - A stream that is clean may be forgotten with its route: it begins again by way of the origin, which always knows.
-// - What had gone by way of a lost thread has come back, or is lost, before that is said here; so the stream is clean
-//   then, and waits only for who stands in. Where nobody does, it does not end before its origin has said that the
-//   actor has: that may have moved on from there, and have told its origin alone.
+// - A fence is sent along the old route, and new frames are held until the fence is answered.
+// - Each frame carries the epoch by which its last sender chose the route (`stamp`). A frame stamped with the current
+//   epoch is delivered at once. A frame with an older stamp joins the receiving thread's stream, as its predecessors
+//   may have. Waits therefore lead only from lower to higher epochs, and never form a cycle.
+// - A route with a clean stream may be deleted. The stream then restarts through the origin, which knows the location.
+// - Frames sent through a lost thread have been returned or lost before the route learns of the loss. The stream is
+//   then clean, and waits only for the replacement. Without a replacement, the stream ends only when the origin reports
+//   that the actor has stopped: the actor may have moved on, and notified only its origin.
 
-/** Instead of a thread: the frame waits behind a fence; or the actor has ended. */
+/**
+ * Routing results that are not thread ids. HOLD: the frame must wait behind a fence. NOWHERE: the actor has stopped.
+ */
 export const HOLD = -1
 export const NOWHERE = -2
 
 export class Route<Held = unknown> {
   readonly self: number
-  /** The thread that always knows: where it was spawned, or that one's heir. */
+  /** The thread that always knows the actor's location: the thread that spawned it, or that thread's replacement. */
   origin: number
-  phase: Phase = 'away'
-  /** The highest heard of, and where the actor was with it; that thread may be lost by now. */
+  phase: RoutePhase = 'away'
+  /** The highest known epoch. The next field is the actor's thread in that epoch, which may have been lost since. */
   epoch: number
-  place: number
-  /** It was told of the epoch, and not of the place: that is the origin, which knows. */
+  threadId: number
+  /** True if only the epoch is known. The origin, which knows the real location, is then assumed to be the location. */
   guessed = false
-  /** The way of the stream (this thread itself, while the actor is here), and the epoch by which it was chosen. */
+  /** The stream's next hop (this thread while the actor is here). `stamp` is the epoch by which it was chosen. */
   via: number
   stamp: number
-  /** Whether all that has gone that way is known to have been taken in. */
+  /** True if all frames sent to `via` are known to have been delivered. */
   clean: boolean
-  fence = 0 // the ticket of the stream's; 0 while none is out
+  fence = 0 // the ticket of the outstanding fence, or 0
   readonly held: Held[] = []
-  /** Frames of others have gone out since the stream was last known to be clean. */
-  passed = false
-  /**
-   * The lost thread by way of which it went, or would go, until it is known who stands in for it; -1 unless it is so.
-   */
-  orphanOf = -1
-  /**
-   * It has been given to a node that cannot be reached: nothing goes out until it is known whether it has come there.
-   */
+  /** True if frames from other threads were forwarded since the stream was last known to be clean. */
+  hasForwarded = false
+  /** The lost thread that the stream went or would go through, until its replacement is known; otherwise -1. */
+  blockedByLossOf = -1
+  /** True if the move was committed to an unreachable node. All frames are held until the outcome is known. */
   doubted = false
-  used = false // since it was last looked at
-  /** This thread has inherited from its origin, which was told of its end, if it has ended: that is yet to be asked. */
-  unsure = false
+  used = false // since the last sweep
+  /**
+   * True if this thread replaced the origin and has yet to check that the actor is alive. The old origin may have
+   * received the only notice that the actor stopped.
+   */
+  needsLivenessCheck = false
   /** The epoch with which the actor last answered a fence. */
-  vouched = -1
-  /** Those who have asked the way: told of each move. The live actor takes them along. */
-  knowers: number[] = []
+  confirmedEpoch = -1
+  /** The threads that have sent a fence and are notified of each move. The list moves with the actor. */
+  subscribers: number[] = []
   fences = 0
-  /** The epoch that an arriving actor is to have: frames that were sent for that stay are of its mailbox. */
-  coming = 0
-  /** The highest epoch by which the origin's stream is known to go. */
-  originGoes = 0
-  /** By thread: the epoch that it was last told of. */
-  readonly told = new Map<number, number>()
-  readonly #out: (effect: Effect, of: Route<Held>) => void
+  /** The epoch that the arriving actor will have. Frames stamped with this epoch belong to its mailbox. */
+  arrivingEpoch = 0
+  /** The highest epoch by which the origin is known to route its stream. */
+  originEpoch = 0
+  /** For each thread, the last epoch of which it was notified. */
+  readonly notifiedEpochs = new Map<number, number>()
+  readonly #emit: (effect: RouteEffect, of: Route<Held>) => void
 
-  /** As this thread knows nothing of it: what it has sent, if it has, went by way of the origin. */
-  constructor(self: number, origin: number, out: (effect: Effect, of: Route<Held>) => void) {
+  /** Creates the route of a thread that knows nothing about the actor: any earlier frames went through the origin. */
+  constructor(self: number, origin: number, emit: (effect: RouteEffect, of: Route<Held>) => void) {
     this.self = self
     this.origin = origin
-    this.#out = out
-    this.place = this.via = origin
+    this.#emit = emit
+    this.threadId = this.via = origin
     this.epoch = this.stamp = 0
     this.clean = self === origin
   }
@@ -126,33 +132,35 @@ export class Route<Held = unknown> {
   get resident(): boolean {
     return this.phase === 'here' || this.phase === 'leaving'
   }
-  /** Whether nobody can be asked who always knows: its origin is lost, and nobody stands in for that, or not yet. */
+  /** True if the origin is lost and has no replacement, or none yet, so no thread is sure to know the location. */
   get isOrphan(): boolean {
-    return this.origin < 0 || this.isOpen(this.origin)
+    return this.origin < 0 || this.awaitsReplacement(this.origin)
   }
-  /** Whether a move can begin: frames of this thread's must not be on their way to here. */
+  /** True if none of this thread's frames is still in transit back to this thread. A move can start only then. */
   get settled(): boolean {
     return this.via === this.self && this.fence === 0
   }
-  /** Where its frames belong; they wait while that is lost, until there is news. */
+  /** The thread to which the actor's frames should go. While that thread is lost, frames wait for a location update. */
   get target(): number {
-    return this.resident ? this.self : this.place
+    return this.resident ? this.self : this.threadId
   }
-  // Frames that went to the heir instead would go on by the heir's own stream, which may wait for this one; a question
-  // waits for nothing.
-  /** Whether it has to ask where the actor is: its place is lost, and others know what has become of it. */
-  get seeks(): boolean {
-    const { self, origin, place } = this
-    return !this.resident && self !== origin && ![place, self].includes(this.standIn(place))
+  // A route queries the replacement instead of sending frames to it. Frames would join the replacement's stream, which
+  // may be waiting for this stream, whereas a query waits for nothing.
+  /**
+   * True if the actor's last known thread is lost and another thread has replaced it, so the location must be queried.
+   */
+  get needsLookup(): boolean {
+    const { self, origin, threadId } = this
+    return !this.resident && self !== origin && ![threadId, self].includes(this.replacementOf(threadId))
   }
-  /** Makes it so, as soon as it can be. */
+  /** Points the stream at this thread, after a fence if the stream is not clean. The route then becomes `settled`. */
   settle(): void {
-    if (!this.resident || this.fence !== 0 || this.via === this.self || this.orphanOf >= 0) return
-    if (this.clean) this.#turn(this.self)
-    else this.#fenceOff('way')
+    if (!this.resident || this.fence !== 0 || this.via === this.self || this.blockedByLossOf >= 0) return
+    if (this.clean) this.#switchTo(this.self)
+    else this.#sendFence('way')
   }
 
-  #step(step: Step): void {
+  #step(step: RouteStep): void {
     const next = steps[this.phase][step]
     if (next === undefined) throw new Error(`handoff: ${step} while ${this.phase}`)
     this.phase = next
@@ -160,338 +168,350 @@ export class Route<Held = unknown> {
 
   // ── the stream ──────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Where a frame of this thread's goes: to a thread, to this one (it is taken in), or HOLD. */
+  /** Returns the next hop for a frame from this thread: another thread, this thread (deliver it locally), or HOLD. */
   send(): number {
-    if (this.fence !== 0 || this.orphanOf >= 0 || this.doubted) return HOLD
+    if (this.fence !== 0 || this.blockedByLossOf >= 0 || this.doubted) return HOLD
     const to = this.target
-    // an heir may have heard nothing of it yet but that somebody was about to give it
+    // A replacement may know only that the actor was about to move to the lost thread.
     if (this.isLost(to) || (to === this.self && !this.resident)) {
-      this.orphanOf = to
+      this.blockedByLossOf = to
       this.ask()
       return HOLD
     }
-    const retires = to !== this.self && this.isRetiring(to, this.vouched === this.epoch)
+    const retires = to !== this.self && this.isRetiring(to, this.confirmedEpoch === this.epoch)
     if (retires || this.via !== to || this.stamp !== this.epoch) {
-      // of an actor that was on a thread that retires the fence's answer says where it is
+      // If the actor was on a retiring thread, the answer to the fence gives its current location.
       if (!this.clean || retires) {
-        this.#fenceOff('way')
+        this.#sendFence('way')
         return HOLD
       }
-      this.#turn(to)
+      this.#switchTo(to)
     }
     this.clean = to === this.self
     this.used = true
     return to
   }
 
-  /** The same for a frame that has come from a thread, which chose its way by `stamp`. */
-  pass(stamp: number, from: number): number {
-    // whoever has it would not send this back; it has ended there, while its origin was lost and could not be told
-    const back = this.self === this.origin && this.phase === 'away' && from === this.place
-    if (back && stamp === this.epoch) return NOWHERE
+  /** Like `send`, for a frame received from thread `from`, which routed it by the epoch `stamp`. May return NOWHERE. */
+  forward(stamp: number, from: number): number {
+    // The actor's host would not send the frame back, so the actor stopped there while its origin was lost.
+    const cameBack = this.self === this.origin && this.phase === 'away' && from === this.threadId
+    if (cameBack && stamp === this.epoch) return NOWHERE
     // Routes of orphans are never forgotten. So a stay here that this route does not know was the actor's last one.
     if (this.origin < 0 && this.phase === 'away' && stamp > this.epoch) return NOWHERE
-    if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.coming) return this.self
-    if (!this.resident && stamp < this.epoch) this.#hint(from)
+    if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.arrivingEpoch) return this.self
+    if (!this.resident && stamp < this.epoch) this.#notifyLocation(from)
     else if (stamp > this.epoch) this.outdated(stamp)
     const to = this.send()
-    if (to !== this.self) this.passed = true
+    if (to !== this.self) this.hasForwarded = true
     return to
   }
 
-  #turn(to: number): void {
+  #switchTo(to: number): void {
     const first = this.stamp !== this.epoch
     this.via = to
     this.stamp = this.epoch
-    this.passed = false
-    if (first && this.self === this.origin && to !== this.self) this.#out({ do: 'known', to, epoch: this.stamp }, this)
+    this.hasForwarded = false
+    if (first && this.self === this.origin && to !== this.self) this.#emit({ do: 'known', to, epoch: this.stamp }, this)
   }
-  #fenceOff(kind: FenceKind): void {
+  #sendFence(kind: FenceKind): void {
     this.fence = ++this.fences
-    this.#out({ do: 'fence', to: this.via, stamp: this.stamp, kind, ticket: this.fence }, this)
+    this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind, ticket: this.fence }, this)
   }
-  #hint(to: number): void {
-    // nobody has inherited from an origin that was lost; and of a commit that may not arrive nobody is told
-    if (to < 0 || to === this.self || this.phase === 'given' || this.told.get(to) === this.epoch) return
-    this.told.set(to, this.epoch)
-    this.#out({ do: 'tell', to, place: this.place, epoch: this.epoch }, this)
+  #notifyLocation(to: number): void {
+    // `to` is negative if a lost origin has no replacement. An unconfirmed commit may fail, so it is not announced.
+    if (to < 0 || to === this.self || this.phase === 'given' || this.notifiedEpochs.get(to) === this.epoch) return
+    this.notifiedEpochs.set(to, this.epoch)
+    this.#emit({ do: 'tell', to, place: this.threadId, epoch: this.epoch }, this)
   }
 
   /**
-   * The actor has met a fence of thread `from`: all that went before it has been taken in. Gives what to answer: an
-   * `end` is no end yet while the origin's stream goes by way of an earlier stay. What others still send to the thread
-   * would go from there to the origin, and from the origin, maybe, to that thread again.
+   * Handles a fence from thread `from` that has reached the actor, so all frames before it have been delivered. Returns
+   * the kind of the answer. An `end` fence is answered as `way` while the origin still routes by an older epoch.
+   * Otherwise frames could loop from the fencing thread to the origin and back.
    */
-  met(kind: FenceKind, from: number): FenceKind {
+  answerFence(kind: FenceKind, from: number): FenceKind {
     if (kind === 'mark' || from === this.self) return kind
     if (kind === 'end' && (this.isOrphan || !this.#originFollows)) return 'way'
-    if (kind === 'end') this.#tellNoMore(from)
-    // the origin is told of each move anyway, and would never ask for an end
-    else if (from !== this.origin && !this.isLost(from) && !this.knowers.includes(from)) this.knowers.push(from)
+    if (kind === 'end') this.#unsubscribe(from)
+    // The origin is notified of each move anyway, and would never unsubscribe.
+    else if (from !== this.origin && !this.isLost(from) && !this.subscribers.includes(from)) this.subscribers.push(from)
     return kind
   }
-  #tellNoMore(thread: number): void {
-    const at = this.knowers.indexOf(thread)
-    if (at >= 0) this.knowers.splice(at, 1)
+  #unsubscribe(thread: number): void {
+    const at = this.subscribers.indexOf(thread)
+    if (at >= 0) this.subscribers.splice(at, 1)
   }
-  /** The origin's stream goes by this epoch. */
-  known(epoch: number): void {
-    if (epoch > this.originGoes) this.originGoes = epoch
+  /** Records that the origin routes its stream by this epoch. */
+  recordOriginEpoch(epoch: number): void {
+    if (epoch > this.originEpoch) this.originEpoch = epoch
   }
   get #originFollows(): boolean {
-    return (this.self === this.origin ? this.stamp : this.originGoes) >= this.epoch
+    return (this.self === this.origin ? this.stamp : this.originEpoch) >= this.epoch
   }
 
-  /** The stream's own fence was answered from where the actor was. */
-  answered(ticket: number, kind: FenceKind, place: number, epoch: number): void {
+  /** Handles the answer to this stream's fence, which carries the actor's location and epoch. */
+  answered(ticket: number, kind: FenceKind, location: number, epoch: number): void {
     if (ticket !== this.fence) return
     this.fence = 0
     this.clean = true
-    this.passed = false
-    this.#learn(place, epoch)
-    this.vouched = this.epoch
-    if (!this.isLost(this.target)) this.orphanOf = -1
-    else if (this.phase === 'away') this.orphanOf = this.place
-    const wanted = this.held.length > 0
-    // the actor itself may have come meanwhile, or be about to
-    if (kind === 'end' && !wanted && this.phase === 'away') return this.#out({ do: 'forget' }, this)
-    if (this.orphanOf >= 0) return this.ask()
-    this.#turn(this.target)
-    // what was held may be others', and goes out now
-    this.passed = wanted && !this.resident
-    // one that is wanted after all must be told of moves again
-    if (kind === 'end' && wanted && !this.resident) this.#fenceOff('way')
-    else this.#out({ do: 'flush' }, this)
+    this.hasForwarded = false
+    this.#recordLocation(location, epoch)
+    this.confirmedEpoch = this.epoch
+    if (!this.isLost(this.target)) this.blockedByLossOf = -1
+    else if (this.phase === 'away') this.blockedByLossOf = this.threadId
+    const hasHeldFrames = this.held.length > 0
+    // The actor may have arrived here meanwhile, or be arriving.
+    if (kind === 'end' && !hasHeldFrames && this.phase === 'away') return this.#emit({ do: 'forget' }, this)
+    if (this.blockedByLossOf >= 0) return this.ask()
+    this.#switchTo(this.target)
+    // The held frames go out now, and may include forwarded ones.
+    this.hasForwarded = hasHeldFrames && !this.resident
+    // The route is in use again after it unsubscribed, so it must subscribe to moves again.
+    if (kind === 'end' && hasHeldFrames && !this.resident) this.#sendFence('way')
+    else this.#emit({ do: 'flush' }, this)
   }
 
-  /** News of where it is: a higher epoch wins. */
-  heard(place: number, epoch: number): void {
-    const given = this.phase === 'given'
-    if (epoch < this.epoch || (epoch === this.epoch && !given && !this.guessed)) return
+  /** Applies a location update. The higher epoch wins. */
+  updateLocation(location: number, epoch: number): void {
+    const isCommitted = this.phase === 'given'
+    if (epoch < this.epoch || (epoch === this.epoch && !isCommitted && !this.guessed)) return
     const { resident, doubted } = this
-    this.#learn(place, epoch)
-    if (given || resident) {
-      this.#step(given ? 'heard' : 'superseded')
+    this.#recordLocation(location, epoch)
+    if (isCommitted || resident) {
+      this.#step(isCommitted ? 'heard' : 'superseded')
       this.doubted = false
-      this.#out({ do: 'drop' }, this)
+      this.#emit({ do: 'drop' }, this)
     }
-    this.#adopted()
-    this.#follow()
-    if (doubted) this.#out({ do: 'flush' }, this) // ahead of whatever is sent from now on
+    this.#resumeAfterLoss()
+    this.#followLocation()
+    if (doubted) this.#emit({ do: 'flush' }, this) // before any later frame
   }
   /**
-   * Others believe that it is here, by an epoch that this thread has not heard of: it was, and has ended, or gone on,
-   * and was forgotten. What this thread believes is older still, so it asks the origin.
+   * Handles a sign that the actor was on this thread in an epoch that this route does not know. The actor has stopped
+   * or moved on since, and its route was deleted. This route is older still, so it asks the origin.
    */
   outdated(epoch: number): void {
     const { phase, self, origin } = this
     if (phase === 'away' && origin >= 0 && self !== origin && epoch > this.epoch) this.#askOrigin(epoch)
   }
   #askOrigin(epoch: number): void {
-    this.heard(this.origin, epoch)
+    this.updateLocation(this.origin, epoch)
     this.guessed = true
     this.ask()
   }
   /**
-   * Whether a fence is the stream's own, which has come back to where the actor is not: and so has all that was ahead
-   * of it.
+   * True if `ticket` is this stream's fence, which has looped back to this thread while the actor is elsewhere. All
+   * frames before the fence have then come back too.
    */
   isBack(ticket: number): boolean {
     return this.phase === 'away' && this.fence === ticket
   }
-  /** The stream takes the way that has been heard of, as soon as it can. */
-  #follow(): void {
-    if (this.phase !== 'away' || this.fence !== 0 || this.stamp === this.epoch || this.isLost(this.place)) return
-    if (this.isOpen(this.via)) return // what has come back from there goes first
-    if (this.clean) this.#turn(this.target)
-    else this.#fenceOff('way')
+  /** Switches the stream to the latest known location, after a fence if the stream is not clean. */
+  #followLocation(): void {
+    if (this.phase !== 'away' || this.fence !== 0 || this.stamp === this.epoch || this.isLost(this.threadId)) return
+    if (this.awaitsReplacement(this.via)) return // frames returned from the lost thread go first
+    if (this.clean) this.#switchTo(this.target)
+    else this.#sendFence('way')
   }
-  #learn(place: number, epoch: number): void {
+  #recordLocation(location: number, epoch: number): void {
     if (epoch < this.epoch || (epoch === this.epoch && !this.guessed)) return
     this.epoch = epoch
-    this.place = place
+    this.threadId = location
     this.guessed = false
   }
 
-  /** From time to time: what has not been used since the last look is let go. Whether another look will be needed. */
-  rest(): boolean {
+  /**
+   * Runs periodically, and releases the route if it was unused since the last sweep. Returns true if another sweep is
+   * needed.
+   */
+  sweep(): boolean {
     const { used } = this
     this.used = false
     this.ask()
-    const moves = this.phase !== 'here' && this.phase !== 'away'
-    if (used || moves || this.fence !== 0 || this.orphanOf >= 0) return true
+    const isMoving = this.phase !== 'here' && this.phase !== 'away'
+    if (used || isMoving || this.fence !== 0 || this.blockedByLossOf >= 0) return true
     if (this.phase === 'here') {
       this.settle()
       if (!this.settled || (!this.isOrphan && !this.#originFollows)) return true
-      if (this.knowers.length === 0) this.#out({ do: 'forget' }, this)
+      if (this.subscribers.length === 0) this.#emit({ do: 'forget' }, this)
       return false
     }
-    // where nobody else always knows, it is kept, once it is certain that the actor has not ended
-    const answers = this.self === this.origin
-    if (this.inherits(this.origin) || (answers && !this.unsure)) return false
-    if (answers) {
-      this.unsure = this.vouched !== this.epoch
-      if (this.unsure) this.#fenceOff('way')
-      return this.unsure
+    // The origin and its designated replacement keep the route, once they are sure that the actor is alive.
+    const isOrigin = this.self === this.origin
+    if (this.takesOver(this.origin) || (isOrigin && !this.needsLivenessCheck)) return false
+    if (isOrigin) {
+      this.needsLivenessCheck = this.confirmedEpoch !== this.epoch
+      if (this.needsLivenessCheck) this.#sendFence('way')
+      return this.needsLivenessCheck
     }
-    if (this.isOrphan && this.vouched === this.epoch) return this.origin >= 0
-    this.#fenceOff('end')
+    if (this.isOrphan && this.confirmedEpoch === this.epoch) return this.origin >= 0
+    this.#sendFence('end')
     return true
   }
 
-  /** Asks where it is, if others may know; again and again, until there is news. */
+  /**
+   * Queries the actor's location if another thread may know it. Each sweep repeats the query until an update arrives.
+   */
   ask(): void {
-    const { self, epoch, guessed, orphanOf, seeks } = this
-    const to = this.standIn(this.place)
-    // an heir waits for what all others say to it
-    if (to !== self && (guessed || (orphanOf >= 0 && seeks))) this.#out({ do: 'ask', to, epoch }, this)
+    const { self, epoch, guessed, blockedByLossOf, needsLookup } = this
+    const to = this.replacementOf(this.threadId)
+    // A replacement does not query itself: it waits for the reports of all other threads.
+    if (to !== self && (guessed || (blockedByLossOf >= 0 && needsLookup))) this.#emit({ do: 'ask', to, epoch }, this)
   }
-  /** What it has waited for may be known. */
-  #adopted(): void {
-    if (this.orphanOf < 0) return
+  /** Resumes a stream that waits because of a lost thread, if the location or the replacement is now known. */
+  #resumeAfterLoss(): void {
+    if (this.blockedByLossOf < 0) return
     const { target, via } = this
-    // what has come back from there goes first
-    this.orphanOf = this.isOpen(via) ? this.standIn(via) : this.isLost(target) ? target : -1
+    // Frames returned from the lost thread go first.
+    this.blockedByLossOf = this.awaitsReplacement(via) ? this.replacementOf(via) : this.isLost(target) ? target : -1
     this.ask()
-    if (this.orphanOf >= 0 || this.fence !== 0) return
-    if (this.clean) this.#turn(target)
-    this.#out({ do: 'flush' }, this)
+    if (this.blockedByLossOf >= 0 || this.fence !== 0) return
+    if (this.clean) this.#switchTo(target)
+    this.#emit({ do: 'flush' }, this)
   }
 
   // ── the move ────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The actor is live here already, after so many moves, and all that this thread sends to it goes straight there. */
+  /** Initializes the route of an actor that is already live here in `epoch`. Local frames go directly to the actor. */
   begin(epoch: number): void {
     this.phase = 'here'
     this.fence = 0
-    this.orphanOf = -1
+    this.blockedByLossOf = -1
     this.guessed = false
     this.epoch = epoch
-    this.place = this.self
+    this.threadId = this.self
     this.clean = true
-    this.known(epoch)
-    this.#turn(this.self)
+    this.recordOriginEpoch(epoch)
+    this.#switchTo(this.self)
   }
 
-  /** The source: the actor is packed and waits. */
+  /** On the source: the actor is serialized and waits for the target's answer. */
   offer(): void {
     this.#step('offer')
   }
-  /** The source: it goes on here as if nothing had been. */
+  /** On the source: aborts the move, and the actor continues here. */
   rollBack(): void {
     this.#step('rollBack')
   }
-  /** The source: the copy on `to` is the live one from now on. */
+  /** On the source: makes the copy on thread `to` the live one. */
   commit(to: number): void {
     this.#step('commit')
     this.epoch++
-    this.place = to
+    this.threadId = to
     this.clean = true
-    this.#turn(to)
-    this.knowers = []
+    this.#switchTo(to)
+    this.subscribers = []
   }
-  /** The source: its target is lost and had not taken the commit, so this copy is the live one again, a move later. */
+  /** On the source: the target was lost before it read the commit, so the local copy is live again, one epoch later. */
   returned(): void {
     this.#step('returned')
     this.doubted = false
-    this.orphanOf = -1
+    this.blockedByLossOf = -1
     this.epoch++
-    this.place = this.self
+    this.threadId = this.self
     this.clean = true
-    this.#turn(this.self)
-    this.#hint(this.origin)
+    this.#switchTo(this.self)
+    this.#notifyLocation(this.origin)
   }
 
-  /** The target. False for an offer that news have overtaken. */
+  /** On the target: accepts an offer. Returns false if the offer is stale. */
   offered(epoch: number): boolean {
     if (this.phase !== 'away' || epoch <= this.epoch) return false
     this.#step('offered')
-    this.coming = epoch
+    this.arrivingEpoch = epoch
     return true
   }
-  /** The target: it has become live here. Those who shall know are told. */
-  committed(epoch: number, knowers: readonly number[], giver: number): void {
+  /** On the target: the actor is now live here. Notifies the source, the origin and the subscribers. */
+  committed(epoch: number, subscribers: readonly number[], source: number): void {
     this.#step('committed')
     this.guessed = false
     this.epoch = epoch
-    this.place = this.self
-    this.knowers = knowers.filter(thread => thread !== this.self && thread !== this.origin && !this.isLost(thread))
-    for (const to of new Set([giver, this.origin, ...this.knowers])) if (to !== this.self) this.#hint(to)
-    this.#adopted()
-    if (this.fence === 0 && this.clean && this.orphanOf < 0) this.#turn(this.self)
+    this.threadId = this.self
+    this.subscribers = subscribers.filter(thread => thread !== this.self && thread !== this.origin && !this.isLost(thread))
+    for (const to of new Set([source, this.origin, ...this.subscribers])) if (to !== this.self) this.#notifyLocation(to)
+    this.#resumeAfterLoss()
+    if (this.fence === 0 && this.clean && this.blockedByLossOf < 0) this.#switchTo(this.self)
   }
   cancelled(): void {
     this.#step('cancelled')
-    this.#follow()
+    this.#followLocation()
   }
 
   // ── threads that are lost ───────────────────────────────────────────────────────────────────────────────────
 
-  /** A thread has ended. What had gone by way of it is over: it has come back by now, or is lost. */
+  /** Handles the loss of a thread. Frames sent through that thread have been returned or lost by now. */
   lost(thread: number): void {
-    this.#tellNoMore(thread)
-    this.vouched = -1 // it may have ended there, by another way than is known here
+    this.#unsubscribe(thread)
+    this.confirmedEpoch = -1 // the actor may have moved there unnoticed, and stopped with the thread
     if (this.via === thread) {
       this.fence = 0
       this.clean = true
-      this.passed = false
+      this.hasForwarded = false
     }
-    if (this.via === thread || this.target === thread) this.orphanOf = thread
+    if (this.via === thread || this.target === thread) this.blockedByLossOf = thread
   }
-  /** The fence that is out may have been lost with a thread. */
-  fenceAgain(): void {
+  /** Resends the outstanding fence, which may have been lost with a thread. */
+  resendFence(): void {
     if (this.fence === 0) return
-    this.#out({ do: 'fence', to: this.via, stamp: this.stamp, kind: 'way', ticket: this.fence }, this)
+    this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind: 'way', ticket: this.fence }, this)
   }
-  /** It is known who stands in for a lost thread from now on: a thread that may be lost itself. */
-  inherited(thread: number, heir: number): void {
+  /** Records the replacement of a lost thread. The replacement may itself be lost. */
+  onReplaced(thread: number, replacement: number): void {
     if (this.origin === thread) {
-      this.origin = heir
-      this.unsure = heir === this.self
-      this.#tellNoMore(heir) // it is told anyway
+      this.origin = replacement
+      this.needsLivenessCheck = replacement === this.self
+      this.#unsubscribe(replacement) // the origin is notified anyway
       const { self, via, stamp, epoch } = this
-      if (heir === self && via !== self && stamp === epoch) this.#out({ do: 'known', to: via, epoch }, this)
+      if (replacement === self && via !== self && stamp === epoch) this.#emit({ do: 'known', to: via, epoch }, this)
     }
-    this.#adopted()
+    this.#resumeAfterLoss()
   }
-  /** Where it was is gone for good: it may have left that before, and its origin would know. False if nobody can. */
-  unplaced(): boolean {
+  /**
+   * Asks the origin after the actor's last known thread was lost without a replacement, as the actor may have left it
+   * earlier. Returns false if there is no origin to ask.
+   */
+  askOriginAfterLoss(): boolean {
     const { self, origin } = this
     if (this.phase !== 'away' || origin === self || origin < 0 || this.isLost(origin)) return false
-    this.#hint(origin) // which may know less
+    this.#notifyLocation(origin) // the origin may have an older epoch
     this.guessed = true
     this.#askOrigin(this.epoch)
     return true
   }
-  /** Its origin is lost, and nobody stands in for that: what this thread had sent that way is over. */
+  /**
+   * Handles the loss of the origin without a replacement. Frames sent through the origin have been returned or lost.
+   */
   orphaned(): void {
     const { origin } = this
     this.lost(origin)
-    this.inherited(origin, -1)
+    this.onReplaced(origin, -1)
   }
 
-  // Where nothing else is said nobody is lost: explorations of the protocol know no losses.
+  // By default no thread is lost, because the exhaustive tests of the protocol do not model losses.
 
-  /** Who answers for what was on a thread: itself while it lives, or while that is not known. */
-  protected standIn(thread: number): number {
+  /**
+   * Returns the thread responsible for the actors of `thread`: its replacement if that is known, otherwise `thread`.
+   */
+  protected replacementOf(thread: number): number {
     return thread
   }
   protected isLost(_thread: number): boolean {
     return false
   }
   /**
-   * Whether it is about to end, in order: what goes there must find another way. `vouched`: the actor is there, as it
-   * has said.
+   * True if the thread is shutting down gracefully, so frames must take another route. The second argument is true if
+   * the actor has answered a fence from that thread.
    */
-  protected isRetiring(_thread: number, _vouched: boolean): boolean {
+  protected isRetiring(_thread: number, _isConfirmed: boolean): boolean {
     return false
   }
-  /** Whether this thread is to answer for it. */
-  protected inherits(_thread: number): boolean {
+  /** True if this thread is the designated replacement of the given thread. */
+  protected takesOver(_thread: number): boolean {
     return false
   }
-  /** Whether it is lost, and not known who stands in for it. */
-  protected isOpen(_thread: number): boolean {
+  /** True if the given thread is lost and its replacement is not yet known. */
+  protected awaitsReplacement(_thread: number): boolean {
     return false
   }
 }

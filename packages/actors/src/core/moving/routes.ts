@@ -1,11 +1,11 @@
-// The ways to actors that have moved: which frame goes where, waits, or is taken in here. route.ts decides; this file
-// carries it out.
+// Routes frames to moved actors: forwards, holds or delivers each frame, as the state machine in route.ts decides.
 //
-// Invariants: of an actor that has a route here, or lives here though it was spawned elsewhere, there is one address
-// that counts: `of` finds it for any other. Its `cell` is set only while what this thread sends may go straight into
-// the mailbox. A frame that is held or passed on is in words 6 and 7 what core/frames/frame.ts calls ROUTED. Frames of
-// this thread travel as user frames, those that it passes on as system frames, which nobody refuses; so a fence, a user
-// frame, is behind both.
+// Invariants:
+// - An actor that has a route here, or lives here but was spawned elsewhere, has one canonical address; `of` finds it.
+// - That address's `cell` is set only while this thread's frames may go directly into the mailbox.
+// - A held or forwarded frame has the ROUTED layout in words 6 and 7 (core/frames/frame.ts).
+// - This thread's frames are sent as user frames, and forwarded frames as system frames, which are never refused. A
+//   fence is a user frame, so it stays behind both.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import * as frame from '../frames/frame.ts'
@@ -21,44 +21,48 @@ import {
   REVIVED,
   WHERE,
 } from '../frames/move-frame.ts'
-import { assertNever, FIRST_FAR } from '../platform.ts'
+import { assertNever, FIRST_REMOTE_THREAD } from '../platform.ts'
 import { MovedAddresses } from '../actors/address-book.ts'
 import { LiveRoute, routeOf } from './live-route.ts'
 import type { MovingThread } from './thread.ts'
-import { type Effect, HOLD, NOWHERE, type Route } from './route.ts'
+import { type RouteEffect, HOLD, NOWHERE, type Route } from './route.ts'
 
-/** How many bytes and frames may be held for one actor, beside what its lane may hold. */
-const MOST_HELD = 65_536
-/** ms between two looks for routes that are no longer used. */
-const REST = 1_000
+/** The maximum number of frames held for one actor, in addition to those in its lane. */
+const MAX_HELD_FRAMES = 65_536
+/** The interval between sweeps for unused routes. */
+const SWEEP_INTERVAL_MS = 1_000
 
 export class Routes extends MovedAddresses {
   declare protected readonly core: MovingThread
   readonly #all = new Set<LiveRoute>()
-  /** Those that may have frames of others under way, frames that wait, or a fence; `settling` looks which have. */
+  /**
+   * The routes that may have forwarded frames in transit, held frames or an outstanding fence. Flush rounds prune the
+   * set.
+   */
   readonly busy = new Set<LiveRoute>()
-  #resting = false
+  #isSweepScheduled = false
 
   all(): Iterable<LiveRoute> {
     return this.#all
   }
 
-  /** Its route, made if there is none. */
-  routeTo(any: Address): LiveRoute {
-    const address = this.of(any)
+  /** Returns the actor's route, and creates it if there is none. */
+  routeTo(anyAddress: Address): LiveRoute {
+    const address = this.of(anyAddress)
     const known = routeOf(address)
     if (known !== undefined) return known
     const route = this.make(address)
     const cell = this.core.directory.at(address)
     address.route = route
     this.#all.add(route)
-    this.keep(address)
-    if (address.home >= FIRST_FAR) this.core.nodes.meet(address.home) // which may be gone for long
-    if (this.core.peers.isForsaken(address.home)) route.orphaned()
-    else if (this.core.peers.isOpen(route.target)) route.lost(route.target)
+    this.addCanonical(address)
+    if (address.home >= FIRST_REMOTE_THREAD) this.core.nodes.meet(address.home) // that node may have been lost long ago
+    if (this.core.peers.hasNoReplacement(address.home)) route.orphaned()
+    else if (this.core.peers.awaitsReplacement(route.target)) route.lost(route.target)
     if (cell !== undefined) route.begin((route.cell = cell).extra?.epoch ?? 0)
-    else route.unsure = route.origin === route.self && address.home !== route.self // an heir has it from hearsay
-    this.watch()
+    // a replacement knows it only second-hand
+    else route.needsLivenessCheck = route.origin === route.self && address.home !== route.self
+    this.scheduleSweep()
     return route
   }
   protected make(address: Address): LiveRoute {
@@ -68,87 +72,87 @@ export class Routes extends MovedAddresses {
   // ── frames ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * A frame for an actor with a route here, or one that is not here: whether it is to be taken in. If not, it has gone
-   * on, or waits.
+   * Routes a received frame whose actor has a route here or is elsewhere. Returns true if the caller should deliver the
+   * frame locally, and false if it was forwarded, held or dropped.
    */
-  arrives(address: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
+  routeIncoming(address: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     const base = start >> 2
-    if (address.route === undefined && this.core.peers.isForsaken(address.home)) {
+    if (address.route === undefined && this.core.peers.hasNoReplacement(address.home)) {
       this.core.inbound.undeliverable(routedCopy(bytes, words, start, from), 'lost')
       return false
     }
     const route = this.routeTo(address)
     const routed = (words[base + 1]! & (frame.ROUTED << 8)) !== 0
-    const to = route.pass(routed ? words[base + frame.STAMP]! : 0, from)
+    const to = route.forward(routed ? words[base + frame.STAMP]! : 0, from)
     if (to === NOWHERE) this.ended(route.address)
     if (to === route.self || to === NOWHERE) return true
     this.busy.add(route)
-    route.marked = 0
-    const own = routedCopy(bytes, words, start, from)
-    if (to === HOLD) this.#hold(route, own)
-    else this.core.outbound.send(to, own, route.stamp, true)
+    route.barrierTicket = 0
+    const heldFrame = routedCopy(bytes, words, start, from)
+    if (to === HOLD) this.#hold(route, heldFrame)
+    else this.core.outbound.send(to, heldFrame, route.stamp, true)
     return false
   }
 
   /**
-   * A frame of this thread's own that does not leave it now. False when too much waits already. `kept`: it may not be
-   * refused.
+   * Delivers locally or holds a frame that this thread sends. Returns false if too many frames are held, unless
+   * `mustDeliver` is set.
    */
-  waits(route: LiveRoute, way: number, own: HeldFrame, kept: boolean): boolean {
-    if (way === route.self) this.core.inbound.takeIn(own, route.cell!)
-    else if (!kept && route.held.length >= MOST_HELD) return false
+  deliverOrHold(route: LiveRoute, nextHop: number, heldFrame: HeldFrame, mustDeliver: boolean): boolean {
+    if (nextHop === route.self) this.core.inbound.takeIn(heldFrame, route.cell!)
+    else if (!mustDeliver && route.held.length >= MAX_HELD_FRAMES) return false
     else {
       this.busy.add(route)
-      this.#hold(route, own)
+      this.#hold(route, heldFrame)
     }
     return true
   }
   /**
-   * Whoever waits for an answer is not kept waiting for the end of a doubt, but for that of a key's actor, or of its
+   * Holds a frame. While the move is in doubt, an ask fails at once instead, unless it is for a keyed actor or its
    * router.
    */
-  #hold(route: LiveRoute, own: HeldFrame): void {
-    if (route.doubted && !this.core.groups.isKeyed(route) && frame.kindIn(wordsOf(own)[1]!) === frame.ASK)
-      this.core.inbound.undeliverable(own, 'doubt')
-    else route.held.push(own)
+  #hold(route: LiveRoute, heldFrame: HeldFrame): void {
+    if (route.doubted && !this.core.groups.isKeyed(route) && frame.kindIn(wordsOf(heldFrame)[1]!) === frame.ASK)
+      this.core.inbound.undeliverable(heldFrame, 'doubt')
+    else route.held.push(heldFrame)
   }
-  /** Whether it has arrived where it was sent is in doubt. */
+  /** Fails the pending asks to an actor whose move is in doubt, unless the actor is keyed. */
   doubted(route: LiveRoute): void {
     if (this.core.groups.isKeyed(route)) return
     for (const ask of this.core.asks.to(route.address))
       ask.fail(this.core.failures.undelivered(route.address, ask.method, 'doubt', ask.ran))
   }
-  /** The same for a frame that has waited, and must go now; false where it is refused, as it is not `kept`. */
-  dispatch(any: Address, own: HeldFrame, kept = true): boolean {
-    const address = this.of(any)
+  /** Routes a frame that was held earlier. Returns false if the frame is refused, which `mustDeliver` prevents. */
+  dispatch(anyAddress: Address, heldFrame: HeldFrame, mustDeliver = true): boolean {
+    const address = this.of(anyAddress)
     const core = this.core
     const route = routeOf(address)
     const to = route?.send()
     if (to !== undefined) {
-      if (to === HOLD || to === route!.self) return this.waits(route!, to, own, kept)
-      return this.core.outbound.send(to, own, route!.stamp, false, kept)
+      if (to === HOLD || to === route!.self) return this.deliverOrHold(route!, to, heldFrame, mustDeliver)
+      return this.core.outbound.send(to, heldFrame, route!.stamp, false, mustDeliver)
     }
-    if (address.cell !== undefined) core.inbound.takeIn(own, address.cell)
-    else if (address.local) core.inbound.undeliverable(own)
-    else return this.toHome(address, own, kept)
+    if (address.cell !== undefined) core.inbound.takeIn(heldFrame, address.cell)
+    else if (address.local) core.inbound.undeliverable(heldFrame)
+    else return this.toHome(address, heldFrame, mustDeliver)
     return true
   }
-  /** A frame of an actor's mailbox goes ahead of it: nobody may refuse it. */
-  goesAhead(route: LiveRoute, to: number, own: HeldFrame): void {
-    this.core.outbound.send(to, own, route.epoch + 1, true)
+  /** Sends a frame from a leaving actor's mailbox ahead of the commit, as a system frame that cannot be refused. */
+  sendAhead(route: LiveRoute, to: number, heldFrame: HeldFrame): void {
+    this.core.outbound.send(to, heldFrame, route.epoch + 1, true)
   }
 
-  /** To where it was spawned, or who has inherited that. */
-  toHome(address: Address, own: HeldFrame, kept = true): boolean {
+  /** Sends a frame to the thread that spawned the actor, or to that thread's replacement. */
+  toHome(address: Address, heldFrame: HeldFrame, mustDeliver = true): boolean {
     const { takeover, retirements, peers } = this.core
-    const home = peers.standIn(address.home)
-    if (retirements.avoids(home)) return this.dispatch(this.routeTo(address).address, own, kept)
-    return takeover.keeps(home, own) || this.core.outbound.send(home, own, 0, false, kept)
+    const home = peers.lastReplacement(address.home)
+    if (retirements.avoids(home)) return this.dispatch(this.routeTo(address).address, heldFrame, mustDeliver)
+    return takeover.keeps(home, heldFrame) || this.core.outbound.send(home, heldFrame, 0, false, mustDeliver)
   }
 
-  // ── what routes ask for ──────────────────────────────────────────────────────────────────────────────────
+  // ── effects of routes ────────────────────────────────────────────────────────────────────────────────────
 
-  readonly effect = (effect: Effect, of: Route<HeldFrame>): void => {
+  readonly effect = (effect: RouteEffect, of: Route<HeldFrame>): void => {
     const route = of as LiveRoute
     const { outbound, handoffs } = this.core
     switch (effect.do) {
@@ -173,74 +177,76 @@ export class Routes extends MovedAddresses {
       case 'forget':
         return this.forget(route)
       case 'drop':
-        this.watch()
+        this.scheduleSweep()
         return handoffs.departures.dropped(route)
       default:
         return assertNever(effect)
     }
   }
 
-  /** Tells thread `to`, by the ticket, when all that this thread has sent to the actor until now has been taken in. */
-  mark(any: Address, to: number, ticket: number): void {
-    const route = routeOf(this.of(any))
-    if (route !== undefined && to === route.self) route.marked = ticket
-    this.dispatch(any, fenceFrame(any, 'mark', to, ticket))
+  /**
+   * Sends a barrier to the actor. Thread `to` receives `ticket` once this thread's earlier frames have been delivered.
+   */
+  sendBarrier(anyAddress: Address, to: number, ticket: number): void {
+    const route = routeOf(this.of(anyAddress))
+    if (route !== undefined && to === route.self) route.barrierTicket = ticket
+    this.dispatch(anyAddress, fenceFrame(anyAddress, 'mark', to, ticket))
   }
 
-  /** A fence has come to where its actor is, or was when it ended. */
-  met(address: Address, kind: FenceKind, fencer: number, ticket: number): void {
+  /** Answers a fence that has reached its actor, or the thread on which the actor stopped. */
+  answerFence(address: Address, kind: FenceKind, fencer: number, ticket: number): void {
     const route = routeOf(address)
     const core = this.core
     const self = core.platform.thread
     const ended = route === undefined && address.cell === undefined && kind !== 'mark'
-    // of an orphan nobody else always knows where it is
-    const lasting = kind === 'end' && this.isOrphan(address) ? 'way' : kind
-    const answer: FenceAnswer = ended ? 'gone' : (route?.met(kind, fencer) ?? lasting)
-    if (answer === 'end') this.watch()
+    // If the actor has no origin, the fencing thread must stay subscribed: it could not find the actor again.
+    const defaultAnswer = kind === 'end' && this.isOrphan(address) ? 'way' : kind
+    const answer: FenceAnswer = ended ? 'gone' : (route?.answerFence(kind, fencer) ?? defaultAnswer)
+    if (answer === 'end') this.scheduleSweep()
     const epoch = route?.epoch ?? core.directory.at(address)?.extra?.epoch ?? 0
     if (fencer !== self) core.outbound.handoff(fencer, address, FENCED, ticket, epoch, self, { kind: answer })
     else this.answered(address, answer, ticket, self, epoch)
   }
-  /** Sees to a fence that has come back to the thread whose it is, though the actor is not here. */
+  /** Handles this thread's own fence when it has looped back while the actor is elsewhere. Returns true if it has. */
   isBack(address: Address, kind: FenceKind, fencer: number, ticket: number): boolean {
     const route = routeOf(address)
     if (fencer !== this.core.platform.thread || kind === 'mark' || route?.isBack(ticket) !== true) return false
-    route.answered(ticket, 'way', route.place, route.epoch)
+    route.answered(ticket, 'way', route.threadId, route.epoch)
     return true
   }
-  answered(address: Address, kind: FenceAnswer, ticket: number, place: number, epoch: number): void {
+  answered(address: Address, kind: FenceAnswer, ticket: number, location: number, epoch: number): void {
     const route = routeOf(this.of(address))
     if (kind === 'gone') {
       if (this.endedElsewhere(address)) return
-      ;[kind, place, epoch] = ['way', this.core.platform.thread, route?.epoch ?? 0]
+      ;[kind, location, epoch] = ['way', this.core.platform.thread, route?.epoch ?? 0]
     }
     if (kind === 'mark') {
-      if (route?.marked === ticket) route.passed = false
+      if (route?.barrierTicket === ticket) route.hasForwarded = false
       return this.core.handoffs.marked(ticket)
     }
-    route?.answered(ticket, kind, place, epoch)
+    route?.answered(ticket, kind, location, epoch)
     if (route !== undefined) this.settled(route)
   }
 
-  /** Sends what is held, as far as it can go. */
+  /** Sends the route's held frames in order, until one must be held again. */
   flush(route: LiveRoute): void {
     const { held } = route
-    let gone = 0
-    for (; gone < held.length; gone++) {
+    let sentCount = 0
+    for (; sentCount < held.length; sentCount++) {
       const to = route.send()
       if (to === HOLD) break
-      const own = held[gone]!
-      if (to === route.self) this.core.inbound.takeIn(own, route.cell!)
-      else this.core.outbound.resend(to, own, route.stamp)
+      const heldFrame = held[sentCount]!
+      if (to === route.self) this.core.inbound.takeIn(heldFrame, route.cell!)
+      else this.core.outbound.resend(to, heldFrame, route.stamp)
     }
-    held.splice(0, gone) // at once: there may be very many
+    held.splice(0, sentCount) // in one step, as there may be very many
   }
 
-  /** Looks whether what is sent here may go straight into the mailbox. */
+  /** Lets local sends go directly into the mailbox if the route is settled and holds no frames. */
   settled(route: LiveRoute): void {
     if (!route.resident || !route.settled || route.held.length > 0) return
     route.address.cell = route.cell
-    this.core.handoffs.departures.consider(route.cell!)
+    this.core.handoffs.departures.tryStartMove(route.cell!)
   }
 
   forget(route: LiveRoute): void {
@@ -248,18 +254,18 @@ export class Routes extends MovedAddresses {
     if (address.route !== route) return
     this.#drop(route)
     if (route.resident && cell !== undefined) {
-      cell.more.epoch = route.epoch
+      cell.ensureExtra().epoch = route.epoch
       address.cell = cell
       if (address.home !== this.core.platform.thread) return
     }
-    this.letGo(address)
+    this.removeCanonical(address)
   }
   #drop(route: LiveRoute): void {
     route.address.route = undefined
     this.#all.delete(route)
     this.busy.delete(route)
   }
-  /** It has been revived here: whatever was believed of it before is over. */
+  /** Resets the route of an actor that was revived on this thread. */
   revived(cell: Cell): void {
     const { address } = cell
     const known = this.of(address)
@@ -270,56 +276,60 @@ export class Routes extends MovedAddresses {
     this.settled(route)
   }
 
-  /** An actor of this thread has ended. */
+  /** Handles the end of an actor on this thread: notifies its origin and its subscribers. */
   finished(address: Address): void {
     const { local } = address
     const route = routeOf(address)
-    if (route === undefined && local) return this.letGo(address) // one that this thread has inherited is in the table
+    // an actor taken over from a lost thread is in the table
+    if (route === undefined && local) return this.removeCanonical(address)
     const { takeover, nodes, peers } = this.core
     takeover.endedHere(address)
-    const told = new Set(this.isOrphan(address) ? nodes.everywhere : route?.knowers)
-    if (!local) told.add(peers.standIn(address.home))
-    for (const thread of told) this.core.outbound.handoff(thread, address, ENDED, 0, 0, 0)
+    const toNotify = new Set(this.isOrphan(address) ? nodes.everywhere : route?.subscribers)
+    if (!local) toNotify.add(peers.lastReplacement(address.home))
+    for (const thread of toNotify) this.core.outbound.handoff(thread, address, ENDED, 0, 0, 0)
     this.ended(address)
   }
   /**
-   * Another thread says that it has ended: whether it has. One that lives here was taken for lost by its origin, which
-   * is told.
+   * Handles another thread's report that the actor has stopped, and returns true if it has. If the actor is live here,
+   * its origin wrongly considers it lost, and is corrected.
    */
-  endedElsewhere(any: Address): boolean {
-    const address = this.of(any)
+  endedElsewhere(anyAddress: Address): boolean {
+    const address = this.of(anyAddress)
     const { route } = address
     const cell = this.core.directory.at(address)
     const { outbound, platform, peers } = this.core
     const ended = cell === undefined && route?.resident !== true
     if (ended) this.ended(address)
     const epoch = route?.epoch ?? cell?.extra?.epoch ?? 0
-    const origin = peers.standIn(address.home)
+    const origin = peers.lastReplacement(address.home)
     if (!ended && origin !== platform.thread) outbound.handoff(origin, address, MOVED, REVIVED, epoch, platform.thread)
     return ended
   }
-  /** The actor has ended, here or elsewhere: messages are told first, while it is known where it was. */
+  /**
+   * Deletes the route of an actor that stopped on any thread. Held messages are reported as undeliverable first, while
+   * the route still has the actor's location.
+   */
   ended(address: Address, reason: 'stopped' | 'lost' = 'stopped'): void {
     const route = routeOf(address)
     if (route !== undefined) {
-      for (const own of route.held) if (isMessage(own)) this.core.inbound.undeliverable(own, reason)
+      for (const heldFrame of route.held) if (isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
       this.#drop(route)
       this.core.handoffs.arrivals.ended(route)
-      for (const own of route.held) if (!isMessage(own)) this.core.inbound.undeliverable(own, reason)
+      for (const heldFrame of route.held) if (!isMessage(heldFrame)) this.core.inbound.undeliverable(heldFrame, reason)
     }
     // Answering the held frames can release others, which create a new route.
-    if (this.of(address).route === undefined) this.letGo(address)
+    if (this.of(address).route === undefined) this.removeCanonical(address)
   }
 
-  /** Something has changed: a look will be needed for routes that are no longer used. */
-  watch(): void {
-    if (this.#resting) return
-    this.#resting = true
-    this.core.later(REST, () => {
-      this.#resting = false
-      let again = false
-      for (const route of [...this.all()]) if (route.rest()) again = true
-      if (again) this.watch()
+  /** Schedules a sweep for unused routes, unless one is scheduled. */
+  scheduleSweep(): void {
+    if (this.#isSweepScheduled) return
+    this.#isSweepScheduled = true
+    this.core.later(SWEEP_INTERVAL_MS, () => {
+      this.#isSweepScheduled = false
+      let needsSweep = false
+      for (const route of [...this.all()]) if (route.sweep()) needsSweep = true
+      if (needsSweep) this.scheduleSweep()
     })
   }
 }

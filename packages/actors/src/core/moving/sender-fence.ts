@@ -1,13 +1,13 @@
-// The sender's fence: an actor that has moved sends nothing to anybody from its new thread before what it had sent to
-// the same one from the old thread has been taken in. Pure, like route.ts.
+// The sender fence keeps a moved actor from overtaking messages that it sent from its old thread. It has two
+// mechanisms:
+// - `FlushRounds`: for all recently moved actors at once, the old thread asks every other thread to confirm that its
+//   frames, including forwarded ones, have been delivered. The actors are then *settled*, and send freely.
+// - `SenderFence`: until then, the new thread holds the actor's frames. For each target it asks the old thread to send
+//   a barrier, which is answered to the new thread. A busy thread therefore delays only the frames for that thread.
 //
-// Two ways lead there. The old thread asks all others, for all actors that have left it lately at once, whether all that
-// it had sent has been taken in, also what they have passed on (`FlushRounds`); then the actor is free. What the actor
-// sends before that is held, and for each target the old thread is asked for a mark: a fence down its own stream to that
-// target, answered to the new thread (`SenderFence`). So a busy thread delays only what goes to it.
-//
-// Invariants: a moved actor moves on only when it is settled, so it has one old thread at most. Rounds do not overlap;
-// an actor that leaves during one belongs to the next.
+// Invariants:
+// - An actor moves again only when it is settled, so it has at most one old thread.
+// - Rounds do not overlap. An actor that leaves during a round belongs to the next round.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ActorId } from '../errors.ts'
@@ -15,41 +15,41 @@ import { FLUSH, FLUSHED, MARK, SETTLED } from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { MovingThread } from './thread.ts'
 
-/** What a round, or an answer to another thread's round, still waits for. */
-interface Debt {
+/** The answers that are outstanding for one flush: a round of this thread, or a request from another thread. */
+interface PendingFlush {
   readonly threads: Set<number>
-  /** Below 0 at first where marks have come back before it is known how many there are. */
-  marks: number
+  /** The number of outstanding barriers. It is negative if barriers are answered before they have been counted. */
+  barriers: number
   counted: boolean
-  /** The ticket of its marks, where they were sent again. */
-  marking?: number
-  /** Whom to tell: another thread, with its ticket; undefined for a round of this thread's own. */
+  /** The ticket of the barriers, if they were resent after a thread was lost. */
+  resentTicket?: number
+  /** The thread that requested the flush, and its ticket. Undefined if this thread started the flush. */
   readonly to: { readonly thread: number; readonly ticket: number } | undefined
-  /** Instead of a round: what then is to be done. */
+  /** The completion callback of a single flush that is not part of a round. */
   readonly end?: () => void
 }
 
 export interface FlushPort<Actor> {
-  /** The threads that a round has to ask. */
+  /** Returns the threads that a round must ask. */
   others(): readonly number[]
-  /** Asks a thread to say when all that it had from this one until now has been taken in. */
+  /** Asks a thread to answer once all frames that it has received from this thread have been delivered. */
   askFlush(thread: number, ticket: number): void
   answerFlush(thread: number, ticket: number): void
   /**
-   * Sends a mark down each stream that has something of others under way, or held; gives how many. `own`: of this
-   * thread's too.
+   * Sends a barrier on each stream that has forwarded frames in transit, or held frames, and returns the count.
+   * `includeOwn` adds the streams with an outstanding fence of this thread.
    */
-  mark(ticket: number, own: boolean): number
-  /** Tells the actor's new thread. */
+  mark(ticket: number, includeOwn: boolean): number
+  /** Notifies the actor's new thread that the actor is settled. */
   settled(actor: Actor, thread: number): void
 }
 
 export class FlushRounds<Actor> {
   readonly #port: FlushPort<Actor>
-  readonly debts = new Map<number, Debt>()
+  readonly pendingFlushes = new Map<number, PendingFlush>()
   tickets = 0
-  /** Of marks that were sent again, after a loss: for which debt. */
-  #again: Map<number, number> | undefined = undefined
+  /** Maps the ticket of barriers resent after a thread loss to the ticket of their flush. */
+  #resentTickets: Map<number, number> | undefined = undefined
   round = 0
   leaving: [Actor, number][] = []
   next: [Actor, number][] = []
@@ -58,110 +58,110 @@ export class FlushRounds<Actor> {
     this.#port = port
   }
 
-  /** An actor has left for a thread. */
+  /** Adds an actor that has moved to thread `to` to the next round, and starts that round if none is running. */
   left(actor: Actor, to: number): void {
     this.next.push([actor, to])
-    if (this.round === 0) this.#begin()
+    if (this.round === 0) this.#startRound()
   }
 
-  #begin(): void {
+  #startRound(): void {
     this.leaving = this.next
     this.next = []
     const ticket = (this.round = ++this.tickets)
     const others = this.#port.others()
-    const debt: Debt = { threads: new Set(others), marks: 0, counted: false, to: undefined }
-    this.debts.set(ticket, debt)
+    const pending: PendingFlush = { threads: new Set(others), barriers: 0, counted: false, to: undefined }
+    this.pendingFlushes.set(ticket, pending)
     for (const thread of others) this.#port.askFlush(thread, ticket)
-    this.#mark(ticket, debt, true)
+    this.#sendBarriers(ticket, pending, true)
   }
 
-  /** Runs `end` when all that a thread has had from this one until now has been taken in, or the thread is lost. */
+  /** Calls `end` once all frames sent to `thread` so far have been delivered, or the thread is lost. */
   flush(thread: number, end: () => void): void {
     const ticket = ++this.tickets
-    this.debts.set(ticket, { threads: new Set([thread]), marks: 0, counted: true, to: undefined, end })
+    this.pendingFlushes.set(ticket, { threads: new Set([thread]), barriers: 0, counted: true, to: undefined, end })
     this.#port.askFlush(thread, ticket)
   }
 
-  /** Another thread asks. */
-  asked(thread: number, theirs: number): void {
+  /** Handles a flush request from another thread. */
+  asked(thread: number, requestTicket: number): void {
     const ticket = ++this.tickets
-    const debt: Debt = { threads: new Set(), marks: 0, counted: false, to: { thread, ticket: theirs } }
-    this.debts.set(ticket, debt)
-    this.#mark(ticket, debt, false)
+    const pending: PendingFlush = { threads: new Set(), barriers: 0, counted: false, to: { thread, ticket: requestTicket } }
+    this.pendingFlushes.set(ticket, pending)
+    this.#sendBarriers(ticket, pending, false)
   }
-  #mark(ticket: number, debt: Debt, own: boolean): void {
-    const marks = this.#port.mark(ticket, own)
-    debt.marks += marks
-    debt.counted = true
-    this.#check(ticket, debt)
+  #sendBarriers(ticket: number, pending: PendingFlush, includeOwn: boolean): void {
+    const marks = this.#port.mark(ticket, includeOwn)
+    pending.barriers += marks
+    pending.counted = true
+    this.#check(ticket, pending)
   }
 
   answered(thread: number, ticket: number): void {
-    const debt = this.debts.get(ticket)
-    if (debt?.threads.delete(thread)) this.#check(ticket, debt)
+    const pending = this.pendingFlushes.get(ticket)
+    if (pending?.threads.delete(thread)) this.#check(ticket, pending)
   }
   marked(marking: number): void {
-    const ticket = this.#again?.get(marking) ?? marking
-    const debt = this.debts.get(ticket)
-    if (debt === undefined || (debt.marking ?? ticket) !== marking) return
-    debt.marks--
-    this.#check(ticket, debt)
+    const ticket = this.#resentTickets?.get(marking) ?? marking
+    const pending = this.pendingFlushes.get(ticket)
+    if (pending === undefined || (pending.resentTicket ?? ticket) !== marking) return
+    pending.barriers--
+    this.#check(ticket, pending)
   }
   /**
-   * What a lost thread had, it has taken along: nobody waits for it, nor does it; and marks that it had are sent again.
+   * Handles the loss of a thread: stops waiting for it, drops its requests, and resends barriers that it may have held.
    */
   lost(thread: number): void {
-    for (const [ticket, debt] of [...this.debts]) {
-      debt.threads.delete(thread)
-      if (debt.to?.thread === thread) this.#forget(ticket, debt)
-      else if (debt.counted && debt.marks > 0) this.#markAgain(ticket, debt)
-      else this.#check(ticket, debt)
+    for (const [ticket, pending] of [...this.pendingFlushes]) {
+      pending.threads.delete(thread)
+      if (pending.to?.thread === thread) this.#forget(ticket, pending)
+      else if (pending.counted && pending.barriers > 0) this.#resendBarriers(ticket, pending)
+      else this.#check(ticket, pending)
     }
   }
-  #markAgain(ticket: number, debt: Debt): void {
+  #resendBarriers(ticket: number, pending: PendingFlush): void {
     const marking = ++this.tickets
-    if (debt.marking !== undefined) this.#again!.delete(debt.marking)
-    ;(this.#again ??= new Map()).set(marking, ticket)
-    debt.marking = marking
-    debt.marks = 0
-    debt.counted = false
-    debt.marks += this.#port.mark(marking, debt.to === undefined)
-    debt.counted = true
-    this.#check(ticket, debt)
+    if (pending.resentTicket !== undefined) this.#resentTickets!.delete(pending.resentTicket)
+    ;(this.#resentTickets ??= new Map()).set(marking, ticket)
+    pending.resentTicket = marking
+    pending.barriers = 0
+    pending.counted = false
+    pending.barriers += this.#port.mark(marking, pending.to === undefined)
+    pending.counted = true
+    this.#check(ticket, pending)
   }
 
-  #check(ticket: number, debt: Debt): void {
-    if (debt.threads.size > 0 || debt.marks > 0 || !debt.counted) return
-    this.#forget(ticket, debt)
-    if (debt.to !== undefined) return this.#port.answerFlush(debt.to.thread, debt.to.ticket)
-    if (debt.end !== undefined) return debt.end()
+  #check(ticket: number, pending: PendingFlush): void {
+    if (pending.threads.size > 0 || pending.barriers > 0 || !pending.counted) return
+    this.#forget(ticket, pending)
+    if (pending.to !== undefined) return this.#port.answerFlush(pending.to.thread, pending.to.ticket)
+    if (pending.end !== undefined) return pending.end()
     const leaving = this.leaving
     this.round = 0
     this.leaving = []
     for (const [actor, to] of leaving) this.#port.settled(actor, to)
-    if (this.next.length > 0) this.#begin()
+    if (this.next.length > 0) this.#startRound()
   }
-  #forget(ticket: number, { marking }: Debt): void {
-    this.debts.delete(ticket)
-    if (marking !== undefined) this.#again!.delete(marking)
+  #forget(ticket: number, { resentTicket: marking }: PendingFlush): void {
+    this.pendingFlushes.delete(ticket)
+    if (marking !== undefined) this.#resentTickets!.delete(marking)
   }
 }
 
-/** What an actor sends between its arrival and the word that it is settled. */
+/** Holds the frames that a moved actor sends between its arrival and the notice that it is settled. */
 export class SenderFence<Target, Held> {
-  /** The thread that it came from. */
+  /** The thread that the actor came from. */
   readonly from: number
   readonly #ask: (target: Target, ticket: number) => void
   readonly #release: (target: Target, held: Held[]) => void
   readonly held = new Map<number, { target: Target; held: Held[]; after: (() => void)[] }>()
-  /** By target, as `keyOf` names it. */
+  /** The barrier ticket of each target, by the target's `keyOf`. */
   readonly tickets = new Map<unknown, number>()
   readonly #keyOf: (target: Target) => unknown
   last = 0
 
   /**
-   * `ask`: sends for a mark to a target. `release`: sends what is held for it. `keyOf`: alike for all that mean the
-   * same.
+   * `ask` requests a barrier to a target. `release` sends the frames held for a target. `keyOf` must return the same
+   * key for all values that denote the same target.
    */
   constructor(
     from: number,
@@ -175,7 +175,7 @@ export class SenderFence<Target, Held> {
     this.#release = release
   }
 
-  /** Whether what it sends to the target must be held; if so, `hold` takes it. */
+  /** True if frames to the target must be passed to `hold` instead of being sent. */
   holds(target: Target): boolean {
     const ticket = this.tickets.get(this.#keyOf(target))
     return ticket === undefined || this.held.has(ticket)
@@ -183,7 +183,10 @@ export class SenderFence<Target, Held> {
   hold(target: Target, frame: Held): void {
     this.#heldFor(target).held.push(frame)
   }
-  /** Runs it behind all that is held for a target, or still under way from the old thread. Only where it `holds`. */
+  /**
+   * Calls `run` after all frames to the target that are held or in transit from the old thread. Requires
+   * `holds(target)`.
+   */
   after(target: Target, run: () => void): void {
     this.#heldFor(target).after.push(run)
   }
@@ -198,7 +201,7 @@ export class SenderFence<Target, Held> {
     return this.held.get(ticket)!
   }
 
-  /** The target has taken in what was sent before. */
+  /** Releases the frames held for a target, which has now received all frames sent from the old thread. */
   marked(ticket: number): void {
     const found = this.held.get(ticket)
     if (found === undefined) return
@@ -206,29 +209,29 @@ export class SenderFence<Target, Held> {
     this.#release(found.target, found.held)
     for (const run of found.after) run()
   }
-  /** All have. */
+  /** Releases the frames held for all targets. */
   settled(): void {
     for (const ticket of [...this.held.keys()]) this.marked(ticket)
   }
 }
 
-// ── carried out ──────────────────────────────────────────────────────────────────────────────────────────────
-// The sender's fence, carried out: what actors that have just moved here send, and what this thread tells others about
-// those that have left. sender-fence.ts decides.
+// ── on a real thread ─────────────────────────────────────────────────────────────────────────────────────────
+// Connects the pure classes above to a thread, for actors that have just arrived and for those that have left.
 //
-// Invariants: tickets of marks tell by their lowest bit whom they are for: a round of settling, or what one moved actor
-// holds for one target. A moved actor is settled once, and then costs nothing.
+// Invariants:
+// - The lowest bit of a barrier's ticket is 0 for a flush, and 1 for one moved actor's frames to one target.
+// - A moved actor is settled once, and has no further cost.
 type Fence = SenderFence<Address, HeldFrame>
 
 export class SenderFences {
   readonly #core: MovingThread
   readonly #rounds: FlushRounds<Address>
-  /** By ticket: which actor's mark. */
-  readonly #marks = new Map<
+  /** For each outstanding barrier ticket, the sender fence and the target that it belongs to. */
+  readonly #barriers = new Map<
     number,
     { readonly senderFence: Fence; readonly ticket: number; readonly target: Address }
   >()
-  /** Those that have moved here and are not settled; they may have ended since. */
+  /** The actors that have moved here and are not yet settled. Some may have stopped since. */
   readonly #fences = new Map<ActorId, { readonly senderFence: Fence; readonly cell: Cell }>()
   #tickets = 0
 
@@ -236,7 +239,7 @@ export class SenderFences {
     this.#core = core
     const { routes, outbound } = core
     this.#rounds = new FlushRounds<Address>({
-      // A main thread may be blocked for ever, so it is asked only if it has had a message since the last round.
+      // A main thread may be blocked for ever, so it is asked only if it was sent a message since the last round.
       others: () =>
         [...core.others(), ...core.nodes.met].filter(to => !core.places.isMain(to) || outbound.takeAddressed(to)),
       askFlush: (thread, ticket) => {
@@ -244,14 +247,14 @@ export class SenderFences {
         if (ticket === this.#rounds.round && core.places.isMain(thread)) this.#excuseIfStalled(thread, ticket)
       },
       answerFlush: (thread, ticket) => outbound.handoff(thread, undefined, FLUSHED, ticket, 0, 0),
-      mark: (ticket, own) => {
+      mark: (ticket, includeOwn) => {
         let marks = 0
         for (const route of [...routes.busy]) {
-          const waits = route.passed || route.held.length > 0
+          const waits = route.hasForwarded || route.held.length > 0
           if (!waits && route.fence === 0) routes.busy.delete(route)
-          if (!waits && !(own && route.fence !== 0)) continue
+          if (!waits && !(includeOwn && route.fence !== 0)) continue
           marks++
-          routes.mark(route.address, core.platform.thread, ticket * 2)
+          routes.sendBarrier(route.address, core.platform.thread, ticket * 2)
         }
         return marks
       },
@@ -262,32 +265,32 @@ export class SenderFences {
   #excuseIfStalled(main: number, ticket: number): void {
     const rounds = this.#rounds
     const targets = rounds.leaving.map(([, to]) => to)
-    const isAwaited = (): boolean => rounds.debts.get(ticket)?.threads.has(main) === true
+    const isAwaited = (): boolean => rounds.pendingFlushes.get(ticket)?.threads.has(main) === true
     this.#core.barriers.excuse(main, ticket, targets, isAwaited, () => {
       this.#core.outbound.markAddressed(main) // the next round has to ask again
       rounds.answered(main, ticket)
     })
   }
 
-  /** What is still to be heard about actors that have moved; 0 once all are settled. */
+  /** The number of outstanding flushes, fences and barriers; 0 once all moved actors are settled. */
   get pending(): number {
-    return this.#rounds.debts.size + this.#fences.size + this.#marks.size
+    return this.#rounds.pendingFlushes.size + this.#fences.size + this.#barriers.size
   }
-  /** Whether all that have left this thread are known to be settled. */
+  /** True if all actors that have left this thread are settled. */
   get isSettled(): boolean {
     return this.#rounds.round === 0
   }
-  /** Resolves when all that a thread has had from this one until now has been taken in, or the thread is lost. */
+  /** Resolves once all frames sent to `thread` so far have been delivered, or the thread is lost. */
   flushed(thread: number): Promise<void> {
     return new Promise(done => this.#rounds.flush(thread, done))
   }
-  /** An actor has left for a thread. */
+  /** Starts to settle an actor that has moved to thread `to`. */
   left(address: Address, to: number): void {
     this.#core.stalls.noteGuest(this.#core.platform.thread)
-    this.#core.outbound.markAddressed(to) // its answer shows that the actor is there to be settled
+    this.#core.outbound.markAddressed(to) // the target's answer shows that the actor has arrived
     this.#rounds.left(address, to)
   }
-  /** Another thread asks that of this one, or has answered. */
+  /** Handles a flush request from another thread. */
   asked(from: number, ticket: number): void {
     this.#core.barriers.flushRead(from, ticket)
     this.#rounds.asked(from, ticket)
@@ -296,30 +299,30 @@ export class SenderFences {
     this.#rounds.answered(from, ticket)
   }
 
-  /** An actor has come from a thread. */
+  /** Installs a sender fence for an actor that has moved here from thread `from`. */
   arrived(cell: Cell, from: number): void {
     const { outbound, routes, platform } = this.#core
     const senderFence: Fence = this.makeFence(
       from,
       (target, ticket) => {
         const mark = ++this.#tickets
-        this.#marks.set(mark, { senderFence, ticket, target })
+        this.#barriers.set(mark, { senderFence, ticket, target })
         outbound.handoff(from, target, MARK, mark * 2 + 1, 0, platform.thread)
       },
       (target, held) => {
-        for (const own of held) routes.dispatch(target, own)
+        for (const frame of held) routes.dispatch(target, frame)
       },
-      // each ref may have an address of its own
+      // Two refs to one actor may have different Address objects.
       ({ id }) => id,
     )
-    cell.more.senderFence = senderFence
+    cell.ensureExtra().senderFence = senderFence
     this.#fences.set(cell.address.id, { senderFence, cell })
   }
-  protected makeFence(...parts: ConstructorParameters<typeof SenderFence<Address, HeldFrame>>): Fence {
-    return new SenderFence(...parts)
+  protected makeFence(...args: ConstructorParameters<typeof SenderFence<Address, HeldFrame>>): Fence {
+    return new SenderFence(...args)
   }
 
-  /** Runs `then` once all that the actor holds back at this moment has been sent. */
+  /** Calls `then` once all frames that are now held for the actor have been sent. */
   afterHeld({ address }: Cell, then: () => void): void {
     const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
     let left = held.length
@@ -329,8 +332,8 @@ export class SenderFences {
 
   marked(ticket: number): void {
     if ((ticket & 1) === 0) return this.#rounds.marked(ticket / 2)
-    const mark = this.#marks.get((ticket - 1) / 2)
-    this.#marks.delete((ticket - 1) / 2)
+    const mark = this.#barriers.get((ticket - 1) / 2)
+    this.#barriers.delete((ticket - 1) / 2)
     mark?.senderFence.marked(mark.ticket)
   }
 
@@ -341,17 +344,19 @@ export class SenderFences {
     const { senderFence, cell } = found
     this.#fences.delete(id)
     cell.extra!.senderFence = undefined
-    // a mark may have been lost with a thread, and would be waited for
-    for (const [mark, one] of this.#marks) if (one.senderFence === senderFence) this.#marks.delete(mark)
+    // A barrier may have been lost with a thread, and would stay pending for ever.
+    for (const [mark, barrier] of this.#barriers) if (barrier.senderFence === senderFence) this.#barriers.delete(mark)
     senderFence.settled()
-    this.#core.handoffs.departures.consider(cell)
+    this.#core.handoffs.departures.tryStartMove(cell)
   }
 
-  /** What a lost thread had, it has taken along; what it may have had is asked for again. */
+  /**
+   * Handles the loss of a thread: requests the outstanding barriers again, and settles the actors that came from it.
+   */
   lost(thread: number): void {
     this.#rounds.lost(thread)
     const { outbound, platform } = this.#core
-    for (const [mark, { senderFence, target }] of this.#marks) {
+    for (const [mark, { senderFence, target }] of this.#barriers) {
       if (senderFence.from !== thread)
         outbound.handoff(senderFence.from, target, MARK, mark * 2 + 1, 0, platform.thread)
     }

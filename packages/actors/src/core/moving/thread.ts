@@ -1,11 +1,11 @@
-// What moves need of their thread, and who else has to do with an actor that goes or comes.
+// The interface that moves require of their thread, including the services to notify when an actor leaves or arrives.
 //
-// Invariant: every thread is all this, as it is a Core (core/thread/core.ts). So `threadOf` gives the one that a cell
-// knows, with more of it in sight.
+// Invariant: every thread is a Core (core/thread/core.ts) and implements this interface, so the cast in `threadOf` is
+// safe.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { HeldFrame } from '../frames/frame.ts'
-import type { FarBehavior } from '../behaviors/by-name.ts'
+import type { RemoteBehavior } from '../behaviors/by-name.ts'
 import type { Source } from '../behaviors/definition.ts'
 import type { Handoffs } from './moves.ts'
 import type { Routes } from './routes.ts'
@@ -16,34 +16,40 @@ export interface MovingThread extends SupervisionThread {
   readonly core: MovingThread
   readonly routes: Routes
   readonly handoffs: Handoffs
-  /** An actor has left for another thread; or one has come, and nothing goes straight into its mailbox yet. */
+  /**
+   * `left`: an actor has moved to another thread. `arrived`: an actor has moved here, but frames do not yet go directly
+   * into its mailbox.
+   */
   left(cell: Cell): void
   arrived(cell: Cell): void
-  /** Looks whether the last actor has gone that it waits for to be closed. */
+  /** Completes the closing of this thread if its last actor has stopped or left. */
   checkClosed(): void
-  /** All other threads of this node that have not ended. */
+  /** Returns all other live threads of this node. */
   others(): number[]
-  /** An ask of this thread has been forwarded on another one. */
+  /** Records that another thread has forwarded an ask of this thread to the actor `to`. */
   forwarded(number: number, to: Address): void
 
   readonly checkpoints: SupervisionThread['checkpoints'] & {
-    /** Its hook before a move has run; it has come, with its state; or it has come back from a thread that was lost. */
+    /**
+     * `leaving`: the actor's hook before a move has run. `arrived`: the actor has arrived with its state. `returned`: a
+     * committed move was undone because the target was lost.
+     */
     leaving(cell: Cell): void
     arrived(cell: Cell): void
     returned(cell: Cell): void
   }
   readonly feeds: SupervisionThread['feeds'] & {
-    /** An actor has come, with what it has said and whom it follows. */
+    /** Restores an arriving actor's feed and its subscriptions to other feeds. */
     take(cell: Cell, data: never, isOld: boolean): void
   }
   readonly names: SupervisionThread['names'] & {
-    /** The thread that keeps the table, as far as is known here. */
-    readonly keeper: number
-    /** An actor has come from another node, or has gone to one. */
+    /** The thread that holds the name registry, as far as this thread knows. */
+    readonly registryThread: number
+    /** Updates the registry after a named actor has moved from or to another node. */
     moved(name: string, address: Address, to: number): void
   }
   readonly stalls: SupervisionThread['stalls'] & {
-    /** This thread accepts, or gives away, an actor that has to do with these threads. */
+    /** Records the threads involved with an actor that moves to or from this thread. */
     noteGuest(...threads: number[]): void
   }
   /** Orders messages for a stalled main thread (core/cluster/order-barriers.ts). */
@@ -52,64 +58,66 @@ export interface MovingThread extends SupervisionThread {
     flushRead(from: number, ticket: number): void
   }
   readonly leaseGate: SupervisionThread['leaseGate'] & {
-    /** It begins turns only where its node counts, from now on, and wherever it moves. */
+    /** Lets the actor start turns only while its node holds a lease, here and after any move. */
     bind(cell: Cell): void
   }
   readonly groups: SupervisionThread['groups'] & {
-    /** Whether it is the actor of a key, or a router of some. */
+    /** True if the route leads to a keyed actor or to a router of keyed actors. */
     isKeyed(route: LiveRoute): boolean
   }
   readonly calls: SupervisionThread['calls'] & {
     move(address: Address, to: number, until: number): Promise<void>
     shift(address: Address, to: number, until: number): Promise<void>
     ready(address: Address): Promise<void>
-    /** Whether a behavior can be loaded on a thread. */
-    ask(thread: number, operation: 'knows', behavior: [Source | FarBehavior, protocol: number]): Promise<unknown>
+    /** Asks a thread to load a behavior. Rejects if the thread cannot load it. */
+    ask(thread: number, operation: 'knows', behavior: [Source | RemoteBehavior, protocol: number]): Promise<unknown>
   }
 
   readonly nodes: SupervisionThread['nodes'] & {
     isDown(thread: number): boolean
-    /** Threads of other nodes that this one has had to do with, and that live as far as it knows. */
+    /** The threads of other nodes that this thread has had contact with and believes to be alive. */
     readonly met: readonly number[]
-    /** All other threads, of this node and of others, that may host actors. */
+    /** All other threads in the cluster that may host actors. */
     readonly everywhere: readonly number[]
-    /** All that this thread had sent to a node that is gone has come back. */
+    /** `bounced` reports that all frames that this thread sent to a lost node have been returned. */
     readonly losses: { bounced(ticket: number): void }
   }
-  readonly takeover: SupervisionThread['takeover'] & Inheriting
-  readonly retirements: SupervisionThread['retirements'] & Retiring
+  readonly takeover: SupervisionThread['takeover'] & TakeoverForMoves
+  readonly retirements: SupervisionThread['retirements'] & RetirementsForMoves
 }
 
-/** What is kept for whoever stands in for a lost thread (core/failover/takeover.ts). */
-interface Inheriting {
-  /** Keeps a frame for a thread that is lost, if it may have an heir; false if it can go. */
-  keeps(thread: number, own: HeldFrame): boolean
-  /** There is news of an actor: its place may be lost by now. */
+/** The part of failover that moves use: state for the replacement of a lost thread (core/failover/takeover.ts). */
+interface TakeoverForMoves {
+  /**
+   * Buffers a frame for a lost thread that may get a replacement. Returns false if the caller should send the frame.
+   */
+  keeps(thread: number, frame: HeldFrame): boolean
+  /** Checks whether the actor's thread is lost, after its route has changed. */
   check(route: LiveRoute): void
-  /** An actor that had moved has ended: what a lost thread may have of it must not be revived. */
+  /** Records that a moved actor has stopped, so that it is not revived from a lost thread's checkpoint. */
   endedHere(address: Address): void
   endedElsewhere(address: Address): void
   hasEndedElsewhere(address: Address): boolean
-  /** Whether nobody is about to revive anybody, as far as is known here. */
+  /** True if this thread knows of no takeover in progress that could revive an actor. */
   readonly isSettled: boolean
 }
 
-/** Threads that are about to end in order, and who answers for them then (core/cluster/retire.ts). */
-interface Retiring {
+/** Tracks the threads that are shutting down gracefully, and their replacements (core/cluster/retire.ts). */
+interface RetirementsForMoves {
   has(thread: number): boolean
-  /** Whether messages go there only for actors that have answered from there. */
+  /** True if messages may go to the thread only for actors that have answered a fence from there. */
   isStrange(thread: number): boolean
-  /** Whether the first message for an actor must not go there before it is known where that is. */
+  /** True if the first message for an actor must wait for the actor's location instead of going to this thread id. */
   avoids(thread: number): boolean
-  /** Whether this thread is to answer for what was spawned on another, and must forget nothing of it. */
+  /** True if this thread will replace `thread` as an origin, and so must keep the routes of actors spawned there. */
   inherits(thread: number): boolean
-  readonly isHeir: boolean
-  /** There is news of an actor: it has ended elsewhere, or moved. */
+  readonly isReplacement: boolean
+  /** `ended` records that an actor has stopped on another thread, and `moved` that it has moved. */
   ended(address: Address): void
-  moved(address: Address, epoch: number, place: number): void
+  moved(address: Address, epoch: number, threadId: number): void
 }
 
-/** The thread of an actor, as this room needs it. */
+/** Returns an actor's thread, typed as a MovingThread. */
 export function threadOf(cell: Cell): MovingThread {
   return cell.core as MovingThread
 }

@@ -1,68 +1,71 @@
-// A run as data: what goes to the thread that runs the function (Job), and what comes back from it (Outcome).
+// The serialized form of a run: a Job goes to the pool thread, and a JobOutcome comes back.
 //
-// Invariants: objects are packed where they are made and made again where they are used, by a codec that knows no refs,
-// so the threads that they pass on their way read none of them; primitives go as they are. Bytes go beside, in buffers
-// of their own: those that were moved, and those that share nothing with any other argument. What a user's function
-// throws never gets out of `perform`: it is an outcome.
-import { ActorFault, InvalidCall, NotSendable, Refusal, TroupeError, words } from '../errors.ts'
-import { type BareBytes, copiedBytes, dressed, MovedBytes } from '../values/transfer.ts'
+// Invariants:
+// - Objects are packed at their source and unpacked at their destination, by a codec without refs. Threads in between
+//   never decode them. Primitives are sent as they are.
+// - Byte arguments travel in separate buffers if they are transferred, or share nothing with another argument.
+// - `perform` never throws: an error from the user's function becomes an outcome.
+import { ActorFault, InvalidCall, NotSendable, Refusal, TroupeError, messageOf } from '../errors.ts'
+import { type BareBytes, copiedBytes, restoreView, MovedBytes } from '../values/transfer.ts'
 import type { OffloadValue, Work } from './offload.ts'
 import { assertNever, type FrameCodec } from '../platform.ts'
 
-export type Packed = Uint8Array<ArrayBuffer>
+export type PackedBytes = Uint8Array<ArrayBuffer>
 
-/** An argument that is bytes, and its place. */
-type Beside = BareBytes & { readonly at: number }
-type Moving = { readonly at: number; readonly bytes: MovedBytes }
+/** A byte argument that travels in its own buffer, with its index in the argument list. */
+type ByteArgument = BareBytes & { readonly at: number }
+type TransferredArgument = { readonly at: number; readonly bytes: MovedBytes }
 
 export interface Job {
   readonly url: string
   readonly name: string
-  /** The arguments, or a place for those that are `beside`: if all are primitives a list of them, else packed. */
-  readonly args: readonly unknown[] | Packed
-  /** Whether what is packed is the only argument, and not a list. */
+  /**
+   * The arguments, with undefined in place of those in `beside`. A plain list if all are primitives, otherwise packed.
+   */
+  readonly args: readonly unknown[] | PackedBytes
+  /** True if the packed value is the only argument rather than a list. */
   readonly single: boolean
-  readonly beside: readonly Beside[]
-  /** What was copied for it. */
+  readonly beside: readonly ByteArgument[]
+  /** The number of bytes copied for the job. */
   readonly bytes: number
 }
 
-export type Outcome =
+export type JobOutcome =
   | { readonly kind: 'value'; readonly value: unknown }
-  | { readonly kind: 'packed' | 'error'; readonly packed: Packed }
+  | { readonly kind: 'packed' | 'error'; readonly packed: PackedBytes }
   | { readonly kind: 'bytes'; readonly bytes: BareBytes }
 
-/** A rejection that a function left behind, as its thread tells of it. */
-export interface Stray {
+/** A pool thread's report of an unhandled rejection from an offloaded function. */
+export interface StrayRejection {
   readonly kind: 'troupe:stray'
-  readonly packed: Packed
+  readonly packed: PackedBytes
 }
 
 /**
- * Takes the arguments from the caller. Throws NotSendable or InvalidCall before it has taken any; only memory that
- * belongs to something else is not known as such until it is to be taken.
+ * Builds a job by copying or transferring the caller's arguments. Throws NotSendable or InvalidCall before transferring
+ * any, except for a non-transferable buffer, which is detected only on transfer.
  */
-export function jobOf({ url, name }: OffloadValue, given: readonly unknown[], codec: FrameCodec): Job {
-  const args = [...given]
-  const moved = takenOut(args)
+export function jobOf({ url, name }: OffloadValue, callerArgs: readonly unknown[], codec: FrameCodec): Job {
+  const args = [...callerArgs]
+  const moved = extractMoved(args)
   checkMoved(name, moved)
-  const beside = onlyBytes(args)
+  const beside = extractSoleBytes(args)
   let bytes = beside.reduce((sum, { buffer }) => sum + buffer.byteLength, 0)
   const single = args.length === 1
-  let packed: Packed | undefined
+  let packed: PackedBytes | undefined
   if (args.every(isPrimitive)) {
     for (const argument of args) if (typeof argument === 'string') bytes += argument.length
   } else {
     packed = pack(codec, single ? args[0] : args, `${name}: ${single ? 'argument' : 'arguments'}`)
     bytes += packed.length
   }
-  for (const { at, bytes: own } of moved) beside.push({ at, ...own.takeBare() })
+  for (const { at, bytes: transferred } of moved) beside.push({ at, ...transferred.takeBare() })
   return { url, name, args: packed ?? args, single, beside, bytes }
 }
 
-/** Takes what is moved out of the list. */
-function takenOut(args: unknown[]): Moving[] {
-  const found: Moving[] = []
+/** Removes the MovedBytes arguments from the list, and returns them with their indices. */
+function extractMoved(args: unknown[]): TransferredArgument[] {
+  const found: TransferredArgument[] = []
   for (let at = 0; at < args.length; at++) {
     const argument = args[at]
     if (!(argument instanceof MovedBytes)) continue
@@ -72,8 +75,8 @@ function takenOut(args: unknown[]): Moving[] {
   return found
 }
 
-/** Copies bytes, and takes them out of the list, if no other argument can have to do with them. */
-function onlyBytes(args: unknown[]): Beside[] {
+/** Copies a byte argument out of the list if all other arguments are primitives, which cannot share its buffer. */
+function extractSoleBytes(args: unknown[]): ByteArgument[] {
   const at = args.findIndex(argument => !isPrimitive(argument))
   if (at < 0 || !args.every((argument, other) => other === at || isPrimitive(argument))) return []
   const bytes = copiedBytes(args[at])
@@ -82,17 +85,17 @@ function onlyBytes(args: unknown[]): Beside[] {
   return [{ at, ...bytes }]
 }
 
-function checkMoved(name: string, moved: readonly Moving[]): void {
+function checkMoved(name: string, moved: readonly TransferredArgument[]): void {
   const buffers = new Set<ArrayBuffer>()
   for (const { bytes } of moved) {
     bytes.check()
-    if (!bytes.whole) continue
+    if (!bytes.fillsBuffer) continue
     if (buffers.has(bytes.buffer)) throw new InvalidCall(`${name}: two of its arguments hand over the same buffer`)
     buffers.add(bytes.buffer)
   }
 }
 
-/** What is the same on every thread, and what no codec need look at. */
+/** True if the value can be sent to any thread without the codec. */
 function isPrimitive(value: unknown): boolean {
   switch (typeof value) {
     case 'object':
@@ -105,8 +108,8 @@ function isPrimitive(value: unknown): boolean {
   }
 }
 
-/** Calls the function where it is to run. Never rejects. */
-export async function perform(work: Work, job: Job, codec: FrameCodec): Promise<Outcome> {
+/** Runs the function on the pool thread. Never rejects. */
+export async function perform(work: Work, job: Job, codec: FrameCodec): Promise<JobOutcome> {
   try {
     const result = await work(...argumentsOf(job, codec))
     if (isPrimitive(result)) return { kind: 'value', value: result }
@@ -118,29 +121,27 @@ export async function perform(work: Work, job: Job, codec: FrameCodec): Promise<
   }
 }
 
-/**
- * What goes wrong with a run is told to whoever waits for it, as it was thrown, or in words where that cannot travel.
- */
-export function failed(error: unknown, codec: FrameCodec): Outcome {
+/** Converts an error to an outcome for the caller. An error that cannot be serialized is replaced by its message. */
+export function failed(error: unknown, codec: FrameCodec): JobOutcome {
   return { kind: 'error', packed: packedError(error, codec) }
 }
-export function packedError(error: unknown, codec: FrameCodec): Packed {
+export function packedError(error: unknown, codec: FrameCodec): PackedBytes {
   try {
     return pack(codec, error, error instanceof Refusal ? `Refusal('${error.code}')` : 'what it threw')
   } catch (refused) {
-    return pack(codec, error instanceof Refusal ? refused : new Error(words(error)), '')
+    return pack(codec, error instanceof Refusal ? refused : new Error(messageOf(error)), '')
   }
 }
 
-/** What the caller gets of an outcome, or has thrown at it. */
-export function resultOf(outcome: Outcome, name: string, codec: FrameCodec): unknown {
+/** Returns the caller's result from an outcome, or throws the outcome's error. */
+export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): unknown {
   switch (outcome.kind) {
     case 'value':
       return outcome.value
     case 'packed':
       return unpack(codec, outcome.packed, `${name}: the result`)
     case 'bytes':
-      return dressed(outcome.bytes)
+      return restoreView(outcome.bytes)
     case 'error':
       throw unpack(codec, outcome.packed, `${name}: what it threw`)
     default:
@@ -148,39 +149,39 @@ export function resultOf(outcome: Outcome, name: string, codec: FrameCodec): unk
   }
 }
 
-/** The buffers that a job or an outcome consists of, for their transfer. */
-export function buffersOf(given: Job | Outcome): ArrayBuffer[] {
-  if ('args' in given) {
-    const beside = given.beside.map(({ buffer }) => buffer)
-    return given.args instanceof Uint8Array ? [given.args.buffer, ...beside] : beside
+/** Returns the buffers of a job or an outcome, as a transfer list. */
+export function buffersOf(message: Job | JobOutcome): ArrayBuffer[] {
+  if ('args' in message) {
+    const beside = message.beside.map(({ buffer }) => buffer)
+    return message.args instanceof Uint8Array ? [message.args.buffer, ...beside] : beside
   }
-  if (given.kind === 'value') return []
-  return [given.kind === 'bytes' ? given.bytes.buffer : given.packed.buffer]
+  if (message.kind === 'value') return []
+  return [message.kind === 'bytes' ? message.bytes.buffer : message.packed.buffer]
 }
 
 function argumentsOf({ name, args, single, beside }: Job, codec: FrameCodec): unknown[] {
   const list = args instanceof Uint8Array ? unpackedList(name, args, single, codec) : [...args]
-  for (const bytes of beside) list[bytes.at] = dressed(bytes)
+  for (const bytes of beside) list[bytes.at] = restoreView(bytes)
   return list
 }
-function unpackedList(name: string, packed: Packed, single: boolean, codec: FrameCodec): unknown[] {
+function unpackedList(name: string, packed: PackedBytes, single: boolean, codec: FrameCodec): unknown[] {
   const value = unpack(codec, packed, `${name}: ${single ? 'argument' : 'arguments'}`)
   return single ? [value] : (value as unknown[])
 }
 
-function pack(codec: FrameCodec, value: unknown, root: string): Packed {
+function pack(codec: FrameCodec, value: unknown, root: string): PackedBytes {
   try {
     const { bytes, start, end } = codec.pack(value)
     return new Uint8Array(bytes.subarray(start, end))
   } catch (error) {
     if (error instanceof NotSendable) throw new NotSendable(error.path, error.what, { root })
     if (error instanceof TroupeError) throw error
-    // a getter, or a codec of the user's
-    throw new ActorFault(`${root}: ${words(error)}`, { cause: error })
+    // A getter or a user's codec threw.
+    throw new ActorFault(`${root}: ${messageOf(error)}`, { cause: error })
   }
 }
 
-function unpack(codec: FrameCodec, packed: Packed, root: string): unknown {
+function unpack(codec: FrameCodec, packed: PackedBytes, root: string): unknown {
   try {
     return codec.decode(packed, 0, packed.length, undefined)
   } catch (cause) {

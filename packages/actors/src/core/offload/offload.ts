@@ -1,9 +1,10 @@
-// A function that `run` takes, as core sees it: where it can be found, on any thread. The public `offload()` makes
-// these.
+// The definition of a function for `run`, which any thread can look up. The public `offload()` creates definitions.
 //
-// Invariants: it is known by (module url, name), like a behavior; the registry holds definitions only, never anything
-// of a system. Two of one name in one module cannot be told apart, so neither can be run.
-import { InvalidCall, inWords } from '../errors.ts'
+// Invariants:
+// - Like a behavior, a function is identified by its module URL and name.
+// - The registry holds only definitions, never the state of a system.
+// - Two functions with the same name in one module are ambiguous, so neither can run.
+import { InvalidCall, describeValue } from '../errors.ts'
 
 export type Work = (...args: unknown[]) => unknown
 
@@ -25,7 +26,7 @@ export class OffloadValue {
 const defined = new Map<string, OffloadValue>()
 const clashes = new Set<string>()
 
-/** A URL has no space in it. */
+/** The key is unambiguous because a URL contains no space. */
 const keyOf = (url: string, name: string): string => `${url} ${name}`
 
 export function defineOffload(url: string, name: string, work: Work): OffloadValue {
@@ -36,9 +37,7 @@ export function defineOffload(url: string, name: string, work: Work): OffloadVal
   return value
 }
 
-/**
- * The definition on this thread, undefined when its module has not made it. Throws when the module made two of them.
- */
+/** Returns this thread's definition, or undefined if the module has not defined it. Throws if it is defined twice. */
 export function definedOffload({
   url,
   name,
@@ -55,11 +54,11 @@ export function definedOffload({
   return defined.get(key)
 }
 
-/** What a caller passed as a function to run. Throws InvalidCall when it cannot be. */
+/** Validates the function passed to `run`. Throws InvalidCall if it was not made by `offload()`, or is ambiguous. */
 export function checkedOffload(value: unknown): OffloadValue {
   if (!(value instanceof OffloadValue)) {
     throw new InvalidCall(
-      `run: ${inWords(value)} was not made by offload(); declare the function at module level: export const work = offload(import.meta, 'work', …)`,
+      `run: ${describeValue(value)} was not made by offload(); declare the function at module level: export const work = offload(import.meta, 'work', …)`,
     )
   }
   definedOffload(value)

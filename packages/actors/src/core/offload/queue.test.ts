@@ -1,20 +1,20 @@
 // Who runs, who waits, and who is turned away. The pool here is one that ends a run when the test says so.
 import { describe, expect, test } from 'vitest'
 import { MailboxFull } from '../errors.ts'
-import type { Job, Outcome } from './job.ts'
+import type { Job, JobOutcome } from './job.ts'
 import type { Offloading } from './queue.ts'
 import { defaultLimits } from '../platform.ts'
 import { RunQueue } from './queue.ts'
 
-const outcome: Outcome = { kind: 'value', value: 5 }
+const outcome: JobOutcome = { kind: 'value', value: 5 }
 const job = (name: string, bytes = 0): Job => ({ url: '', name, args: [], single: false, beside: [], bytes })
 
 function pool(width: number, limits = defaultLimits) {
-  const running = new Map<string, PromiseWithResolvers<Outcome>>()
+  const running = new Map<string, PromiseWithResolvers<JobOutcome>>()
   const offloading = {
     width,
     run({ name }: Job, signal: AbortSignal) {
-      const run = Promise.withResolvers<Outcome>()
+      const run = Promise.withResolvers<JobOutcome>()
       running.set(name, run)
       signal.addEventListener('abort', () => run.reject(signal.reason as Error))
       return run.promise.finally(() => running.delete(name))

@@ -1,35 +1,37 @@
-// Runs that wait for a thread of the pool, first come, first served. On thread 0 alone, for the whole system.
+// The FIFO queue of runs that wait for a pool thread. There is one per system, on thread 0.
 //
-// Invariants: at most `width` runs are under way, and nobody waits while fewer are; a run that is ended while it waits
-// never starts, and holds nothing from then on. So many runs may wait, or so many bytes of what was copied for them;
-// one alone always may. Bytes that were moved do not count: they take the room that they took before.
+// Invariants:
+// - At most `width` runs are active, and no run waits while fewer are.
+// - A run that is cancelled while it waits never starts, and retains nothing.
+// - The queue is limited by count and by copied bytes, but always accepts one run. Transferred bytes do not count,
+//   because they take no additional memory.
 import { MailboxFull } from '../errors.ts'
-import type { Job, Outcome } from './job.ts'
+import type { Job, JobOutcome } from './job.ts'
 import type { FrameCodec, Limits } from '../platform.ts'
 
-/** How functions are run beside the actors. */
+/** The platform's thread pool for offloaded functions. */
 export interface Offloading {
-  /** For their arguments and results, which know no system: it refuses refs and the like. */
+  /** The codec for arguments and results. Pool threads have no actor system, so it rejects refs and channel ends. */
   readonly codec: FrameCodec
-  /** How many run at once. */
+  /** The maximum number of concurrent runs. */
   readonly width: number
-  /** On thread 0. Rejects with ThreadLost, or when the signal is aborted, which ends the run where it is. */
-  run(job: Job, signal: AbortSignal): Promise<Outcome>
-  /** Resolves when its threads have ended. */
+  /** Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. */
+  run(job: Job, signal: AbortSignal): Promise<JobOutcome>
+  /** Shuts the pool down. Resolves when its threads have ended. */
   close(): Promise<void>
 }
 
-/** A run that waits, or is under way. */
+/** A run that is queued or active. */
 export class QueuedRun {
   readonly job: Job
-  readonly outcome: Promise<Outcome>
-  /** Undefined while it waits. */
+  readonly outcome: Promise<JobOutcome>
+  /** Aborts the active run; undefined while the run is queued. */
   abort: AbortController | undefined = undefined
   before: QueuedRun | undefined = undefined
   behind: QueuedRun | undefined = undefined
   readonly #queue: RunQueue
-  #over = false
-  resolve!: (outcome: Outcome) => void
+  #isEnded = false
+  resolve!: (outcome: JobOutcome) => void
   reject!: (error: unknown) => void
 
   constructor(queue: RunQueue, job: Job) {
@@ -40,10 +42,10 @@ export class QueuedRun {
       this.reject = reject
     })
   }
-  /** Takes it out of the queue, or ends its thread; nothing if that has been done. */
+  /** Cancels the run: removes it from the queue, or terminates its thread. Later calls do nothing. */
   end(error: Error): void {
-    if (this.#over) return
-    this.#over = true
+    if (this.#isEnded) return
+    this.#isEnded = true
     if (this.abort !== undefined) return this.abort.abort(error)
     this.#queue.remove(this)
     this.reject(error)
@@ -53,7 +55,7 @@ export class QueuedRun {
 export class RunQueue {
   readonly #offloading: Offloading
   readonly #limits: Limits
-  #under = 0
+  #active = 0
   #count = 0
   #bytes = 0
   #first: QueuedRun | undefined = undefined
@@ -64,16 +66,18 @@ export class RunQueue {
     this.#limits = limits
   }
 
-  /** Its outcome rejects with ThreadLost, or with what it is ended with. Throws MailboxFull. */
+  /**
+   * Starts or queues a job. Throws MailboxFull. The outcome rejects with ThreadLost, or with the error passed to `end`.
+   */
   add(job: Job): QueuedRun {
     const run = new QueuedRun(this, job)
-    if (this.#under < this.#offloading.width) this.#start(run)
+    if (this.#active < this.#offloading.width) this.#start(run)
     else this.#enqueue(run)
     return run
   }
 
   #start(run: QueuedRun): void {
-    this.#under++
+    this.#active++
     run.abort = new AbortController()
     this.#offloading.run(run.job, run.abort.signal).then(
       outcome => {
@@ -87,7 +91,7 @@ export class RunQueue {
     )
   }
   #ended(): void {
-    this.#under--
+    this.#active--
     const next = this.#first
     if (next === undefined) return
     this.remove(next)
@@ -96,8 +100,8 @@ export class RunQueue {
 
   #enqueue(run: QueuedRun): void {
     const { name, bytes } = run.job
-    const { capacity, bytes: most } = this.#limits
-    if (this.#count > 0 && (this.#count >= capacity || this.#bytes + bytes > most)) {
+    const { capacity, bytes: maxBytes } = this.#limits
+    if (this.#count > 0 && (this.#count >= capacity || this.#bytes + bytes > maxBytes)) {
       const waiting = `${this.#count} runs with ${this.#bytes} bytes of arguments`
       const text = `run '${name}': ${waiting} wait for a thread already; start fewer at a time`
       throw new MailboxFull(text, { method: name })
@@ -109,7 +113,7 @@ export class RunQueue {
     this.#count++
     this.#bytes += bytes
   }
-  /** Takes out a run that waits. */
+  /** Removes a waiting run from the queue. */
   remove(run: QueuedRun): void {
     const { before, behind } = run
     if (before === undefined) this.#first = behind

@@ -1,28 +1,30 @@
-// What `run` does: the runs that this thread has asked for, and on thread 0, which has the pool, those of all threads.
+// Implements `run`. Each thread tracks the runs that it started, and thread 0 queues the runs of all threads for the
+// pool.
 //
-//   any thread   run → arguments packed ─ call 'run' ─▶ thread 0: RunQueue → the platform's pool → outcome ─ reply ─▶ result
-//   any thread   the owner's life ends ─ call 'cancelRun' ─▶ thread 0: taken out of the queue, or its thread ended
+// Other threads send a job with the call 'run', and cancel it with 'cancelRun' when its owner's incarnation ends.
 //
-// Invariants: a run settles once: with its outcome, or when the life of its owner, its thread, or the system ends, and
-// from then on it waits for no thread and keeps none busy. A thread counts its runs, and they arrive in order, though a
-// cancel may overtake its run; so of a number that it does not know thread 0 can tell whether it has yet to come.
+// Invariants:
+// - A run settles once: with its outcome, or when its owner's incarnation, its thread or the system ends. After that it
+//   neither waits for nor occupies a pool thread.
+// - A thread's runs are numbered and arrive in order, but a cancel may overtake its run. From the number, thread 0 can
+//   tell whether an unknown run has yet to arrive.
 import type { Cell } from '../turns/cell.ts'
 import { Aborted, ActorStopped, SystemClosed, type TroupeError } from '../errors.ts'
-import { type Job, jobOf, type Outcome, resultOf } from './job.ts'
+import { type Job, jobOf, type JobOutcome, resultOf } from './job.ts'
 import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
 import type { OffloadThread } from './thread.ts'
 
-/** A run, as the thread that asked for it sees it. */
+/** The caller's side of a run, on the thread that started it. */
 class Run {
   readonly name: string
   readonly number: number
   readonly promise: Promise<unknown>
-  /** The same as its caller has it. */
-  given: Promise<unknown>
-  /** On thread 0: where it waits, or is under way. */
+  /** The promise that was returned to user code. */
+  userPromise: Promise<unknown>
+  /** The run's entry in the pool's queue. Set only on thread 0. */
   queued: QueuedRun | undefined = undefined
-  /** Where it is listed until it has settled. */
+  /** The sets that contain this run until it settles. */
   readonly #lists: readonly Set<Run>[]
   #settled = false
   #resolve!: (value: unknown) => void
@@ -36,11 +38,11 @@ class Run {
       this.#resolve = resolve
       this.#reject = reject
     })
-    this.given = this.promise
+    this.userPromise = this.promise
     for (const list of lists) list.add(this)
   }
 
-  /** With what `result` gives or throws. */
+  /** Settles the run with the value that `result` returns, or the error that it throws. */
   settle(result: () => unknown): void {
     if (this.#settled) return
     try {
@@ -61,22 +63,22 @@ class Run {
   }
 }
 
-/** The runs that another thread has asked thread 0 for. */
-class Guest {
+/** On thread 0: the runs that one other thread has requested. */
+class RemoteCaller {
   newest = 0
   readonly open = new Map<number, QueuedRun>()
-  /** Cancelled before they came. */
+  /** The numbers of runs whose cancellation arrived before the run. */
   readonly cancelled = new Set<number>()
 }
 
 export class Offloads {
   readonly #core: OffloadThread
   readonly #open = new Set<Run>()
-  /** By the context of their owner's life. */
-  readonly #lives = new WeakMap<object, Set<Run>>()
-  #made = 0
+  /** The open runs of each incarnation, keyed by its context. */
+  readonly #runsByIncarnation = new WeakMap<object, Set<Run>>()
+  #lastNumber = 0
   #queue: RunQueue | undefined = undefined
-  readonly #guests = new Map<number, Guest>()
+  readonly #remoteCallers = new Map<number, RemoteCaller>()
   #closed = false
 
   constructor(core: OffloadThread) {
@@ -84,14 +86,14 @@ export class Offloads {
   }
 
   /**
-   * Runs the function on a thread of the pool. `owner`: the actor whose life it ends with. Bytes that are moved are
-   * handed over at once, whatever becomes of the run. Rejects with what the function throws, NotSendable, MailboxFull,
-   * ThreadLost, BehaviorUnavailable, ActorStopped, SystemClosed or InvalidCall.
+   * Runs the function on a pool thread. The run is cancelled when the incarnation of `owner` ends. Moved bytes are
+   * transferred at once, whatever the outcome. Rejects with the function's error, NotSendable, MailboxFull, ThreadLost,
+   * BehaviorUnavailable, ActorStopped, SystemClosed or InvalidCall.
    */
   run(work: unknown, args: readonly unknown[], owner: Cell | undefined): Promise<unknown> {
     try {
       const run = this.#begin(work, args, owner)
-      return (run.given = this.#core.noted(run.promise, `run '${run.name}'`))
+      return (run.userPromise = this.#core.noted(run.promise, `run '${run.name}'`))
     } catch (error) {
       return Promise.reject(error)
     }
@@ -100,48 +102,48 @@ export class Offloads {
   #begin(work: unknown, args: readonly unknown[], owner: Cell | undefined): Run {
     const offload = checkedOffload(work)
     const core = this.#core
-    if (this.#closed || (core.closing && owner === undefined)) throw closed(offload.name)
+    if (this.#closed || (core.closing && owner === undefined)) throw closedError(offload.name)
     const lists = owner === undefined ? [this.#open] : [this.#open, this.#runsOf(owner, offload.name)]
     const job = jobOf(offload, args, core.platform.offloading.codec)
-    const run = new Run(job.name, ++this.#made, lists)
+    const run = new Run(job.name, ++this.#lastNumber, lists)
     this.#outcomeOf(run, job).then(
-      made => run.settle(() => resultOf(made, run.name, core.platform.offloading.codec)),
+      outcome => run.settle(() => resultOf(outcome, run.name, core.platform.offloading.codec)),
       (error: unknown) => run.fail(error),
     )
     return run
   }
 
-  async #outcomeOf(run: Run, job: Job): Promise<Outcome> {
+  async #outcomeOf(run: Run, job: Job): Promise<JobOutcome> {
     const core = this.#core
-    if (core.platform.thread !== 0) return (await core.calls.ask(0, 'run', [run.number, job], true)) as Outcome
+    if (core.platform.thread !== 0) return (await core.calls.ask(0, 'run', [run.number, job], true)) as JobOutcome
     run.queued = this.#pool.add(job)
     return await run.queued.outcome
   }
 
-  /** Those of an actor's present life, whose end is theirs. */
+  /** Returns the open runs of an actor's current incarnation, which are cancelled when it ends. */
   #runsOf(owner: Cell, name: string): Set<Run> {
     const context = (owner.context ??= owner.core.contextOf(owner, undefined))
     const { signal } = context
-    if (signal.aborted) throw lifeOver(name, owner)
-    let runs = this.#lives.get(context)
+    if (signal.aborted) throw ownerEndedError(name, owner)
+    let runs = this.#runsByIncarnation.get(context)
     if (runs === undefined) {
-      const made = new Set<Run>()
-      this.#lives.set(context, (runs = made))
-      signal.addEventListener('abort', () => this.#endLife(owner, made), { once: true })
+      const created = new Set<Run>()
+      this.#runsByIncarnation.set(context, (runs = created))
+      signal.addEventListener('abort', () => this.#cancelRunsOf(owner, created), { once: true })
     }
     return runs
   }
 
-  /** Whether an actor's code waits for a run. */
+  /** True if the actor has an open run. */
   has({ context }: Cell): boolean {
-    const runs = context && this.#lives.get(context)
+    const runs = context && this.#runsByIncarnation.get(context)
     return runs !== undefined && runs.size > 0
   }
 
-  #endLife(owner: Cell, runs: Set<Run>): void {
+  #cancelRunsOf(owner: Cell, runs: Set<Run>): void {
     for (const run of runs) {
-      this.#end(run, lifeOver(run.name, owner))
-      run.given.catch(() => {}) // nobody may be left to hear of it
+      this.#end(run, ownerEndedError(run.name, owner))
+      run.userPromise.catch(() => {}) // avoids an unhandled rejection if no code awaits it
     }
   }
 
@@ -158,51 +160,49 @@ export class Offloads {
     return (this.#queue ??= new RunQueue(this.#core.platform.offloading, this.#core.limits))
   }
 
-  #guest(thread: number): Guest {
-    let guest = this.#guests.get(thread)
-    if (guest === undefined) this.#guests.set(thread, (guest = new Guest()))
-    return guest
+  #remoteCaller(thread: number): RemoteCaller {
+    let caller = this.#remoteCallers.get(thread)
+    if (caller === undefined) this.#remoteCallers.set(thread, (caller = new RemoteCaller()))
+    return caller
   }
 
-  /** A run that another thread asks for. */
-  async receive(number: number, job: Job, from: number): Promise<Outcome> {
-    if (this.#closed) throw closed(job.name)
-    const guest = this.#guest(from)
-    guest.newest = number
-    if (guest.cancelled.delete(number)) throw waitsNoLonger()
+  /** Queues a run that thread `from` requested, and resolves with its outcome. */
+  async receive(number: number, job: Job, from: number): Promise<JobOutcome> {
+    if (this.#closed) throw closedError(job.name)
+    const caller = this.#remoteCaller(from)
+    caller.newest = number
+    if (caller.cancelled.delete(number)) throw cancelledError()
     const run = this.#pool.add(job)
-    guest.open.set(number, run)
+    caller.open.set(number, run)
     try {
       return await run.outcome
     } finally {
-      guest.open.delete(number)
+      caller.open.delete(number)
     }
   }
   cancel(number: number, from: number): void {
-    const guest = this.#guest(from)
-    if (number > guest.newest) guest.cancelled.add(number)
-    else guest.open.get(number)?.end(waitsNoLonger())
+    const caller = this.#remoteCaller(from)
+    if (number > caller.newest) caller.cancelled.add(number)
+    else caller.open.get(number)?.end(cancelledError())
   }
 
-  /** Nobody waits for its runs any longer. */
+  /** Cancels the runs that a lost thread had requested. */
   lostThread(thread: number): void {
-    const guest = this.#guests.get(thread)
-    this.#guests.delete(thread)
-    for (const run of guest?.open.values() ?? []) run.end(waitsNoLonger())
+    const caller = this.#remoteCallers.get(thread)
+    this.#remoteCallers.delete(thread)
+    for (const run of caller?.open.values() ?? []) run.end(cancelledError())
   }
 
-  /**
-   * After the last actor has stopped: rejects what is left, and ends the pool's threads; resolves when they have ended.
-   */
+  /** Rejects the remaining runs after the last actor has stopped, and resolves when the pool's threads have ended. */
   async close(): Promise<void> {
     this.#closed = true
-    for (const run of this.#open) this.#end(run, closed(run.name))
-    for (const { open } of this.#guests.values()) for (const run of open.values()) run.end(waitsNoLonger())
+    for (const run of this.#open) this.#end(run, closedError(run.name))
+    for (const { open } of this.#remoteCallers.values()) for (const run of open.values()) run.end(cancelledError())
     if (this.#core.platform.thread === 0) await this.#core.platform.offloading.close()
   }
 }
 
-const closed = (name: string): TroupeError => new SystemClosed(`run '${name}': the system is closed`, { method: name })
-const lifeOver = (name: string, { address: { id } }: Cell): TroupeError =>
+const closedError = (name: string): TroupeError => new SystemClosed(`run '${name}': the system is closed`, { method: name })
+const ownerEndedError = (name: string, { address: { id } }: Cell): TroupeError =>
   new ActorStopped(`run '${name}': ${id} has stopped or restarted`, { actor: id, method: name, ran: 'unknown' })
-const waitsNoLonger = (): TroupeError => new Aborted('run: the caller no longer waits for it')
+const cancelledError = (): TroupeError => new Aborted('run: the caller no longer waits for it')

@@ -1,4 +1,4 @@
-// What functions that run beside the actors need of their thread, and of the world.
+// The interface that offloaded functions require of their thread and its platform.
 import type { ContextThread } from '../context/thread.ts'
 import type { Job } from './job.ts'
 import type { Offloading } from './queue.ts'
@@ -9,7 +9,7 @@ export interface OffloadThread extends ContextThread {
   readonly offloads: Offloads
   readonly platform: ContextThread['platform'] & { readonly offloading: Offloading }
   readonly calls: ContextThread['calls'] & {
-    /** The first thread has the pool: it runs the function, or ends that run. */
+    /** Thread 0 owns the pool. 'run' runs a job there, and 'cancelRun' cancels it. */
     ask(thread: 0, operation: 'run', args: [number: number, job: Job], ordered: true): Promise<unknown>
     send(thread: 0, operation: 'cancelRun', args: [number: number]): void
   }

@@ -1,29 +1,31 @@
-// One thread's part in closing a system. close.ts, on the first thread, says when each stage begins.
+// One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-//   begin ─▶ for each behavior with `stopping` hooks, the newest first: stop, then settle ─▶ finish ─▶ cut off
+// The stages are: begin; stop and settle for each behavior with a `stopping` hook, newest first; finish; cut off.
 //
-// Invariants: while hooks run, all other actors still serve, so a hook can save through them. From `begin` on a
-// `stopping` hook has no limit of its own: only `cutOff` ends it, and names its actor. `#hooked` holds each actor of
-// this thread whose hook has not ended, and other threads can read how many those are even if this one is blocked.
+// Invariants:
+// - While hooks run, all other actors still serve, so a hook can use them to save its state.
+// - After `begin`, a `stopping` hook has no time limit of its own. Only `cutOff` ends it, and reports its actor.
+// - `#hooked` holds each local actor whose hook has not ended. Other threads can read its size even if this one is
+//   blocked.
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
-import { GRACE, stopAll } from './shutdown.ts'
+import { CLOSE_GRACE_MS, stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
 export type CloseRequest =
   /** Answers with the ranks of the actors to stop first. */
   | { readonly stage: 'begin' }
   | { readonly stage: 'stop'; readonly rank: number; readonly graceMs: number }
-  /** Answers once these threads have taken in what this one has sent. */
+  /** Answers once the given threads have received all frames from this thread. */
   | { readonly stage: 'flush'; readonly threads: readonly number[] }
-  /** Answers once the messages of the stopped actors are handled, with whether there were any. */
+  /** Answers once the messages from the stopped actors are handled. The answer is true if there were any. */
   | { readonly stage: 'settle'; readonly senders: readonly string[] }
-  /** Answers once the gateways have passed on what they have taken in. */
+  /** Answers once the group proxies have forwarded the messages that they accepted. */
   | { readonly stage: 'passOn' }
-  /** Answers once all actors have stopped that `stop` has asked to. */
+  /** Answers once all actors selected by the `stop` stage have stopped. */
   | { readonly stage: 'await' }
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** Answers with a number that grows while the close makes progress here. */
@@ -33,18 +35,21 @@ export type CloseRequest =
 export class CloseStages {
   readonly #core: SupervisionThread
   readonly #hooked = new Set<Cell>()
-  /** Only their ends count as progress: traffic may start and stop other actors for ever. */
+  /**
+   * The actors that had a pending hook at `begin`. Only their stops count as progress, because traffic may start and
+   * stop other actors for ever.
+   */
   #hookedAtBegin = new WeakSet<Cell>()
-  /** The actors that `stop` has asked to stop, until they have. */
+  /** The actors that the `stop` stage is waiting for. */
   readonly #stopping = new Map<Cell, Promise<void>>()
-  /** The ranks that `stop` has been asked for. */
+  /** The ranks for which the `stop` stage has run. */
   readonly #stoppedRanks = new Set<number>()
   #messages: HookMessages | undefined = undefined
   #failures: CutOff[] = []
-  /** The hooks that were cut off before they began. */
+  /** The actors whose hooks were cut off before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** Whether the close decides how long a hook may take. */
+  /** True while the close, not the turn limit, decides how long a hook may take. */
   isActive = false
 
   constructor(core: SupervisionThread) {
@@ -57,27 +62,33 @@ export class CloseStages {
   get pendingHooks(): number {
     return this.#hooked.size
   }
-  /** The actor has a state on this thread. */
+  /** Starts to track an actor's `stopping` hook, once the actor has a state on this thread. */
   track(cell: Cell): void {
-    // Each thread makes gateways as it needs them, so their hooks save nothing.
+    // Each thread creates group proxies on demand, so their hooks have nothing to save.
     if (cell.loaded!.behavior.stopping === undefined || cell.extra?.group !== undefined) return this.untrack(cell)
     this.#hooked.add(cell)
     this.#core.platform.publishHooks?.(this.#hooked.size)
   }
-  /** The actor has stopped, or has left this thread. */
+  /** Stops tracking an actor that has stopped or left this thread. */
   untrack(cell: Cell): void {
     if (this.#hooked.size === 0 || !this.#hooked.delete(cell)) return
     this.#core.platform.publishHooks?.(this.#hooked.size)
     if (this.#hookedAtBegin.delete(cell) || this.#core.closing) this.#progress++
   }
-  /** Whether it is a key's actor whose like have stopped. It must not start: its hook would find its stores gone. */
+  /**
+   * True for a keyed actor whose rank has already been stopped. It must not start, as its hook would find its stores
+   * stopped.
+   */
   refusesStart(cell: Cell): boolean {
     return this.isActive && cell.extra?.as !== undefined && this.#stoppedRanks.has(rankOf(cell))
   }
   skipsHook(cell: Cell): boolean {
     return this.#skipped.has(cell)
   }
-  /** A hook has thrown. An ask that expired means that the hook ran out of time, as if the close had cut it off. */
+  /**
+   * Handles an error from a `stopping` hook. An expired ask means that the hook ran out of time, and counts as a
+   * cut-off.
+   */
   hookFailed(cell: Cell, error: unknown): void {
     if (this.isActive && error instanceof Expired) this.#failures.push(describe(cell, 'expired'))
   }
@@ -120,7 +131,7 @@ export class CloseStages {
     this.#hookedAtBegin = new WeakSet(this.#hooked)
     this.#messages = new HookMessages(this.#core, () => this.#progress++)
     for (const cell of [...this.#core.directory]) {
-      // A turn may be waiting for such a goroutine.
+      // Stop root goroutines first, because a turn may be waiting for one.
       if (cell.extra?.run !== undefined && cell.parent === undefined) requestStop(cell, false)
     }
     const senders = new Map<string, Ranked>()
@@ -157,7 +168,7 @@ export class CloseStages {
   #finish(graceMs: number): Promise<void> {
     this.#activate()
     this.#noteUnhandled()
-    return stopAll(this.#core, Math.min(GRACE, graceMs))
+    return stopAll(this.#core, Math.min(CLOSE_GRACE_MS, graceMs))
   }
 
   #noteUnhandled(): void {
@@ -185,18 +196,21 @@ export class CloseStages {
 /** A behavior with a `stopping` hook, and the rank at which its actors stop. */
 export type Ranked = readonly [rank: number, behavior: string]
 
-/** Protocols are numbered as a process first uses them. What a behavior depends on was usually spawned before it. */
+/**
+ * Returns the actor's stop rank: its protocol number. Protocols are numbered in order of first use, and a behavior's
+ * dependencies are usually spawned before it.
+ */
 function rankOf({ extra, address }: Cell): number {
   return (extra?.as ?? address).protocol.number
 }
 
-/** Whether the actor hosts or serves others: a gateway, a shard, a replica, a store. */
+/** True if the actor hosts or serves others, as a group proxy, a shard, a replica or a store does. */
 function stopsLast({ extra }: Cell): boolean {
   if (extra === undefined) return false
   return extra.stopsLast || (extra.as === undefined && (extra.resident || extra.leased || extra.group !== undefined))
 }
 
-/** The actor to stop so that this one stops without a parent that starts it again: its root, or the actor of its key. */
+/** Returns the ancestor to stop so that no parent restarts this actor: its root, or the keyed actor above it. */
 function topOf(cell: Cell): Cell {
   for (let top = cell; ;) {
     const parent = top.extra?.as === undefined && top.parent && top.core.directory.at(top.parent)
@@ -205,13 +219,16 @@ function topOf(cell: Cell): Cell {
   }
 }
 
-/** The actor and all below it, each before its children. It does not recurse, as a tree may be deeper than the stack. */
+/**
+ * Lists an actor and its local descendants, parents first. It is iterative, because a tree may be deeper than the
+ * stack.
+ */
 function treeOf(top: Cell): Cell[] {
   const tree: Cell[] = []
   for (const left = [top]; left.length > 0;) {
     const cell = left.pop()!
     tree.push(cell)
-    for (let child = cell.extra?.firstChild; child !== undefined; child = child.elder) left.push(child)
+    for (let child = cell.extra?.firstChild; child !== undefined; child = child.olderSibling) left.push(child)
   }
   return tree
 }

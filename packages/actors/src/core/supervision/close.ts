@@ -1,13 +1,16 @@
-// Stops all actors of a system, from its first thread: begins each stage of close-stages.ts on all threads, and decides
-// how long to wait for it.
+// Stops all actors of a system. Runs on the main thread, starts each stage of close-stages.ts on all threads, and times
+// it.
 //
-// Invariants: a stage that stalls delays the next one, but never prevents it, as a hook may be waiting for the end of
-// an actor of a later stage. Only the last stage cuts hooks off. Whatever hook does not end is reported, by its actor
-// or, if its thread does not answer, by a count. A system without hooks goes straight to the last stage.
-import { CloseIncomplete, type CutOff, InvalidCall, inWords } from '../errors.ts'
-import { checkParts } from '../behaviors/definition.ts'
+// Invariants:
+// - A stalled stage delays the next but never prevents it, because a hook may wait for an actor of a later stage to
+//   stop.
+// - Only the last stage cuts hooks off.
+// - Every unfinished hook is reported: by its actor, or by a count if its thread does not answer.
+// - A system without hooks goes straight to the last stage.
+import { CloseIncomplete, type CutOff, InvalidCall, describeValue } from '../errors.ts'
+import { checkOptionKeys } from '../behaviors/definition.ts'
 import type { CloseRequest, Ranked } from './close-stages.ts'
-import { GRACE } from './shutdown.ts'
+import { CLOSE_GRACE_MS } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
 /** The options of `system.close`. */
@@ -19,29 +22,32 @@ export interface CloseOptions {
   readonly deadline?: number | undefined
 }
 
-/** Without a deadline, hooks are cut off when the close has made no progress for so long. */
+/** Without a deadline, hooks are cut off when the close has made no progress for this long. */
 const STALL_TIMEOUT_MS = 10_000
-/** A thread that has not answered for so long is blocked. It is also enough for open turns to end or be revoked. */
-const ANSWER_TIMEOUT_MS = GRACE + 1_000
-/** The last stage gets so long even after the deadline, so that stores can flush. */
+/**
+ * A thread that has not answered for this long counts as blocked. It is also enough for open turns to end or be
+ * revoked.
+ */
+const ANSWER_TIMEOUT_MS = CLOSE_GRACE_MS + 1_000
+/** The last stage gets at least this long, even after the deadline, so that stores can flush. */
 const MIN_LAST_STAGE_MS = 500
-/** How long a thread may take to name the hooks that it cuts off. */
+/** How long a thread may take to report the hooks that it cuts off. */
 const CUT_OFF_TIMEOUT_MS = 1_000
 const PROGRESS_INTERVAL_MS = 100
-/** How often a hook's message may be forwarded while the close waits for it. */
+/** The maximum number of times that a hook's message may be forwarded while the close still waits for it. */
 const MAX_SETTLED_HOPS = 8
 
-/** Throws InvalidCall. */
+/** Validates the options of `system.close`. Throws InvalidCall. */
 export function checkCloseOptions(options: CloseOptions): void {
-  checkParts('close', options, ['deadline'])
+  checkOptionKeys('close', options, ['deadline'])
   const { deadline } = options
   if (deadline === undefined || (typeof deadline === 'number' && deadline >= 0)) return
-  throw new InvalidCall(`close: deadline is ${inWords(deadline)}; it must be a number of ms, 0 or more`)
+  throw new InvalidCall(`close: deadline is ${describeValue(deadline)}; it must be a number of ms, 0 or more`)
 }
 
 /**
- * Stops the actors of this thread and the others. `hooksOn` reads how many hooks a thread has yet to end, without that
- * thread's help. Resolves with the error to report, if a hook was cut off.
+ * Stops the actors of this thread and of `others`. `hooksOn` reads a thread's count of unfinished hooks, even if that
+ * thread is blocked. Resolves with the error to report if a hook was cut off.
  */
 export async function stopActors(
   core: SupervisionThread,
@@ -78,7 +84,10 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
   return `close: ${count === 1 ? '1 actor was' : `${count} actors were`} cut off: ${names.join(', ')}; ${advice}`
 }
 
-/** The first stages alone, for a node that leaves with actors that could not move. Its close reports what is cut off. */
+/**
+ * Runs only the hook stages, for a node that leaves with actors that could not move. `close` later reports any
+ * cut-offs.
+ */
 export async function stopHookedActors(core: SupervisionThread, others: readonly number[]): Promise<void> {
   const close = new Close(core, others, undefined)
   await close.stopHooked()
@@ -93,9 +102,12 @@ class Close {
   readonly #until: number | undefined
   /** The last count of progress from each thread. */
   readonly #progress = new Map<number, number>()
-  /** For how many ms each thread has owed an answer about its progress. */
+  /** For each thread, how long its answer to a progress query has been outstanding. */
   readonly #silentMs = new Map<number, number>()
-  /** ms without progress. Counted in intervals, so that time in which this thread was blocked is no stall. */
+  /**
+   * The time without progress. It is counted in poll intervals, so time in which this thread was blocked is not
+   * included.
+   */
   #stalledMs = 0
 
   constructor(core: SupervisionThread, others: readonly number[], deadline: number | undefined) {
@@ -110,12 +122,14 @@ class Close {
     const ranks = [...new Set(ranked.map(([rank]) => rank))].sort((a, b) => b - a)
     for (const rank of ranks) {
       if (this.#remainingMs <= 0) return
-      await this.#stage({ stage: 'stop', rank, graceMs: Math.min(GRACE, this.#remainingMs / 3) })
+      await this.#stage({ stage: 'stop', rank, graceMs: Math.min(CLOSE_GRACE_MS, this.#remainingMs / 3) })
       const senders = ranked.filter(([other]) => other >= rank).map(([, behavior]) => behavior)
       await this.#settle(senders)
     }
   }
-  /** A message may be forwarded to another actor or thread, so this repeats until no thread has any. */
+  /**
+   * Waits until the hooks' messages are handled. Repeats until no thread has any, because messages may be forwarded.
+   */
   async #settle(senders: readonly string[]): Promise<void> {
     for (let hop = 0; hop < MAX_SETTLED_HOPS && this.#remainingMs > 0; hop++) {
       await this.#stage({ stage: 'flush', threads: this.#responsive })
@@ -141,7 +155,10 @@ class Close {
       return waiting.every(thread => this.#isBlocked(thread) && pendingOn(thread) === 0)
     })
   }
-  /** The last stage may begin after a stall, and its open turns still get their time. */
+  /**
+   * True if the last stage has stalled. It may start after an earlier stall, so its open turns first get their full
+   * time.
+   */
   #stalled(waitedMs: number, timeoutMs: number): boolean {
     return this.#stalledMs >= timeoutMs && waitedMs >= ANSWER_TIMEOUT_MS
   }
@@ -161,7 +178,10 @@ class Close {
     return this.threads.filter(thread => !this.#isBlocked(thread) && !this.#core.peers.hasLost(thread))
   }
 
-  /** A stage that stalls may use half of the time that is left. The other half is for the stages after it. */
+  /**
+   * Runs one stage on all responsive threads. A stalled stage may use half of the remaining time; later stages get the
+   * rest.
+   */
   #stage<Answer>(request: CloseRequest): Promise<Map<number, Answer>> {
     return this.#ask(this.#responsive, request, waitedMs => {
       const remainingMs = this.#remainingMs
@@ -182,7 +202,7 @@ class Close {
     for (const thread of threads) {
       void this.#send(thread, request)
         .then(answer => answers.set(thread, answer as Answer))
-        .catch(() => {}) // its thread is lost, and the count of its hooks tells whether that matters
+        .catch(() => {}) // the thread is lost, and its hook count shows whether that matters
         .then(() => waiting.delete(thread) && waiting.size === 0 && wake())
     }
     for (let waitedMs = PROGRESS_INTERVAL_MS; waiting.size > 0; waitedMs += PROGRESS_INTERVAL_MS) {

@@ -1,24 +1,26 @@
-// Who hears of whose end.
+// Death watch: notifies watchers when a watched actor ends.
 //
-// Invariants: a watcher hears of a watched actor's end exactly once, whether it ended before or after, on which thread,
-// or with its thread; after unwatch it hears nothing. What it hears comes after the arguments it gave: how it ended.
-// It hears of the end after the messages that the actor had sent it: the notice takes their way, and waits behind them.
+// Invariants:
+// - A watcher is notified exactly once, whether the actor ended before or after the watch, on any thread, or with its
+//   thread. After `unwatch` it is not notified.
+// - The watcher's handler gets the arguments given to `watch`, followed by how the actor ended.
+// - The notice follows the route of the actor's messages, so it arrives after all that the actor sent to the watcher.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import { queueEnd } from '../turns/end-notices.ts'
 import type { TroupeError } from '../errors.ts'
-import { type Ended, Watch } from '../turns/own-calls.ts'
+import { type Ended, Watch } from '../turns/self-calls.ts'
 import { withWatcher } from '../turns/watchers.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 
 export function watch(cell: Cell, address: Address, method: number, args: readonly unknown[]): void {
-  const { more } = cell
+  const more = cell.ensureExtra()
   const { id } = address
   const known = (more.watching ??= new Map()).get(id)
   more.watching.set(id, new Watch(cell, address, method, args))
   more.touch()
   if (known !== undefined) known.cancelled = true
-  // one that has ended says so again
+  // If the actor has already ended, watching it again produces a new notice.
   if (known === undefined || known.how !== undefined) threadOf(cell).calls.watch(address, cell.address)
 }
 
@@ -34,24 +36,24 @@ function cancel(watch: Watch): void {
   if (watch.how === undefined) threadOf(watch.cell).calls.unwatch(watch.address, watch.cell.address)
 }
 
-/** An actor, if it still is, gets a watcher: one that has ended says so. */
+/** Adds a watcher to an actor. If the actor has already ended, notifies the watcher at once. */
 export function watched(core: SupervisionThread, address: Address, cell: Cell | undefined, watcher: Address): void {
   if (cell === undefined) {
-    const lost = core.peers.answersForLost(address.home) || core.peers.hasLost(core.routes.placeOf(address))
+    const lost = core.peers.answersForLost(address.home) || core.peers.hasLost(core.routes.threadIdOf(address))
     return core.calls.ended(watcher, lost ? lostWith(address, address.home) : { actor: address.id, why: 'stopped' })
   }
   if (core.handoffs.departures.defers(cell, () => core.calls.watch(address, watcher))) return
-  const { more } = cell
+  const more = cell.ensureExtra()
   more.watchers = withWatcher(more.watchers, watcher)
 }
 
-/** Ends all watches of a life that ends. */
+/** Cancels all watches that an ending incarnation holds. */
 export function forget(cell: Cell): void {
   cell.extra?.watching?.forEach(cancel)
   cell.extra?.watching?.clear()
 }
 
-/** The watched actor has ended: its watcher is told, if it still wants to know. */
+/** Queues the notice that a watched actor has ended, unless the watch was cancelled or already notified. */
 export function ended(cell: Cell, how: Ended): void {
   const found = cell.extra?.watching?.get(how.actor)
   if (found === undefined || found.how !== undefined) return
@@ -59,7 +61,7 @@ export function ended(cell: Cell, how: Ended): void {
   queueEnd(cell, found)
 }
 
-export function tellWatchers(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
+export function notifyWatchers(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): void {
   const watchers = cell.extra?.watchers
   if (watchers === undefined) return
   const actor = cell.address.id
@@ -67,7 +69,7 @@ export function tellWatchers(cell: Cell, why: 'stopped' | 'faulted', error: Trou
   for (const watcher of watchers.values()) threadOf(cell).calls.ended(watcher, how, cell)
 }
 
-/** How an actor has ended whose thread was lost. */
+/** Builds the end notice for an actor whose thread was lost. */
 export function lostWith({ id, core }: Address, thread: number): Ended {
   return { actor: id, why: 'lost', error: core.nodes.lossOf(thread, what => what, {}).message }
 }

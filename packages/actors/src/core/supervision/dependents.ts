@@ -1,7 +1,6 @@
-// Those on this thread that have to do with actors of a lost one: who watches them, whose children or parents they are.
+// Finds and notifies the local actors that depend on actors of a lost thread: their watchers, parents and children.
 //
-// Invariant: it is found out before anybody stands in for the lost thread, and kept until somebody does: that one is
-// asked then.
+// Invariant: dependents are collected before the lost thread has a replacement, and kept until it can be queried.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -10,71 +9,73 @@ import { type SupervisionThread, threadOf } from './thread.ts'
 
 export interface Dependents {
   readonly watches: [Cell, Address][]
-  /** Those who watch others elsewhere: the lost one may have had the word of it, and not passed it on. */
-  readonly unsure: [Cell, Address][]
+  /** Watches of actors on other remote threads. The lost thread may have been forwarding the watch or its notice. */
+  readonly otherWatches: [Cell, Address][]
   readonly parentless: Cell[]
   readonly children: [Cell, Address][]
 }
 
 export function dependentsOf({ routes, directory, platform }: SupervisionThread, thread: number): Dependents {
-  const dependents: Dependents = { watches: [], unsure: [], parentless: [], children: [] }
+  const dependents: Dependents = { watches: [], otherWatches: [], parentless: [], children: [] }
   for (const cell of directory) {
     const { extra, parent } = cell
     for (const { address } of extra?.watching?.values() ?? []) {
-      const place = routes.placeOf(address)
-      if (place === thread) dependents.watches.push([cell, address])
-      else if (place !== platform.thread) dependents.unsure.push([cell, address])
+      const threadId = routes.threadIdOf(address)
+      if (threadId === thread) dependents.watches.push([cell, address])
+      else if (threadId !== platform.thread) dependents.otherWatches.push([cell, address])
     }
-    for (const child of extra?.away?.values() ?? []) {
-      if (routes.placeOf(child) === thread) dependents.children.push([cell, child])
+    for (const child of extra?.remoteChildren?.values() ?? []) {
+      if (routes.threadIdOf(child) === thread) dependents.children.push([cell, child])
     }
-    if (parent !== undefined && routes.placeOf(parent) === thread) dependents.parentless.push(cell)
+    if (parent !== undefined && routes.threadIdOf(parent) === thread) dependents.parentless.push(cell)
   }
   return dependents
 }
 
 /**
- * The same for one that has come here: it may have been on its way when somebody was lost. This thread may not know
- * that another one of them had been there, so where a node was lost it asks after all that are elsewhere. One that
- * comes from `far` asks also after those whose place is here: they may have ended meanwhile.
+ * Rechecks the watches, children and parent of an actor that has moved here, as it may have missed a loss while in
+ * transit. If a node was lost, checks all remote ones, because this thread's routes may be stale. An actor from another
+ * node also checks the local ones, which may have stopped meanwhile.
  */
-export function askAgain(cell: Cell, far: boolean): void {
+export function recheckRelatives(cell: Cell, isFromRemoteNode: boolean): void {
   const core = threadOf(cell)
   const { address, parent, extra } = cell
   const { nodes, platform, routes, peers } = core
-  const isAsked = (one: Address): boolean => {
-    const place = routes.placeOf(one)
-    return far || peers.isForsaken(place) || (nodes.someGone && place !== platform.thread)
+  const isAsked = (relative: Address): boolean => {
+    const threadId = routes.threadIdOf(relative)
+    return isFromRemoteNode || peers.hasNoReplacement(threadId) || (nodes.someGone && threadId !== platform.thread)
   }
   for (const { how, address: watched } of extra?.watching?.values() ?? []) {
     if (how === undefined && isAsked(watched)) core.calls.watch(watched, address)
   }
-  for (const child of [...(extra?.away?.values() ?? [])]) if (isAsked(child)) askForChild(cell, child)
+  for (const child of [...(extra?.remoteChildren?.values() ?? [])]) if (isAsked(child)) askForChild(cell, child)
   if (parent !== undefined && isAsked(parent)) askForParent(cell, parent)
 }
 
-/** Nobody stands in for the lost thread: whoever had to do with an actor there is told of its end, or ends with it. */
-export function tellDependents(core: SupervisionThread, { watches, unsure, parentless, children }: Dependents): void {
-  for (const [cell, address] of [...watches, ...unsure]) core.calls.watch(address, cell.address)
+/**
+ * Rechecks the dependents of a lost thread that has no replacement. Watchers are notified, and orphaned children stop.
+ */
+export function notifyDependents(core: SupervisionThread, { watches, otherWatches, parentless, children }: Dependents): void {
+  for (const [cell, address] of [...watches, ...otherWatches]) core.calls.watch(address, cell.address)
   for (const [cell, child] of children) askForChild(cell, child)
   for (const cell of parentless) askForParent(cell, cell.parent!)
 }
 function askForChild(cell: Cell, child: Address): void {
   const core = threadOf(cell)
   const { address, extra } = cell
-  if (core.peers.isForsaken(core.routes.placeOf(child))) extra?.away?.delete(child.id)
+  if (core.peers.hasNoReplacement(core.routes.threadIdOf(child))) extra?.remoteChildren?.delete(child.id)
   else core.calls.parented(child, address)
 }
 function askForParent(cell: Cell, parent: Address): void {
   const core = threadOf(cell)
-  if (core.peers.isForsaken(core.routes.placeOf(parent))) requestStop(cell, false)
+  if (core.peers.hasNoReplacement(core.routes.threadIdOf(parent))) requestStop(cell, false)
   else core.calls.orphaned(parent, cell)
 }
 
-/** Ends the children on this thread that actors which have ended have left behind. Resolves when they have stopped. */
+/** Stops the local children of the given ended parents. Resolves when they have stopped. */
 export async function endChildren({ directory }: SupervisionThread, parents: readonly ActorRef[]): Promise<void> {
-  const isOne = ({ parent }: Cell): boolean =>
+  const isOrphan = ({ parent }: Cell): boolean =>
     parent !== undefined && parents.some(({ address }) => address.equals(parent))
-  const left = [...directory].filter(isOne)
+  const left = [...directory].filter(isOrphan)
   await Promise.all(left.map(cell => new Promise<void>(done => requestStop(cell, false, done))))
 }

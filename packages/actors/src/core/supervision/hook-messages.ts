@@ -1,7 +1,8 @@
-// In a close: waits until the actors of this thread have handled what the `stopping` hooks of others have sent them.
+// During a close, waits until this thread's actors have handled the messages sent by `stopping` hooks.
 //
-// Invariants: it never waits for a mailbox that holds only messages from before the close. Each wait covers what was
-// there when it began, so it ends even while other traffic goes on.
+// Invariants:
+// - No wait covers a mailbox that holds only messages from before the close.
+// - Each wait covers only the messages present when it began, so it ends even under continuing traffic.
 import { Address } from '../actors/address.ts'
 import type { From } from '../actors/ask.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -9,27 +10,33 @@ import { KINDS } from '../turns/extra.ts'
 import type { SupervisionThread } from './thread.ts'
 
 const MAX_CHECK_INTERVAL_MS = 64
-/** A gateway that stays busy for so long serves other traffic, or cannot reach its group. */
-const GATEWAY_TIMEOUT_MS = 2_000
+/**
+ * A group proxy that stays busy for this long is serving other traffic or cannot reach its group, so the close moves
+ * on.
+ */
+const PROXY_TIMEOUT_MS = 2_000
 
 export class HookMessages {
   readonly #core: SupervisionThread
   readonly #onProgress: () => void
   /** For each actor, the number of the last turn that it had open or waiting when the close began. */
   readonly #backlog = new WeakMap<Cell, number>()
-  /** The actors that the newest wait is for, each with the last turn in which it can handle such a message. */
+  /** The actors that the latest wait covers, each with the last turn number in which it can handle a hook's message. */
   #receivers = new Map<Cell, number>()
 
   constructor(core: SupervisionThread, onProgress: () => void) {
     this.#core = core
     this.#onProgress = onProgress
-    for (const cell of core.directory) if (!isAtRest(cell)) this.#backlog.set(cell, cell.turns + waitingFor(cell))
+    for (const cell of core.directory) if (!isIdle(cell)) this.#backlog.set(cell, cell.turns + waitingFor(cell))
   }
 
-  /** Resolves when the messages of these behaviors that are here now are handled, with whether there were any. */
+  /**
+   * Resolves once the current messages from the behaviors in `senders` are handled. The result is true if there were
+   * any.
+   */
   async handled(senders: ReadonlySet<string>): Promise<boolean> {
     const cells = [...this.#core.directory].filter(cell => this.#hasMessageFrom(cell, senders))
-    // An actor's own calls take turns with its messages.
+    // An actor's self-calls alternate with its messages, so allow for their turns too.
     const receivers = new Map(cells.map(cell => [cell, cell.turns + KINDS * waitingFor(cell)]))
     this.#receivers = receivers
     for (let pause = 1; receivers.size > 0 && this.#receivers === receivers; pause = nextPause(pause)) {
@@ -44,47 +51,52 @@ export class HookMessages {
     return cells.length > 0
   }
 
-  /** A gateway keeps a message until its group has it, and has a timer or a pipe for so long. */
+  /**
+   * Waits until the group proxies have forwarded their messages. A proxy has a timer or a pipe while it holds a
+   * message.
+   */
   async passedOn(): Promise<void> {
     const { directory, platform } = this.#core
     const isBusy = ({ extra, status }: Cell): boolean =>
       status !== 'stopped' && extra?.group !== undefined && Boolean(extra.timers?.size || extra.pipes?.size)
     let busy = [...directory].filter(cell => isBusy(cell) && cell.turns > (this.#backlog.get(cell) ?? 0))
-    let until = platform.now() + GATEWAY_TIMEOUT_MS
+    let until = platform.now() + PROXY_TIMEOUT_MS
     for (let pause = 1; busy.length > 0 && platform.now() < until; pause = nextPause(pause)) {
       await this.#core.sleep(pause)
       const left = busy.filter(isBusy)
       if (left.length === busy.length) continue
       this.#onProgress()
-      until = platform.now() + GATEWAY_TIMEOUT_MS
+      until = platform.now() + PROXY_TIMEOUT_MS
       busy = left
     }
   }
 
-  /** Ends the wait. Returns the actors that it was still for. */
+  /** Abandons the current wait, and returns the actors that it still covered. */
   giveUp(): Cell[] {
     const cells = [...this.#receivers.keys()]
     this.#receivers = new Map()
     return cells
   }
 
-  /** Whether a message that one of these behaviors has sent in the close waits or runs, up to that turn. */
+  /**
+   * True if the actor has a queued or running message, up to `lastTurn`, that one of `senders` sent during the close.
+   */
   #hasMessageFrom(cell: Cell, senders: ReadonlySet<string>, lastTurn = Infinity): boolean {
     const { mailbox, extra, turn, turns, status } = cell
-    if (status === 'stopping' || isAtRest(cell)) return false
+    if (status === 'stopping' || isIdle(cell)) return false
     const backlog = this.#backlog.get(cell) ?? 0
     const isSender = (from: From): boolean =>
       senders.has((from instanceof Address ? from : from?.sender)?.protocol.name ?? '')
-    for (const open of [turn, ...(extra?.beside ?? [])]) {
+    for (const open of [turn, ...(extra?.concurrentTurns ?? [])]) {
       if (open !== undefined && open.serial > backlog && open.serial <= lastTurn && isSender(open.from)) return true
     }
     if (turns >= lastTurn) return false
-    if (extra?.aside?.some((_argument, from) => isSender(from)) === true) return true
+    if (extra?.interleavedQueue?.some((_argument, from) => isSender(from)) === true) return true
     return mailbox?.some((_argument, from, index) => turns + index >= backlog && isSender(from)) === true
   }
 }
 
 const nextPause = (ms: number): number => Math.min(2 * ms, MAX_CHECK_INTERVAL_MS)
-const waitingFor = ({ mailbox, extra }: Cell): number => (mailbox?.count ?? 0) + (extra?.aside?.count ?? 0)
-const isAtRest = ({ mailbox, turn, extra }: Cell): boolean =>
+const waitingFor = ({ mailbox, extra }: Cell): number => (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0)
+const isIdle = ({ mailbox, turn, extra }: Cell): boolean =>
   mailbox === undefined && turn === undefined && extra === undefined

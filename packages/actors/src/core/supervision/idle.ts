@@ -1,26 +1,27 @@
-// Whether an actor has work in progress, and how it stops only if it has none. Hosts use this to end idle actors.
+// Decides whether an actor has work in progress, and stops it only if it has none. Hosts use this to passivate actors.
 //
-// Work is: a message that waits or runs, a piped promise, a run, a wait at a channel, a reply that somebody still waits
-// for, a follower, a goroutine, and any work of a child. Timers and watches are no work: they may go on for ever.
+// Work is a queued or running message, a piped promise, an offloaded job, a channel wait, an awaited reply, a follower,
+// a goroutine, or any work of a child. Timers and watches do not count, because they may continue for ever.
 //
-// Invariants: `hasWork` answers at once. For what is on another thread it uses the last answer from there, and asks
-// again for the next check; until the first answer it assumes work. An actor that `stopIfIdle` stops begins no turn
-// between the check and its end.
+// Invariants:
+// - `hasWork` is synchronous. For remote children and askers it uses the last answer, and queries again for the next
+//   check. It assumes work until the first answer.
+// - An actor that `stopIfIdle` stops starts no turn between the check and its end.
 import type { Cell } from '../turns/cell.ts'
 import { TIMED } from '../frames/message.ts'
-import { UserTimer } from '../turns/own-calls.ts'
+import { UserTimer } from '../turns/self-calls.ts'
 import type { Turn } from '../turns/turn.ts'
 import { threadOf } from './thread.ts'
 
-/** Whether the actor has work in progress. `asking`: one of its own turns, which does not count. */
+/** True if the actor has work in progress. `asking` is the actor's turn that makes the check, which does not count. */
 export function hasWork(cell: Cell, asking?: Turn): boolean {
-  // None of these may be skipped: its answer would be out of date at the next check.
+  // Do not short-circuit these checks: each refreshes data that the next call relies on.
   const hasCalledItself = takeSelfCalls(cell)
   const childrenWork = hasWorkingChildren(cell)
   return owesReplies(cell) || childrenWork || hasCalledItself || hasOwnWork(cell, asking)
 }
 
-/** Whether the actor of a key has sent itself a message since the last check. */
+/** True if a keyed actor has sent itself a message since the last check. Clears the flag. */
 function takeSelfCalls({ extra }: Cell): boolean {
   if (extra?.hasCalledItself !== true) return false
   extra.hasCalledItself = false
@@ -30,24 +31,26 @@ function takeSelfCalls({ extra }: Cell): boolean {
 function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
   const { status, mailbox, turn, extra } = cell
   if (status !== 'running' || mailbox?.count) return true
-  if ([turn, ...(extra?.beside ?? [])].some(open => open !== undefined && open !== asking && !isOwnCall(open)))
+  if ([turn, ...(extra?.concurrentTurns ?? [])].some(open => open !== undefined && open !== asking && !isOwnCall(open)))
     return true
   if (threadOf(cell).offloads.has(cell)) return true
   if (extra === undefined) return false
-  if (extra.run !== undefined || extra.aside?.count || extra.pipes?.size || extra.waits?.isWaiting) return true
+  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || extra.waits?.isWaiting) return true
   if (extra.feed?.hasListeners === true) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)
-  return extra.endNotices !== undefined || [extra.side, extra.sideAside].some(queue => queue?.some(isResult))
+  return extra.endNotices !== undefined || [extra.systemQueue, extra.interleavedSystemQueue].some(queue => queue?.some(isResult))
 }
 
-/** The turn of a timer or a watch. One that is open at each check would keep its actor for ever. */
+/**
+ * True for the turn of a timer or a watch. Such a turn is not work, or a frequent timer could keep its actor for ever.
+ */
 const isOwnCall = ({ head }: Turn): boolean => (head & TIMED) !== 0
 
 function hasWorkingChildren(cell: Cell): boolean {
   const { extra } = cell
   if (extra === undefined) return false
   const working = extra.children().filter(child => hasWork(child))
-  const remote = [...(extra.away?.values() ?? [])]
+  const remote = [...(extra.remoteChildren?.values() ?? [])]
   const idle = extra.idleChildren
   const answers = (extra.idleChildren = remote.length === 0 ? undefined : new Set<string>())
   for (const child of remote) {
@@ -74,21 +77,21 @@ function owesReplies(cell: Cell): boolean {
 }
 
 function isInTurn({ turn, extra }: Cell): boolean {
-  return turn !== undefined || (extra?.beside?.size ?? 0) > 0
+  return turn !== undefined || (extra?.concurrentTurns?.size ?? 0) > 0
 }
 
-/** Stops the actor unless it has work. Resolves with whether it stops; an open turn of a timer ends first. */
+/** Stops the actor unless it has work, and resolves to true if it stops. An open timer turn finishes first. */
 export function stopIfIdle(cell: Cell | undefined): Promise<boolean> {
   if (cell === undefined || cell.status === 'stopping' || cell.extra?.stopping) return Promise.resolve(true)
   if (cell.status !== 'running' || cell.extra?.idleStop !== undefined) return Promise.resolve(false)
   return new Promise(resolve => {
-    cell.more.idleStop = resolve
-    cell.more.attention = true
+    cell.ensureExtra().idleStop = resolve
+    cell.ensureExtra().attention = true
     cell.core.scheduler.enqueue(cell)
   })
 }
 
-/** Decides what `stopIfIdle` has asked for. Returns true while it waits for a turn, and no other one may begin. */
+/** Decides a pending `stopIfIdle`. Returns true while it waits for an open turn, during which no new turn may start. */
 export function decideIdleStop(cell: Cell): boolean {
   const extra = cell.extra!
   const stops = !hasWork(cell)

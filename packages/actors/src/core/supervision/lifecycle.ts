@@ -1,12 +1,13 @@
-// How an actor starts, faults, restarts and stops.
+// The life cycle of an actor: start, fault, restart and stop.
+// - Start: expected → placed (the spawn arrives) → starting → running (`started` has settled).
+// - Restart: running → waiting (after a fault) → starting (after the backoff).
+// - Stop: any status → stopping → stopped (after its children and then its own hook).
 //
-//   expected ─ its spawn comes ─▶ placed ─▶ starting ─ started settles ─▶ running
-//   running ─ fault, supervision says restart ─▶ waiting ─ after the backoff ─▶ starting
-//   any ─ stop, or supervision says so ─▶ stopping ─ children, then its own hook ─▶ stopped
-//
-// Invariants: a life begins with fresh state from the init, which is kept as it was; it ends with its turns revoked,
-// its timers and watches gone and its children stopped, before the next one begins. The mailbox outlives a restart.
-// `stopped` is reached once, and whoever waits for start, stop or room, or watches, is told then at the latest.
+// Invariants:
+// - Each incarnation starts with fresh state from the unchanged init. The mailbox survives a restart.
+// - An incarnation's turns are revoked, its timers and watches cancelled, and its children stopped before the next
+//   starts.
+// - `stopped` is reached once. Watchers, and callers that wait for a start, a stop or room, are notified by then.
 import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
@@ -24,7 +25,7 @@ import {
 } from '../errors.ts'
 import { decideIdleStop } from './idle.ts'
 import { endLost } from '../turns/pipes.ts'
-import { type Decision, supervise } from './strategy.ts'
+import { type SupervisionDecision, supervise } from './strategy.ts'
 import { type SupervisionThread, threadOf } from './thread.ts'
 import { runUnnested } from './trampoline.ts'
 import { Alarm } from '../timers.ts'
@@ -34,15 +35,15 @@ import { assertNever } from '../platform.ts'
 import { NO_TURN } from '../turns/current-turn.ts'
 import * as turns from '../turns/turns.ts'
 import type { Address } from '../actors/address.ts'
-import type { Mailbox, Taken } from '../turns/mailbox.ts'
+import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
 import { ASKED, METHOD_SHIFT } from '../frames/message.ts'
 import * as deathWatch from './death-watch.ts'
 import { identify, keyOf } from '../actors/keys.ts'
 
-/** What turns ask for, of all this. */
+/** The life cycle operations that core/turns calls. */
 export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop }
 
-/** Called when a cell that is not running gets its time. */
+/** Called when the scheduler runs a cell that is not in status 'running'. */
 function proceed(cell: Cell): void {
   const { status, extra } = cell
   if (status === 'waiting' && cell.state === NO_STATE && extra?.stopping) beginStopping(cell, 'stopped', undefined)
@@ -80,7 +81,7 @@ function begin(cell: Cell, why: Started): void {
   try {
     const init = cell.init === undefined ? undefined : core.copyFor(cell.init, cell)
     const copy = <T>(value: T): T => core.copyFor(value, cell) as T
-    cell.state = stateOf(behavior, copy, init, cell.extra?.before)
+    cell.state = stateOf(behavior, copy, init, cell.extra?.previousState)
     if (typeof (cell.state as PromiseLike<unknown> | undefined)?.then === 'function') {
       throw new InvalidCall(
         `the state of '${behavior.name}' is a promise; return the state itself, and do asynchronous work in started()`,
@@ -91,8 +92,8 @@ function begin(cell: Cell, why: Started): void {
   } finally {
     core.scheduler.begins(NO_TURN)
   }
-  failDroppedSenders(cell, cell.extra?.before, cell.state)
-  if (cell.extra !== undefined) cell.extra.before = undefined
+  failDroppedSenders(cell, cell.extra?.previousState, cell.state)
+  if (cell.extra !== undefined) cell.extra.previousState = undefined
   core.closeStages.track(cell)
   const { started } = behavior
   if (started === undefined) return hasStarted(cell, why)
@@ -103,7 +104,7 @@ function begin(cell: Cell, why: Started): void {
     error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
   )
 }
-/** It runs once its first checkpoint has been made. */
+/** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {
   if (cell.status !== 'starting') return
   const error = threadOf(cell).checkpoints.started(cell)
@@ -111,23 +112,23 @@ function hasStarted(cell: Cell, why: Started): void {
   else startFailed(cell, why, error)
 }
 
-/** An actor whose thread was lost begins on another one: with the state of its checkpoint, or anew. */
+/** Starts an actor of a lost thread on this thread, with the state from its checkpoint or with fresh state. */
 export function revive(cell: Cell, hasState: boolean): void {
   cell.status = 'starting'
   if (!hasState) return begin(cell, 'revived')
   threadOf(cell).closeStages.track(cell)
-  goOn(cell, 'revived')
+  runStartedHook(cell, 'revived')
 }
-/** A life goes on, after a move, or one that failed. `told`: the behavior hears of it. */
-export function arrive(cell: Cell, told: boolean): void {
+/** Resumes an incarnation after a completed or aborted move. Runs the `started` hook if `runsHook` is true. */
+export function arrive(cell: Cell, runsHook: boolean): void {
   cell.status = 'starting'
   threadOf(cell).closeStages.track(cell)
   cell.extra?.endNotices?.moveBehindMessages()
-  if (told) goOn(cell, 'moved')
+  if (runsHook) runStartedHook(cell, 'moved')
   else hasStarted(cell, 'moved')
   endLost(cell)
 }
-function goOn(cell: Cell, why: 'moved' | 'revived'): void {
+function runStartedHook(cell: Cell, why: 'moved' | 'revived'): void {
   const { started } = cell.loaded!.behavior
   if (started === undefined) return hasStarted(cell, why)
   turns.hook(
@@ -141,12 +142,12 @@ function goOn(cell: Cell, why: 'moved' | 'revived'): void {
 function running(cell: Cell): void {
   if (cell.status !== 'starting') return
   cell.status = 'running'
-  if (cell.extra?.moves !== undefined) threadOf(cell).handoffs.departures.consider(cell)
+  if (cell.extra?.moves !== undefined) threadOf(cell).handoffs.departures.tryStartMove(cell)
   if (cell.onStart !== undefined) {
     cell.onStart(undefined)
     cell.onStart = undefined
   }
-  cell.extra?.feed?.begun()
+  cell.extra?.feed?.onStarted()
   turns.proceed(cell)
 }
 
@@ -158,27 +159,27 @@ function startFailed(cell: Cell, why: Started, error: unknown): void {
   const text = `${address.id} could not start`
   const failure =
     error instanceof NameTaken ? error : core.failures.make(SpawnFailed, text, error, address, 'started', 'no')
-  const toldElsewhere = cell.onStart !== undefined || cell.extra?.run !== undefined
-  if (cell.parent !== undefined && !toldElsewhere) core.spawning.tellParent(cell.parent, failure)
+  const isReportedElsewhere = cell.onStart !== undefined || cell.extra?.run !== undefined
+  if (cell.parent !== undefined && !isReportedElsewhere) core.spawning.reportFailedStart(cell.parent, failure)
   beginStopping(cell, 'faulted', failure)
 }
 
 // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** A handler threw something that is no Refusal. */
+/** Handles an error other than a Refusal from a handler: fails the ask, and applies the supervision strategy. */
 export function fault(cell: Cell, error: unknown, method: string, asker: Asker | undefined): void {
   asker?.fail(cell.core.failures.fault(error, cell.address, method))
   decide(cell, error, method, false)
 }
 
-/** A turn took longer than its limit: nobody knows what it may still do, so this life of the actor ends. */
-export function expire(cell: Cell, turn: Turn, error = overdue(cell, turn)): void {
+/** Handles a turn that exceeded its time limit. The turn's code may still be running, so the incarnation ends. */
+export function expire(cell: Cell, turn: Turn, error = turnExpiredError(cell, turn)): void {
   const { after, method } = turn
-  turns.revoke(cell, () => cell.core.failures.own(error))
+  turns.revoke(cell, () => cell.core.failures.toTroupeError(error))
   if (after === undefined) decide(cell, error, method.name, true)
   else after(error, undefined)
 }
-function overdue(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
+function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): TroupeError {
   const about = { actor: cell.address.id, method: name, ran: 'unknown' as const }
   const ms = limit ?? cell.core.limits.turnLimit
   return new TurnExpired(
@@ -193,10 +194,10 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   const key = cell.extra?.as?.key ?? keyOf(address)
   const keyed = key === undefined ? undefined : { key }
   if (status === 'stopping' || status === 'stopped' || status === 'waiting') {
-    const onItsWay = status === 'waiting' ? 'restart' : 'stop'
-    return core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: onItsWay })
+    const pendingDecision = status === 'waiting' ? 'restart' : 'stop'
+    return core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: pendingDecision })
   }
-  const { more } = cell
+  const more = cell.ensureExtra()
   const now = core.platform.now()
   const { decision, restarts } = supervise(cell.loaded!.supervision, more.restarts, error, now, !ended)
   more.restarts = restarts
@@ -204,7 +205,7 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   act(cell, decision, error, method)
 }
 
-function act(cell: Cell, decision: Decision, error: unknown, method: string): void {
+function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: string): void {
   const core = threadOf(cell)
   const { address } = cell
   switch (decision.kind) {
@@ -229,47 +230,48 @@ function act(cell: Cell, decision: Decision, error: unknown, method: string): vo
 function restart(cell: Cell, error: unknown, delay: number, times: number): void {
   const { core, address } = cell
   cell.status = 'waiting'
-  cell.more.lives++
+  cell.ensureExtra().endedIncarnations++
   cell.extra!.pipes = cell.extra!.owedReplies = undefined
   endLife(cell, 'faulted', core.failures.fault(error, address, ''), () => {
     if (cell.status !== 'waiting') return
-    if (cell.state !== NO_STATE) cell.more.before = cell.state
+    if (cell.state !== NO_STATE) cell.ensureExtra().previousState = cell.state
     cell.state = NO_STATE
     if (cell.extra!.stopping) return beginStopping(cell, 'stopped', undefined)
-    const again = (): void => {
+    const startAgain = (): void => {
       if (cell.status !== 'waiting') return
       core.emit('restarted', { ...identify(address), error: core.failures.portable(error), times })
-      if (cell.status === 'waiting') start(cell, 'restarted') // a listener may have stopped it
+      if (cell.status === 'waiting') start(cell, 'restarted') // an event listener may have stopped the actor
     }
-    core.timers.set(new Alarm(again), core.platform.now() + delay)
+    core.timers.set(new Alarm(startAgain), core.platform.now() + delay)
   })
 }
 
 /**
- * A promise was rejected and nobody handled it: an event, and a fault of its actor, where it is known whose it is. An
- * actor is to blame if only one has run since the event loop last turned.
+ * Reports an unhandled promise rejection as an event. It also counts as a fault of an actor, if only that actor has run
+ * in this iteration of the event loop.
  */
-export function blame(core: SupervisionThread, reason: unknown): void {
+export function reportUnhandledRejection(core: SupervisionThread, reason: unknown): void {
   if (isReaderLeft(reason)) return
   const cell = core.scheduler.suspect
-  const whose = cell === undefined ? { actor: undefined } : identify(cell.address)
-  core.emit('unhandledRejection', { ...whose, thread: core.platform.thread, error: core.failures.portable(reason) })
+  const identity = cell === undefined ? { actor: undefined } : identify(cell.address)
+  core.emit('unhandledRejection', { ...identity, thread: core.platform.thread, error: core.failures.portable(reason) })
   if (cell !== undefined && cell.status === 'running') fault(cell, reason, 'unhandled rejection', undefined)
 }
 
 // ── stop ─────────────────────────────────────────────────────────────────────────────────────────────────────
 //
-// Invariants: a life ends with its turns revoked, what its code waits for rejected, its timers and watches gone and its
-// children stopped, before its own `stopping` runs; what that has begun ends after it. No message is lost in silence:
-// those that wait are returned. `stopped` is reached once, and whoever waits for start, stop or room, or watches, is
-// told then at the latest. A goroutine hears of its stop at once; an actor finishes its turn first.
+// Invariants:
+// - Before `stopping` runs, the actor's turns are revoked, its waits rejected, its timers and watches cancelled, and
+//   its children stopped. Anything that the hook starts is ended after it.
+// - No message is dropped silently. Queued messages are reported as undeliverable.
+// - A goroutine is interrupted at once. An actor finishes its turn first.
 /** Stops the actor after its current turn, or after its mailbox; `done` is called when it has stopped. */
 export function requestStop(cell: Cell, drain: boolean, done?: () => void): void {
   if (cell.status === 'stopped') return done?.()
   const core = threadOf(cell)
   if (cell.status === 'moved') return void stopElsewhere(cell, drain, done)
   if (core.handoffs.departures.defers(cell, () => void stopElsewhere(cell, drain, done))) return
-  const { more } = cell
+  const more = cell.ensureExtra()
   if (done !== undefined) (more.onStop ??= []).push(done)
   if (cell.status === 'stopping') return
   if (drain) more.draining = true
@@ -278,13 +280,13 @@ export function requestStop(cell: Cell, drain: boolean, done?: () => void): void
     more.run?.interrupt()
   }
   more.attention = true
-  // Between two lives there is nothing to wait for.
+  // Between two incarnations there is no turn to wait for.
   if (cell.status === 'waiting' && cell.state === NO_STATE && !drain) beginStopping(cell, 'stopped', undefined)
-  // An actor whose handler runs at this moment is attended to when that turn ends.
+  // If the actor's handler is running right now, the request is handled when that turn ends.
   else if (cell.turn !== core.spare) core.scheduler.enqueue(cell)
 }
 
-/** The same; resolves when it has stopped, or at once where it is gone. */
+/** Like `requestStop`, but resolves when the actor has stopped, or at once if `cell` is undefined. */
 export function stopped(cell: Cell | undefined, drain: boolean): Promise<void> {
   return new Promise(done => {
     if (cell === undefined) done()
@@ -292,13 +294,16 @@ export function stopped(cell: Cell | undefined, drain: boolean): Promise<void> {
   })
 }
 
-/** It has moved, or its thread is lost: then it has stopped. */
+/** Stops an actor that has moved. If its new thread is lost, the actor counts as stopped. */
 async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() => void) | undefined): Promise<void> {
   await Promise.allSettled([core.stop(address, drain)])
   done?.()
 }
 
-/** Looks at what was asked of a running actor beside messages; true when no turn may begin now. */
+/**
+ * Handles a running actor's pending requests to stop, move or report mailbox room. Returns true if no turn may start
+ * now.
+ */
 function attend(cell: Cell): boolean {
   const extra = cell.extra!
   const { mailbox, loaded } = cell
@@ -309,7 +314,7 @@ function attend(cell: Cell): boolean {
   }
   if (extra.idleStop !== undefined && decideIdleStop(cell)) return true
   extra.attention = extra.stopping || extra.draining || extra.departing || extra.onRoom !== undefined || extra.leased
-  const inTurn = cell.turn !== undefined || (extra.beside?.size ?? 0) > 0
+  const inTurn = cell.turn !== undefined || (extra.concurrentTurns?.size ?? 0) > 0
   if (!extra.stopping && !(extra.draining && extra.isDrained(mailbox))) {
     if (!extra.departing || inTurn) return extra.leased && !threadOf(cell).leaseGate.allows(cell)
     threadOf(cell).handoffs.departures.depart(cell)
@@ -319,22 +324,22 @@ function attend(cell: Cell): boolean {
   return true
 }
 
-/** Whether it is there, and not about to end. */
-export function isGoing(cell: Cell | undefined): cell is Cell {
+/** True if the actor exists and is neither stopping nor stopped. */
+export function isAlive(cell: Cell | undefined): cell is Cell {
   return cell !== undefined && cell.status !== 'stopping' && cell.status !== 'stopped'
 }
 
-/** Whether a mailbox is less than half full, so that it is worth sending on. */
+/** True if a mailbox is at most half full, so that blocked senders may continue. */
 function hasRoom(mailbox: Mailbox | undefined, limits: { capacity: number; bytes: number }): boolean {
   return mailbox === undefined || (mailbox.count * 2 <= limits.capacity && mailbox.bytes * 2 <= limits.bytes)
 }
 
 /** Resolves when an actor's mailbox has room again; rejects with ActorStopped. */
-export function hasRoomAgain({ id }: Address, cell: Cell | undefined): Promise<void> {
+export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<void> {
   return new Promise((done, failed) => {
-    if (!isGoing(cell)) return failed(new ActorStopped(`${id} has stopped`, { actor: id }))
+    if (!isAlive(cell)) return failed(new ActorStopped(`${id} has stopped`, { actor: id }))
     if (hasRoom(cell.mailbox, cell.loaded ?? cell.core.limits)) return done()
-    const { more } = cell
+    const more = cell.ensureExtra()
     more.onRoom ??= []
     more.onRoom.push(error => (error === undefined ? done() : failed(error)))
     more.attention = true
@@ -346,11 +351,11 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   const { handoffs, checkpoints } = threadOf(cell)
   handoffs.departures.ended(cell)
   checkpoints.gone(cell)
-  const begun = cell.status !== 'placed' && cell.status !== 'expected'
+  const hasBegun = cell.status !== 'placed' && cell.status !== 'expected'
   cell.status = 'stopping'
   cell.extra?.idleStop?.(true)
   returnMessages(cell, error)
-  if (!begun) return finishStopping(cell, why, error)
+  if (!hasBegun) return finishStopping(cell, why, error)
   if (!hasPlainEnd(cell)) return endLife(cell, why, error, finisher(cell, why, error))
   turns.endContext(cell)
   endOwnCalls(cell)
@@ -358,26 +363,29 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   else finishStopping(cell, why, error)
 }
 
-/** Whether it has no open turn, no feed and no `stopping` hook, like most actors that stop. */
+/** True if the actor has no open turn, no feed and no `stopping` hook, which allows the fast path for stops. */
 function hasPlainEnd({ turn, extra, loaded }: Cell): boolean {
   if (turn !== undefined || loaded!.behavior.stopping !== undefined) return false
-  return extra === undefined || (!extra.beside?.size && extra.feed === undefined)
+  return extra === undefined || (!extra.concurrentTurns?.size && extra.feed === undefined)
 }
 function hasChildren({ extra }: Cell): boolean {
-  return extra !== undefined && (extra.firstChild !== undefined || (extra.away?.size ?? 0) > 0)
+  return extra !== undefined && (extra.firstChild !== undefined || (extra.remoteChildren?.size ?? 0) > 0)
 }
-/** A function of its own, so that a stop that waits for nothing allocates no closure. */
+/** Creates the continuation of a stop. It is a separate function so that a synchronous stop allocates no closure. */
 function finisher(cell: Cell, why: 'stopped' | 'faulted', error: TroupeError | undefined): () => void {
   return () => finishStopping(cell, why, error)
 }
 
-/** Ends a life: open turns, timers, watches, children, then the behavior's own hook, and what that has begun. */
+/**
+ * Ends an incarnation: its open turns, timers, watches and children, then its `stopping` hook and all that the hook
+ * started.
+ */
 function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then: () => void): void {
   const core = threadOf(cell)
   const { address } = cell
   core.checkpoints.lifeEnded(cell)
-  turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.own(error)))
-  letGo(cell, () => {
+  turns.revoke(cell, () => (error === undefined ? stoppedError(cell, 'unknown') : core.failures.toTroupeError(error)))
+  endCallsAndChildren(cell, () => {
     const { stopping } = cell.loaded!.behavior
     const { closeStages } = core
     if (stopping === undefined || cell.state === NO_STATE || closeStages.skipsHook(cell)) return then()
@@ -395,15 +403,15 @@ function endLife(cell: Cell, why: Stopping, error: TroupeError | undefined, then
         }
         closeStages.untrack(cell)
         turns.endContext(cell)
-        letGo(cell, then)
+        endCallsAndChildren(cell, then)
       },
       closeStages.isActive && cell.status === 'stopping' ? Infinity : undefined,
     )
   })
 }
 
-/** Ends timers, watches and what they were about to call, then the children. */
-function letGo(cell: Cell, then: () => void): void {
+/** Cancels the actor's timers, watches and pending self-calls, then stops its children. */
+function endCallsAndChildren(cell: Cell, then: () => void): void {
   endOwnCalls(cell)
   stopChildren(cell, then)
 }
@@ -411,7 +419,7 @@ function letGo(cell: Cell, then: () => void): void {
 function endOwnCalls(cell: Cell): void {
   const { extra } = cell
   if (extra === undefined) return
-  extra.side = extra.sideAside = extra.endNotices = undefined
+  extra.systemQueue = extra.interleavedSystemQueue = extra.endNotices = undefined
   if (extra.timers !== undefined) {
     for (const timer of extra.timers.values()) {
       cell.core.timers.clear(timer)
@@ -425,32 +433,33 @@ function endOwnCalls(cell: Cell): void {
 
 function stopChildren(cell: Cell, then: () => void): void {
   if (!hasChildren(cell)) return then()
-  const { core, more: extra } = cell
+  const { core } = cell
+  const extra = cell.ensureExtra()
   const children = extra.children()
-  const away = [...(extra.away?.values() ?? [])]
+  const away = [...(extra.remoteChildren?.values() ?? [])]
   let left = children.length + away.length
-  const one = (): void => {
+  const childStopped = (): void => {
     if (--left === 0) runUnnested(then)
   }
   const drain = extra.draining && !extra.stopping && isDispatcher(cell.loaded!.behavior)
-  for (const child of children) requestStop(child, drain, one)
-  for (const child of away) core.stop(child, drain).then(one, one)
+  for (const child of children) requestStop(child, drain, childStopped)
+  for (const child of away) core.stop(child, drain).then(childStopped, childStopped)
 }
 
-/** What waits for a turn that will not come. What the system calls by itself (timers, notices) ends with the actor. */
+/** Reports a stopping actor's queued messages as undeliverable. Timer calls and notices are dropped silently. */
 function returnMessages(cell: Cell, error: TroupeError | undefined): void {
   const { core, mailbox, extra } = cell
-  if (extra?.aside !== undefined) returnQueue(cell, extra.aside, error)
+  if (extra?.interleavedQueue !== undefined) returnQueue(cell, extra.interleavedQueue, error)
   if (mailbox !== undefined) {
     returnQueue(cell, mailbox, error)
     core.giveMailbox(mailbox)
   }
-  if (extra !== undefined) extra.aside = extra.side = extra.sideAside = undefined
+  if (extra !== undefined) extra.interleavedQueue = extra.systemQueue = extra.interleavedSystemQueue = undefined
   cell.mailbox = undefined
 }
 function returnQueue({ core, address }: Cell, queue: Mailbox, error: TroupeError | undefined): void {
   while (queue.count > 0) {
-    const message: Taken = { head: 0, from: undefined, argument: undefined }
+    const message: TakenMessage = { head: 0, from: undefined, argument: undefined }
     queue.take(message)
     if (error !== undefined && (message.head & ASKED) !== 0) {
       const method = core.platform.methods.text(message.head >> METHOD_SHIFT)
@@ -464,13 +473,13 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   const core = threadOf(cell)
   const { address, extra } = cell
   cell.status = 'stopped'
-  failDroppedSenders(cell, cell.state === NO_STATE ? extra?.before : cell.state)
+  failDroppedSenders(cell, cell.state === NO_STATE ? extra?.previousState : cell.state)
   turns.endContext(cell)
-  extra?.feed?.over()
+  extra?.feed?.end()
   core.removed(cell)
   const freed = extra?.name === undefined ? undefined : core.names.release(extra.name, address)
   if (cell.parent !== undefined) core.calls.childGone(cell.parent, cell)
-  deathWatch.tellWatchers(cell, why, error)
+  deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
   if (extra === undefined) return
   extra.run?.finish(error)

@@ -1,9 +1,11 @@
-// The end of a thread: its own, in order, or another one's, without.
+// Handles the end of a thread: the graceful close of this thread, or the loss of another (see
+// core/failover/takeover.ts).
 //
-// Invariants: on close every actor finishes its turn and stops after its children; a turn that does not end within
-// its grace is revoked, so that a close always ends. When another thread is lost, asks fail with ThreadLost that it may
-// have begun, and what waited here for a spawn from it is returned. What becomes of its actors is in
-// core/failover/takeover.ts.
+// Invariants:
+// - On close, every actor finishes its turn and stops after its children.
+// - A turn that outlasts the grace period is revoked, so a close always ends.
+// - When another thread is lost, asks that it may have started fail with ThreadLost. Messages that waited here for a
+//   spawn from it are reported as undeliverable.
 import type { Ask } from '../actors/ask.ts'
 import { loseThread as loseChannels } from '../channels/loss.ts'
 import { SystemClosed } from '../errors.ts'
@@ -13,44 +15,44 @@ import { reportUnrouted, routesMessages } from '../turns/turns.ts'
 import { WaitingResidents } from './waiting-residents.ts'
 import type { SupervisionThread } from './thread.ts'
 
-/** ms that open turns have to end when the system closes. */
-export const GRACE = 5_000
+/** The time that open turns get to finish when the system closes. */
+export const CLOSE_GRACE_MS = 5_000
 
-/** How often the last stage of a close looks for turns that wait in vain. */
+/** How often the last stage of a close checks for waits that can never complete. */
 const SWEEP_INTERVAL_MS = 100
 
-/** The last stage of a close. Resolves when no actor is left, and all that waited for them has been told. */
+/** Runs the last stage of a close. Resolves when all actors have stopped and their waiters have been notified. */
 export async function stopAll(core: SupervisionThread, graceMs: number): Promise<void> {
   const lastStopped = core.lastStopped()
   const residents = new WaitingResidents(core, graceMs)
   for (const cell of [...core.directory]) {
     if (cell.status === 'expected') beginStopping(cell, 'stopped', undefined)
     else if (residents.add(cell)) continue
-    // a goroutine at once, as a turn may be waiting for it
+    // A goroutine stops at once even if it is a child, because a turn may be waiting for it.
     else if (cell.parent === undefined || cell.extra?.run !== undefined) requestStop(cell, false)
   }
   const revokeAt = core.platform.now() + graceMs
   let cancel: () => void
   const sweep = (): void => {
     cancel = core.later(SWEEP_INTERVAL_MS, sweep)
-    endVainWaits(core, residents, core.platform.now() >= revokeAt)
+    endHopelessWaits(core, residents, core.platform.now() >= revokeAt)
   }
   cancel = core.later(SWEEP_INTERVAL_MS, sweep)
   void residents.stopInOrder()
   await lastStopped
   cancel()
-  await core.platform.rest()
+  await core.platform.yieldToEventLoop()
 }
 
 /**
- * Gateways and routers hold messages for actors that have stopped, and a call makes a new gateway at any time. Ending
- * them lets the turns that wait for them end, too. `isLate` revokes all other turns as well.
+ * Stops group proxies and routers, which hold messages for stopped actors, so that the turns waiting on them can end.
+ * This repeats because any call may create a new proxy. If `isLate`, revokes all other turns as well.
  */
-function endVainWaits(core: SupervisionThread, residents: WaitingResidents, isLate: boolean): void {
+function endHopelessWaits(core: SupervisionThread, residents: WaitingResidents, isLate: boolean): void {
   for (const cell of [...core.directory]) {
     const isRouting = routesMessages(cell)
     if (isRouting && cell.status !== 'stopping') {
-      for (const turn of [cell.turn, ...(cell.extra!.beside ?? [])]) if (turn !== undefined) reportUnrouted(cell, turn)
+      for (const turn of [cell.turn, ...(cell.extra!.concurrentTurns ?? [])]) if (turn !== undefined) reportUnrouted(cell, turn)
     }
     if (isRouting || (isLate && !residents.has(cell))) beginStopping(cell, 'stopped', undefined)
   }
@@ -65,7 +67,7 @@ function failClosed(ask: Ask): void {
   ask.fail(new SystemClosed(`${target.id}.${method}: the system was closed`, { actor: target.id, method, ran }))
 }
 
-/** After the last actor has stopped: what still waits, waits in vain. */
+/** Rejects all remaining asks, moves and channel waits after the last actor has stopped. */
 export function rejectAsks(core: SupervisionThread): void {
   core.channels.close()
   core.replacements.changed()
@@ -77,7 +79,7 @@ export function rejectAsks(core: SupervisionThread): void {
   for (const ask of [...core.asks]) failClosed(ask)
 }
 
-/** These wait for actors of a thread that is lost. */
+/** Fails the given asks to actors of a lost thread, except those that the thread never read. */
 export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
   for (const ask of asks) {
     if (core.takeover.isUnread(ask.number)) continue
@@ -86,13 +88,16 @@ export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: 
   }
 }
 
-/** `inOrder`: its actors and channels are elsewhere. */
+/**
+ * Handles the end of another thread. `inOrder` is true if it shut down gracefully, after moving its actors and
+ * channels.
+ */
 export function loseThread(core: SupervisionThread, thread: number, reason: unknown, inOrder = false): void {
   if (!inOrder) loseChannels(core.channels, thread)
-  const asks = [...core.asks].filter(({ target }) => core.routes.placeOf(target) === thread)
-  // what is on its way by a thread that ended in order arrives
+  const asks = [...core.asks].filter(({ target }) => core.routes.threadIdOf(target) === thread)
+  // A thread that shut down gracefully has forwarded the asks to actors, so those still arrive.
   failAsks(core, inOrder ? asks.filter(({ target }) => target.serial === 0) : asks, thread, reason)
-  core.calls.callAgain()
+  core.calls.retryPending()
   for (const cell of [...core.directory]) {
     if (cell.status === 'expected' && cell.address.birth === thread) beginStopping(cell, 'stopped', undefined)
     else endLost(cell)

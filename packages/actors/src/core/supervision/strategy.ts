@@ -1,26 +1,28 @@
-// What to do about a fault: a pure function of the faults before it, the rules and the time.
+// The supervision strategy: a pure function from the rules, the earlier restarts and the time to a decision.
 //
-// Invariants: an actor is restarted at most `max` times within any `within` ms; the restart after that stops it and
-// tells its parent. The wait before a restart doubles with each restart within `within`, so a crash loop costs ever
-// less. A rule that fails itself, or says what is no way to go on, leaves the fault to the parent.
+// Invariants:
+// - An actor restarts at most `max` times in any `within` ms. The next fault stops it and escalates to its parent.
+// - The delay doubles with each restart in that window, so a crash loop uses less and less time.
+// - If `onFault` throws or returns an invalid value, the fault escalates.
 import { assertNever } from '../platform.ts'
 import type { OnFault, SupervisionOptions } from '../behaviors/definition.ts'
 
-export type Decision =
+export type SupervisionDecision =
   | { readonly kind: 'resume' }
   | { readonly kind: 'restart'; readonly delay: number; readonly times: number }
   | { readonly kind: 'stop' }
   | { readonly kind: 'escalate' }
 
-/** When the restarts within the window were, oldest first. */
+/** The times of the restarts within the window, oldest first. */
 export type Restarts = readonly number[]
 
-const DEFAULT_MAX = 5
-const DEFAULT_WITHIN = 10_000
+const DEFAULT_MAX_RESTARTS = 5
+const DEFAULT_WINDOW_MS = 10_000
 const DEFAULT_BACKOFF = { first: 10, longest: 1_000 }
 
 /**
- * `resumable`: whether there is a life to go on with, which there is not after a turn without end or a failed start.
+ * Decides how to handle a fault, and returns the updated restart times. `resumable` is false after an expired turn or a
+ * failed start; 'resume' then becomes 'restart'.
  */
 export function supervise(
   rules: SupervisionOptions,
@@ -28,33 +30,33 @@ export function supervise(
   error: unknown,
   now: number,
   resumable = true,
-): { decision: Decision; restarts: Restarts } {
-  const said = wantedBy(rules, error)
-  const wanted = said === 'resume' && !resumable ? 'restart' : said
-  switch (wanted) {
+): { decision: SupervisionDecision; restarts: Restarts } {
+  const requested = requestedAction(rules, error)
+  const action = requested === 'resume' && !resumable ? 'restart' : requested
+  switch (action) {
     case 'resume':
     case 'stop':
     case 'escalate':
-      return { decision: { kind: wanted }, restarts }
+      return { decision: { kind: action }, restarts }
     case 'restart': {
-      const within = rules.within ?? DEFAULT_WITHIN
+      const within = rules.within ?? DEFAULT_WINDOW_MS
       const recent = restarts.filter(at => now - at < within)
-      if (recent.length >= (rules.max ?? DEFAULT_MAX)) return { decision: { kind: 'escalate' }, restarts: recent }
+      if (recent.length >= (rules.max ?? DEFAULT_MAX_RESTARTS)) return { decision: { kind: 'escalate' }, restarts: recent }
       const { first, longest } = rules.backoff ?? DEFAULT_BACKOFF
       const delay = Math.min(longest, first * 2 ** recent.length)
       return { decision: { kind: 'restart', delay, times: recent.length + 1 }, restarts: [...recent, now] }
     }
     default:
-      return assertNever(wanted)
+      return assertNever(action)
   }
 }
 
-const WAYS: ReadonlySet<unknown> = new Set<OnFault>(['restart', 'resume', 'stop', 'escalate'])
+const FAULT_ACTIONS: ReadonlySet<unknown> = new Set<OnFault>(['restart', 'resume', 'stop', 'escalate'])
 
-function wantedBy({ onFault = 'restart' }: SupervisionOptions, error: unknown): OnFault {
+function requestedAction({ onFault = 'restart' }: SupervisionOptions, error: unknown): OnFault {
   try {
-    const wanted = typeof onFault === 'function' ? onFault(error) : onFault
-    return WAYS.has(wanted) ? wanted : 'escalate'
+    const action = typeof onFault === 'function' ? onFault(error) : onFault
+    return FAULT_ACTIONS.has(action) ? action : 'escalate'
   } catch {
     return 'escalate'
   }

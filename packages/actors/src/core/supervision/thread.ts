@@ -1,117 +1,123 @@
-// What supervision needs of its thread: above all who else has to do with how an actor starts and ends.
+// The interface that supervision requires of its thread, including the services involved when an actor starts or stops.
 //
-// Invariant: every thread is all this, as it is a Core (core/thread/core.ts). So `threadOf` gives the one that a cell
-// knows, with more of it in sight.
+// Invariant: every thread is a Core (core/thread/core.ts) and implements this interface, so the cast in `threadOf` is
+// safe.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { ChannelThread } from '../channels/thread.ts'
 import type { CloseRequest, CloseStages } from './close-stages.ts'
 import type { CutOff, TroupeError } from '../errors.ts'
-import type { Ended } from '../turns/own-calls.ts'
+import type { Ended } from '../turns/self-calls.ts'
 import type { Replacements } from '../peers/replacements.ts'
 
 export interface SupervisionThread extends ChannelThread {
   readonly core: SupervisionThread
-  /** An actor has stopped. */
+  /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
   readonly closeStages: CloseStages
-  /** On the first thread: the actors that `leave` has cut off, which the close after it reports. */
+  /** On the main thread: the actors that `leave` has cut off. The following `close` reports them. */
   cutOffByLeave: readonly CutOff[]
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   sleep(ms: number): Promise<void>
   readonly offloads: {
-    /** Whether the actor's code waits for a run. */
+    /** True if the actor is waiting for an offloaded job. */
     has(cell: Cell): boolean
   }
   readonly replacements: Replacements
-  /** Actors by name (core/cluster/names.ts). */
+  /** The name registry (core/cluster/names.ts). */
   readonly names: {
-    /** Rejects with NameTaken. */
+    /** Registers a name for an actor. Rejects with NameTaken. */
     claim(name: string, address: Address): Promise<void>
-    /** In a cluster it takes a while until others find it free: resolves then. */
+    /** Frees a name. In a cluster, returns a promise that resolves once other nodes see the name as free. */
     release(name: string, address: Address): Promise<void> | undefined
   }
   readonly spawning: {
-    /** A child could not start. */
-    tellParent(parent: Address, error: unknown): void
+    /** Notifies a parent that its child could not start. */
+    reportFailedStart(parent: Address, error: unknown): void
   }
   readonly leaseGate: {
-    /** Whether it may begin a turn now; if not, it gets its time again when it may. */
+    /** True if the actor may start a turn now. Otherwise the actor is scheduled again once its node holds a lease. */
     allows(cell: Cell): boolean
   }
   readonly checkpoints: ChannelThread['checkpoints'] & {
     /**
-     * A life begins, with its state still to be made; and it has started: gives why its checkpoint cannot be made, if
-     * so.
+     * `begin` is called before a new incarnation's state is created. `started` is called after its `started` hook, and
+     * returns an error if the first checkpoint cannot be taken.
      */
     begin(cell: Cell): void
     started(cell: Cell): TroupeError | undefined
-    /** It goes on after a fault. */
+    /** Called when an actor resumes after a fault. */
     resumed(cell: Cell, fault: unknown): void
     lifeEnded(cell: Cell): void
-    /** It begins to stop: it must not be revived. */
+    /** Called when an actor begins to stop, so that it is not revived. */
     gone(cell: Cell): void
   }
   readonly handoffs: {
-    readonly departures: Departing
+    readonly departures: DeparturesForSupervision
     readonly senders: {
-      /** Resolves when that thread has taken in all that this one has sent it. */
+      /** Resolves once all frames that this thread has sent to `thread` have been delivered. */
       flushed(thread: number): Promise<void>
-      /** Runs `then` once all that an actor holds back after a move has been sent. */
+      /** Calls `then` once all frames that are held for the actor after a move have been sent. */
       afterHeld(cell: Cell, then: () => void): void
     }
   }
   readonly feeds: ChannelThread['feeds'] & {
-    /** A life is over, and with it what the actor has begun to follow. */
+    /** Ends the actor's feed subscriptions, because its incarnation has ended. */
     stopHearing(cell: Cell): void
   }
   readonly nodes: ChannelThread['nodes'] & {
-    /** Whether any node has been lost, or has left. */
+    /** True if any node has been lost or has left. */
     readonly someGone: boolean
   }
   readonly takeover: ChannelThread['takeover'] & {
-    /** Whether the handler of an ask cannot have run, as the lost thread had not read it. */
+    /** True if the lost thread never read the ask with this number, so its handler cannot have run. */
     isUnread(number: number): boolean
   }
-  readonly calls: ChannelThread['calls'] & ActorNews
+  readonly calls: ChannelThread['calls'] & SupervisionCalls
 }
 
-/** Actors that leave this thread (core/moving/departures.ts). */
-interface Departing {
-  /** Begins the actor's next move, if it wants one and can. */
-  consider(cell: Cell): void
-  /** Its turns have ended: it goes. */
+/** The source side of moves (core/moving/departures.ts). */
+interface DeparturesForSupervision {
+  /** Starts the actor's next requested move, if there is one and it can start now. */
+  tryStartMove(cell: Cell): void
+  /** Starts the actor's move, now that its turns have ended. */
   depart(cell: Cell): void
-  /** Whether calls for the actor must wait now; if so, `later` runs where it is then. */
+  /**
+   * Queues `later` and returns true if the actor has an outstanding offer. The call then runs wherever the actor ends
+   * up.
+   */
   defers(cell: Cell, later: () => void): boolean
   ended(cell: Cell): void
-  /** Those that are packed, and not heard of as live elsewhere. */
+  /** The actors that have been offered to another thread and are not yet confirmed as live there. */
   readonly leaving: readonly Cell[]
 }
 
-/** What actors hear of each other, wherever they are. */
-interface ActorNews {
+/** The supervision calls between actors and threads, which work wherever the actors are. */
+interface SupervisionCalls {
   watch(address: Address, watcher: Address): void
   unwatch(address: Address, watcher: Address): void
-  /** To a watcher. */
+  /** Notifies a watcher that a watched actor has ended. */
   ended(watcher: Address, how: Ended, sender?: Cell): void
   childGone(parent: Address, child: Cell): void
   childFault(parent: Address, error: TroupeError, child: Cell): void
-  /** Whether an actor on another thread has work in progress. True if that thread cannot tell. */
+  /** Resolves to true if an actor on another thread has work in progress, or if that thread cannot determine it. */
   hasWork(address: Address): Promise<boolean>
-  /** Which of these asks of a thread still wait for their replies. */
+  /** Returns which of the given asks of a thread still wait for their replies. */
   openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
-  /** A stage of the close, on another thread of this node. */
+  /** Runs a stage of the close on another thread of this node. */
   close(thread: number, request: CloseRequest): Promise<unknown>
-  /** Whether a child, or a parent, lives: who has none any more ends, or forgets it. */
+  /**
+   * `parented` checks that a child is alive; if not, its parent forgets it. `orphaned` checks that a parent is alive;
+   * if not, the child stops.
+   */
   parented(child: Address, parent: Address): void
   orphaned(parent: Address, child: Cell): void
-  /** A thread was lost: what went by way of it is asked again. */
-  callAgain(): void
+  /** Repeats the pending calls that may have been lost with a thread. */
+  retryPending(): void
 }
 
-/** The thread of an actor, as this room needs it. */
+/** Returns an actor's thread, typed as a SupervisionThread. */
 export function threadOf(cell: Cell): SupervisionThread {
   return cell.core as SupervisionThread
 }

@@ -1,12 +1,12 @@
-// The order in which a close stops the actors that belong to their node. One that watches others may serve them, as a
-// store serves its replicas, so it stops after them.
+// Orders the stops of node-pinned actors (residents) during a close. A resident that watches other actors may serve
+// them, as a store serves its replicas, so it stops after them.
 //
-// Invariant: no actor waits for ever. Those that watch each other stop together, as do all once nothing that they watch
+// Invariant: no resident waits for ever. Residents that watch each other stop together. All stop once no watched actor
 // has ended for `timeoutMs`.
 import type { Address } from '../actors/address.ts'
 import type { Cell } from '../turns/cell.ts'
-import { FIRST_FAR } from '../platform.ts'
-import { isGoing, requestStop } from './lifecycle.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
+import { isAlive, requestStop } from './lifecycle.ts'
 import type { SupervisionThread } from './thread.ts'
 
 const CHECK_INTERVAL_MS = 1
@@ -21,7 +21,7 @@ export class WaitingResidents {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Takes the actor if it has to wait, and returns whether it has. */
+  /** Adds the actor and returns true if it is a root resident that must wait for actors that it watches. */
   add(cell: Cell): boolean {
     const waits = cell.parent === undefined && cell.extra?.resident === true && this.#watchedBy(cell).length > 0
     if (waits) this.#waiting.add(cell)
@@ -34,8 +34,8 @@ export class WaitingResidents {
   async stopInOrder(): Promise<void> {
     const { platform } = this.#core
     let [fewest, changedAt] = [Infinity, 0]
-    while (this.#waiting.size > 0 && !this.#core.over) {
-      const watched = new Map([...this.#waiting].map(cell => [cell, isGoing(cell) ? this.#watchedBy(cell) : []]))
+    while (this.#waiting.size > 0 && !this.#core.isClosed) {
+      const watched = new Map([...this.#waiting].map(cell => [cell, isAlive(cell) ? this.#watchedBy(cell) : []]))
       const all = [...watched.values()].flat()
       if (all.length < fewest) [fewest, changedAt] = [all.length, platform.now()]
       const free = [...watched].filter(([, addresses]) => addresses.length === 0).map(([cell]) => cell)
@@ -54,13 +54,13 @@ export class WaitingResidents {
     return cell !== undefined && this.#waiting.has(cell)
   }
 
-  /** The living actors of this node that it watches. Its own children do not count: they stop only with it. */
-  #watchedBy({ address: own, extra }: Cell): Address[] {
+  /** Returns the live actors of this node that the cell watches, except its own children, which stop only with it. */
+  #watchedBy({ address: ownAddress, extra }: Cell): Address[] {
     const { directory, routes } = this.#core
     const isChild = (address: Address): boolean =>
-      extra!.away?.has(address.id) === true || directory.at(routes.of(address))?.parent?.equals(own) === true
+      extra!.remoteChildren?.has(address.id) === true || directory.at(routes.of(address))?.parent?.equals(ownAddress) === true
     return [...(extra!.watching?.values() ?? [])]
-      .filter(({ address, how }) => how === undefined && routes.placeOf(address) < FIRST_FAR && !isChild(address))
+      .filter(({ address, how }) => how === undefined && routes.threadIdOf(address) < FIRST_REMOTE_THREAD && !isChild(address))
       .map(({ address }) => address)
   }
 }

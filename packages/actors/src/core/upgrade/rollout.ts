@@ -1,29 +1,33 @@
-// New code for a running system, from the first thread's side: `system.upgrade(module)`.
+// Implements `system.upgrade(module)` on the main thread. For each worker thread in turn, a new thread starts, loads
+// the new module and replaces the old thread, which is then evacuated (evacuation.ts). The main thread cannot be
+// replaced, so its actors are upgraded last, in place.
 //
-// Thread by thread: a fresh one begins beside the old one, with the new module; when that has loaded, it takes the old
-// one's place, and the old one is emptied (evacuation.ts). The first thread comes last, and in place, as nobody can
-// take its own.
-// Invariants: one upgrade at a time. Whatever happens every actor is alive, with the old code or the new one, and each
-// line of threads knows which code it has, so a thread that takes a lost one's place begins with it. What fails ends
-// the roll-out where it is; the next one goes on from there.
-import { type BehaviorValue, checkParts, source } from '../behaviors/definition.ts'
-import { InvalidCall, inWords, SystemClosed, UpgradeFailed, words } from '../errors.ts'
+// Invariants:
+// - Only one upgrade runs at a time. Every actor stays alive, with either the old or the new code.
+// - Each logical thread records its code, so the replacement of a lost thread starts with that code.
+// - A failure stops the rollout where it is. The next upgrade continues from there.
+import { type BehaviorValue, checkOptionKeys, source } from '../behaviors/definition.ts'
+import { InvalidCall, describeValue, SystemClosed, UpgradeFailed, messageOf } from '../errors.ts'
 import { Evacuation, type EvacuationLimits } from './evacuation.ts'
 import { type ProtocolData, protocolText } from '../behaviors/protocol.ts'
 import type { Upgrade } from '../behaviors/registry.ts'
 import type { UpgradeThread } from './thread.ts'
 
-const DEADLINE = 60_000
-const GOROUTINES = 5_000
+const DEFAULT_DEADLINE_MS = 60_000
+const DEFAULT_GOROUTINE_GRACE_MS = 5_000
 
-/** The host threads, by what users call them: lines. */
-export interface Lines {
+/**
+ * The logical worker threads. Users address a logical thread by a stable number, while its real thread may be replaced.
+ */
+export interface LogicalThreads {
   readonly lines: readonly number[]
-  /** Starts a fresh thread for a line; resolves with its number when it is there. Rejects with why it cannot be. */
-  start(line: number, upgrades: readonly Upgrade[]): Promise<number>
-  /** From here on it is what the line's number means; gives those before it, which are to be emptied. */
-  adopt(line: number, thread: number): Promise<readonly number[]>
-  /** A thread that was started is not needed after all. */
+  /** Starts a new thread for a logical thread. Resolves with its id once it runs, or rejects if it cannot start. */
+  start(logicalThread: number, upgrades: readonly Upgrade[]): Promise<number>
+  /**
+   * Makes `thread` the current thread of a logical thread. Resolves with the earlier threads, which must be evacuated.
+   */
+  adopt(logicalThread: number, thread: number): Promise<readonly number[]>
+  /** Terminates a started thread that is not needed after all. */
   drop(thread: number): void
 }
 
@@ -31,7 +35,7 @@ export interface Lines {
 export interface UpgradeOptions {
   /** How long the actors of each thread may take to leave it, in ms. @default 60,000 */
   deadline?: number
-  /** How long goroutines may go on after their signals were aborted, in ms. @default 5,000 */
+  /** How long goroutines may continue after their signals were aborted, in ms. @default 5,000 */
   goroutines?: number
 }
 /** The result of `system.upgrade`. */
@@ -42,21 +46,21 @@ export interface Upgraded {
   readonly actors: number
 }
 
-/** The upgrades of a system, one after the other. */
+/** Runs the upgrades of a system, one at a time. */
 export class Rollout {
   readonly #core: UpgradeThread
-  readonly #lines: Lines
+  readonly #logicalThreads: LogicalThreads
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(core: UpgradeThread, lines: Lines) {
+  constructor(core: UpgradeThread, logicalThreads: LogicalThreads) {
     this.#core = core
-    this.#lines = lines
+    this.#logicalThreads = logicalThreads
   }
 
   upgrade(module: unknown, options: unknown = {}): Promise<Upgraded> {
     const url = urlOf(module)
     const limits = checkedOptions(options)
-    const done = this.#last.then(() => rollOut(this.#core, url, this.#lines, limits))
+    const done = this.#last.then(() => rollOut(this.#core, url, this.#logicalThreads, limits))
     this.#last = done.catch(() => {})
     return done
   }
@@ -66,15 +70,15 @@ function urlOf(module: unknown): string {
   const url = module instanceof URL ? module.href : module
   if (typeof url === 'string' && URL.canParse(url)) return url
   throw new InvalidCall(
-    `upgrade: ${inWords(module)} is not the URL of a module; pass new URL('./counter-2.ts', import.meta.url)`,
+    `upgrade: ${describeValue(module)} is not the URL of a module; pass new URL('./counter-2.ts', import.meta.url)`,
   )
 }
 function checkedOptions(options: unknown): Required<UpgradeOptions> {
-  checkParts('upgrade', options as object, ['deadline', 'goroutines'] satisfies (keyof UpgradeOptions)[])
-  const { deadline = DEADLINE, goroutines = GOROUTINES } = options as UpgradeOptions
+  checkOptionKeys('upgrade', options as object, ['deadline', 'goroutines'] satisfies (keyof UpgradeOptions)[])
+  const { deadline = DEFAULT_DEADLINE_MS, goroutines = DEFAULT_GOROUTINE_GRACE_MS } = options as UpgradeOptions
   for (const [name, ms] of Object.entries({ deadline, goroutines })) {
     if (typeof ms !== 'number' || !(ms >= 0)) {
-      throw new InvalidCall(`upgrade: ${name} is ${inWords(ms)}; it must be a number of ms, 0 or more`)
+      throw new InvalidCall(`upgrade: ${name} is ${describeValue(ms)}; it must be a number of ms, 0 or more`)
     }
   }
   return { deadline, goroutines }
@@ -83,7 +87,7 @@ function checkedOptions(options: unknown): Required<UpgradeOptions> {
 async function rollOut(
   core: UpgradeThread,
   url: string,
-  lines: Lines,
+  logicalThreads: LogicalThreads,
   options: Required<UpgradeOptions>,
 ): Promise<Upgraded> {
   if (core.closing) throw new SystemClosed('upgrade: the system is closed')
@@ -91,7 +95,7 @@ async function rollOut(
   if (behaviors.length === 0) throw new InvalidCall(`upgrade: ${url} defines no behavior at module level`)
   const upgraded = behaviors.map(behavior => ({
     name: behavior.name,
-    from: seen(core, behavior),
+    from: previousVersion(core, behavior),
     to: behavior.version,
   }))
   const upgrades = behaviors.map(({ name, version, [source]: from }): Upgrade => ({ name, version, source: from }))
@@ -100,53 +104,55 @@ async function rollOut(
     return { until: now + options.deadline, goroutinesUntil: now + options.goroutines }
   }
   let actors = 0
-  for (const line of lines.lines) actors += await inTheNameOf(line, () => renew(core, line, lines, upgrades, limits))
+  for (const logicalThread of logicalThreads.lines) actors += await attributeFailureTo(logicalThread, () => replaceThread(core, logicalThread, logicalThreads, upgrades, limits))
   await core.upgrades.begin(upgrades)
-  actors += await inTheNameOf(0, () => new Evacuation(core, limits()).run())
+  actors += await attributeFailureTo(0, () => new Evacuation(core, limits()).run())
   return { behaviors: upgraded, actors }
 }
 
-/** Gives a line a fresh thread, and moves there what is on those before; resolves with how many actors. */
-async function renew(
+/**
+ * Replaces the thread of a logical thread, and evacuates its earlier threads. Resolves with the number of moved actors.
+ */
+async function replaceThread(
   core: UpgradeThread,
-  line: number,
-  lines: Lines,
+  logicalThread: number,
+  logicalThreads: LogicalThreads,
   upgrades: readonly Upgrade[],
   limits: () => EvacuationLimits,
 ): Promise<number> {
-  const thread = await lines.start(line, upgrades)
+  const thread = await logicalThreads.start(logicalThread, upgrades)
   try {
     await core.calls.ask(thread, 'upgraded', undefined)
   } catch (error) {
-    lines.drop(thread)
+    logicalThreads.drop(thread)
     throw error
   }
-  const old = await lines.adopt(line, thread)
-  const emptied = await Promise.all(old.map(one => empty(core, one, limits())))
+  const old = await logicalThreads.adopt(logicalThread, thread)
+  const emptied = await Promise.all(old.map(oldThread => evacuateThread(core, oldThread, limits())))
   return emptied.reduce((sum, moved) => sum + moved, 0)
 }
-async function empty(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<number> {
+async function evacuateThread(core: UpgradeThread, thread: number, limits: EvacuationLimits): Promise<number> {
   try {
     return (await core.calls.ask(thread, 'evacuate', [limits])) as number
   } catch (error) {
-    // it is lost, so its successor revives its actors, with the new code
+    // The thread is lost, so its replacement revives its actors with the new code.
     if (core.peers.hasLost(thread) && !core.closing) return 0
     throw error
   }
 }
 
-async function inTheNameOf<T>(thread: number, run: () => Promise<T>): Promise<T> {
+async function attributeFailureTo<T>(thread: number, run: () => Promise<T>): Promise<T> {
   try {
     return await run()
   } catch (error) {
     if (error instanceof SystemClosed) throw error
-    const text = `upgrade: stopped at thread ${thread}: ${words(error)}`
+    const text = `upgrade: stopped at thread ${thread}: ${messageOf(error)}`
     throw new UpgradeFailed(text, { cause: error })
   }
 }
 
-/** The version that the system has had until now, if any. Throws InvalidCall where the new one cannot follow it. */
-function seen({ platform: { protocols } }: UpgradeThread, behavior: BehaviorValue): number | undefined {
+/** Returns the behavior's highest earlier version, if any. Throws InvalidCall if the new version cannot follow it. */
+function previousVersion({ platform: { protocols } }: UpgradeThread, behavior: BehaviorValue): number | undefined {
   const { name, version } = behavior
   const text = protocolText(behavior)
   let highest: number | undefined

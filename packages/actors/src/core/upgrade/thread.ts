@@ -1,15 +1,18 @@
-// What an upgrade needs of the threads that it replaces.
+// The interface that an upgrade requires of the threads that it replaces.
 import type { ClusterThread } from '../cluster/thread.ts'
 import type { EvacuationLimits } from './evacuation.ts'
 
 export interface UpgradeThread extends ClusterThread {
   readonly core: UpgradeThread
-  /** The thread may end, as the system has closed, or in order, as another has taken its place. */
+  /**
+   * Called when the thread may exit. `inOrder` is true if another thread has replaced it, and false if the system
+   * closed.
+   */
   onEnd: (inOrder: boolean) => void
   readonly calls: ClusterThread['calls'] & {
-    /** Resolves when a fresh thread has the code that upgrades have brought. */
+    /** Resolves when a new thread has loaded the code of all upgrades. */
     ask(thread: number, operation: 'upgraded', args: undefined): Promise<unknown>
-    /** Empties one whose place has been taken: gives how many actors have moved. */
+    /** Moves all actors off a replaced thread. Resolves with the number of moved actors. */
     ask(thread: number, operation: 'evacuate', args: [EvacuationLimits]): Promise<unknown>
   }
 }

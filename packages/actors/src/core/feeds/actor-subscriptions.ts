@@ -1,0 +1,75 @@
+// Subscriptions of one actor to another's feed. Each event becomes a call of one of the subscriber's handlers.
+//
+// Invariants:
+// - Like a timer or a watch, a subscription moves with the actor and ends with its incarnation.
+// - An update for a subscription that has ended is answered with UNFOLLOW.
+import type { ActorRef } from '../actors/ref.ts'
+import type { Cell } from '../turns/cell.ts'
+import { FOLLOW, UNFOLLOW } from '../behaviors/built-in.ts'
+import type { FeedUpdateWire, FollowRequestWire } from './feed.ts'
+import type { SubscriptionWire } from '../turns/actor-feed.ts'
+import { MAX_RETAINED_EVENTS, parseEventId } from './history.ts'
+import { threadOf } from './thread.ts'
+
+/** An actor's subscription as plain data, for moves and checkpoints. */
+export type SubscriptionData = readonly [token: number, hearing: SubscriptionWire]
+
+/**
+ * Replaces the last event id once the followed actor has stopped. All events of the next actor of its key are then new.
+ */
+const ENDED = '~ended'
+const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({ begin: true, after: at === '' ? 0 : at === ENDED ? MAX_RETAINED_EVENTS : at })
+
+const selfOf = (cell: Cell): ActorRef => cell.extra!.as?.bound(cell) ?? threadOf(cell).feeds.refOf(cell)
+function sendRequest(cell: Cell, token: number, { to }: SubscriptionWire, request: FollowRequestWire): void {
+  to.tellUnknown(FOLLOW, [selfOf(cell), token, request])
+}
+
+export function follow(cell: Cell, subscription: SubscriptionWire): void {
+  const more = cell.ensureExtra()
+  cell.methodNamed(subscription.method) // throws if there is no such handler
+  const token = ++more.timerCount
+  ;(more.subscriptions ??= new Map()).set(token, subscription)
+  more.touch()
+  threadOf(cell).feeds.hears(cell)
+  sendRequest(cell, token, subscription, { begin: true, after: 0 })
+}
+
+/** Renews an actor's subscriptions, to fetch any events that were lost with a thread. */
+export function renew(cell: Cell): void {
+  for (const [token, subscription] of cell.extra?.subscriptions ?? []) {
+    const { at } = subscription
+    sendRequest(cell, token, subscription, at === '' || at === ENDED ? initialRequest(subscription) : { after: at })
+  }
+}
+
+export function receiveUpdate(cell: Cell, token: number, update: FeedUpdateWire, sender: ActorRef | undefined): void {
+  const subscription = cell.extra?.subscriptions?.get(token)
+  if (subscription === undefined) return sender?.tellUnknown(UNFOLLOW, [selfOf(cell), token])
+  if (update.lost !== true || update.events.length > 0) deliver(cell, subscription, update)
+  if (update.lost !== true) return
+  if (update.ended === true) subscription.at = ENDED
+  sendRequest(cell, token, subscription, initialRequest(subscription))
+}
+function deliver(cell: Cell, subscription: SubscriptionWire, { at, events }: FeedUpdateWire): void {
+  const [generation, last] = parseEventId(at)
+  const [before, lastReceived] = parseEventId(subscription.at)
+  const first = last - events.length
+  const fresh = generation === before ? events.slice(Math.max(0, lastReceived - first)) : events
+  subscription.at = at
+  cell.extra!.touch()
+  const method = cell.methodNamed(subscription.method)
+  for (const [name, data] of fresh) {
+    if (name !== subscription.name) continue
+    const args = [...subscription.args, data].map(arg => cell.core.copyFor(arg, cell))
+    cell.notify(method, args)
+  }
+}
+
+/** Cancels all subscriptions of an actor whose incarnation has ended. */
+export function unsubscribeAll(cell: Cell): void {
+  const hears = cell.extra?.subscriptions
+  if (hears === undefined) return
+  cell.extra!.subscriptions = undefined
+  for (const [token, { to }] of hears) to.tellUnknown(UNFOLLOW, [selfOf(cell), token])
+}
