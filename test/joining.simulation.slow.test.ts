@@ -1,7 +1,7 @@
 // Groups in simulations of several nodes: they make use of nodes that come later, also under the name of one that has
 // ended.
 import { behavior, InvalidCall, node } from '@troupe/actors'
-import { surroundings } from '@troupe/actors/hosting'
+import { environmentOf } from '@troupe/actors/hosting'
 import { simulateNodes } from '@troupe/actors/testing'
 import { replicas, replicated } from '@troupe/paxos'
 import { sharded } from '@troupe/ring'
@@ -11,7 +11,7 @@ import { account } from './fixtures/composed.ts'
 const place = behavior(import.meta, {
   name: 'place',
   state: () => 0,
-  handlers: { where: ctx => surroundings(ctx).node },
+  handlers: { where: ctx => environmentOf(ctx).node },
   options: { where: { readonly: true } },
 })
 const keys = Array.from({ length: 40 }, (_, n) => `key ${n}`)

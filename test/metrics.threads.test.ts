@@ -28,6 +28,8 @@ test('locks and groups', async () => {
       'troupe_lock_holders{troupe_locks="payments"} 1',
       'troupe_lock_waiters{troupe_locks="payments"} 1',
     ])
+  const counts = (await figures.text()).match(/^troupe_actor_count.*/gm)!.join('\n')
+  expect(counts).toContain('{troupe_behavior="way to replicas",troupe_behavior_display="replicated group proxy"}')
   abort.abort()
   await expect(waiting).rejects.toThrow('aborted')
 })

@@ -94,7 +94,19 @@ const actors: Package = {
     {
       title: 'Refs',
       whole: ['Ref', 'AskOptions'],
-      rows: ['RefOf', 'AnyRef', 'ActorId', 'ProtocolOf', 'Asks', 'Tells', 'ReplyOf', 'checked', 'SelfCalls', 'forwarded', 'Forwarded'],
+      rows: [
+        'RefOf',
+        'AnyRef',
+        'ActorId',
+        'ProtocolOf',
+        'Asks',
+        'Tells',
+        'ReplyOf',
+        'checked',
+        'SelfCalls',
+        'forwarded',
+        'Forwarded',
+      ],
     },
     {
       title: 'spawn',

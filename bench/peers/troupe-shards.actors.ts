@@ -2,13 +2,13 @@
 //
 // Every process of the cluster loads this file; nothing in it starts anything.
 import { behavior } from '@troupe/actors'
-import { surroundings } from '@troupe/actors/hosting'
+import { environmentOf } from '@troupe/actors/hosting'
 
 export const keyedCounter = behavior(import.meta, {
   name: 'keyed counter',
   state: () => ({ count: 0, notes: Array.from({ length: 100 }, (_, n) => `note ${n}`) }),
   handlers: {
     add: (ctx, by: number) => (ctx.state.count += by),
-    where: ctx => surroundings(ctx).node!,
+    where: ctx => environmentOf(ctx).node!,
   },
 })

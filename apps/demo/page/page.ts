@@ -29,7 +29,8 @@ const RATE_WINDOW_ANSWERS = 6
 const landings: { readonly at: number; readonly landed: number }[] = []
 
 function showTotals(airports: readonly ObservedAirport[]): void {
-  const sum = (of: (airport: ObservedAirport) => number): number => airports.reduce((all, airport) => all + of(airport), 0)
+  const sum = (of: (airport: ObservedAirport) => number): number =>
+    airports.reduce((all, airport) => all + of(airport), 0)
   const now = { at: performance.now(), landed: sum(airport => airport.landed) }
   if (answers > 0 && landings.push(now) > RATE_WINDOW_ANSWERS) landings.shift() // skips the first answer, whose age is unknown
   const first = landings[0] ?? now

@@ -165,7 +165,12 @@ function approachNext(ctx: Context<Airport, 'permitted'>): void {
 const idOf = (ctx: Context<Airport, 'permitted'>, approach: number): string => `${ctx.self.id} ${approach}`
 
 /** Lands flights at their destination. Resolves when they have landed, or are lost with a thread. */
-async function down(to: Ref<Destination>, permit: Grant, delays: readonly number[], hasCheckpoint: boolean): Promise<void> {
+async function down(
+  to: Ref<Destination>,
+  permit: Grant,
+  delays: readonly number[],
+  hasCheckpoint: boolean,
+): Promise<void> {
   try {
     await to.with({ deadline: ANSWER_TIMEOUT_MS }).ask.land(permit, delays)
   } catch (error) {

@@ -193,7 +193,18 @@ function defaultThreads(nodes: number): number {
 }
 
 /** Throws UsageError for options that are valid alone but cannot be combined. */
-function checkCombinations({ moves, threads, nodes, over, killThread, join, leave, serve, json, repeat }: Options): void {
+function checkCombinations({
+  moves,
+  threads,
+  nodes,
+  over,
+  killThread,
+  join,
+  leave,
+  serve,
+  json,
+  repeat,
+}: Options): void {
   if (serve && (moves > 0 || killThread || join || leave || json || repeat > 1))
     throw new UsageError(
       '--serve replays without end; combine it only with --input, --threads, --nodes, --port and --host',

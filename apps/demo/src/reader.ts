@@ -18,7 +18,13 @@ const MAX_CACHED_BATCHES = 2_000
 export const reader = goroutine(
   import.meta,
   'reader',
-  async (ctx, path: string, repeat: number, batches: Sender<Batch>, spelling: FormatHints = {}): Promise<AllFigures> => {
+  async (
+    ctx,
+    path: string,
+    repeat: number,
+    batches: Sender<Batch>,
+    spelling: FormatHints = {},
+  ): Promise<AllFigures> => {
     const reference = new Reference()
     try {
       const passes = batchesOf(new FlightFile(path, spelling), reference, repeat, { signal: ctx.signal })

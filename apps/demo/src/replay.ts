@@ -114,7 +114,10 @@ function onSignal(system: System, action: () => Promise<void>): Omit<ThreadCrash
   return { due: due.sender, done: done.receiver }
 }
 
-async function forwardProgress(standings: Receiver<ProgressReport>, show: (standing: ProgressReport) => void): Promise<void> {
+async function forwardProgress(
+  standings: Receiver<ProgressReport>,
+  show: (standing: ProgressReport) => void,
+): Promise<void> {
   for await (const standing of standings) show(standing)
 }
 

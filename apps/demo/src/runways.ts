@@ -34,7 +34,9 @@ const runwaysOf = (airport: number): string => `runways of ${airport}`
 /** Acquires a runway of that airport under the request id `id`, and resolves with the permit. */
 export function runway(locks: Ref<LockServer>, airport: number, id: string): Promise<Grant> {
   const more = { id, permits: RUNWAYS }
-  return locks.with({ deadline: RUNWAY_TIMEOUT_MS }).ask.acquire(runwaysOf(airport), RUNWAY_TIMEOUT_MS, RUNWAY_TIMEOUT_MS, more)
+  return locks
+    .with({ deadline: RUNWAY_TIMEOUT_MS })
+    .ask.acquire(runwaysOf(airport), RUNWAY_TIMEOUT_MS, RUNWAY_TIMEOUT_MS, more)
 }
 export function vacate(locks: Ref<LockServer>, airport: number, { token }: Grant): void {
   locks.tell.release(runwaysOf(airport), token)

@@ -229,7 +229,9 @@ export class Traffic {
         landed = this.#landed
         since = this.#ctx.now()
       } else if (this.#ctx.now() - since > ANSWER_TIMEOUT_MS) {
-        throw lossError({ text: `${this.#inAir} flights are in the air, and none has landed for ${ANSWER_TIMEOUT_MS / 1_000} s` })
+        throw lossError({
+          text: `${this.#inAir} flights are in the air, and none has landed for ${ANSWER_TIMEOUT_MS / 1_000} s`,
+        })
       }
     }
   }

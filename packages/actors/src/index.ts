@@ -23,6 +23,8 @@ export type {
   Supervision,
   Timer,
 } from './api/behavior.ts'
+export { checked, forwarded, type SelfCalls } from './api/checked.ts'
+export type { Forwarded } from './api/ref.ts'
 export { balancePolicy } from './core/balance/policy.ts'
 export type {
   ActorLoad,

@@ -8,5 +8,7 @@ const MIN_NODE_VERSION = [22, 13] as const
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
 if (major < MIN_NODE_VERSION[0] || (major === MIN_NODE_VERSION[0] && minor < MIN_NODE_VERSION[1])) {
-  throw new Error(`@troupe/actors needs Node.js ${MIN_NODE_VERSION.join('.')} or newer; this is ${process.versions.node}`)
+  throw new Error(
+    `@troupe/actors needs Node.js ${MIN_NODE_VERSION.join('.')} or newer; this is ${process.versions.node}`,
+  )
 }

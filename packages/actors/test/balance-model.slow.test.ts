@@ -13,7 +13,7 @@ const TIMES = Number(process.env['BALANCE_RUNS'] ?? 1)
 const SEEDS = 250 * TIMES
 const ROUNDS = 120
 const LATE = 60
-/** From here on a thread counts as overloaded (core/balance/relief.ts), where another is so much less busy. */
+/** From here on a thread counts as overloaded (core/balance/load-shedding.ts), where another is so much less busy. */
 const [HOT, GAP] = [0.6, 0.2]
 
 // ── any workload ────────────────────────────────────────────────────────────────────────────────────────────────

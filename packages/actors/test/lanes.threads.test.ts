@@ -44,7 +44,7 @@ class Stage {
   /** Starts a thread; resolves when it is there, with what its clock said. */
   async start(self: number, role: Partial<Role>): Promise<{ worker: Worker; exit: Promise<number>; said: number }> {
     const { memory, clock, counts } = this
-    const parts = { parts: memory.parts, origin: clock.origin, counts: counts.buffer, self }
+    const parts = { parts: memory.buffers, origin: clock.origin, counts: counts.buffer, self }
     const usual = { plays: 'echo', to: 0, pings: 0, lengths: [32], expecting: true }
     // Not the test runner's own arguments: Node runs the file as it stands.
     const url = new URL('./lanes.worker.ts', import.meta.url)
@@ -132,7 +132,7 @@ describe('sleeping', () => {
     const threads = [await stage.start(1, {}), await stage.start(2, {})]
     let exits = 0
     for (const { worker } of threads) worker.once('exit', () => exits++)
-    const asleep = () => [0, 1, 2].every(thread => stage.memory.board.state(thread) === 'asleep')
+    const asleep = () => [0, 1, 2].every(thread => stage.memory.threadTable.state(thread) === 'asleep')
     while (!asleep()) await pause(5)
     const before = process.cpuUsage()
     await pause(1000)
@@ -142,7 +142,7 @@ describe('sleeping', () => {
     expect(asleep()).toBe(true)
     for (const thread of [1, 2]) stage.post(thread, CLOSE, 0)
     expect(await Promise.all(threads.map(({ exit }) => exit))).toEqual([0, 0])
-    expect([1, 2].map(thread => stage.memory.board.state(thread))).toEqual(['ended', 'ended'])
+    expect([1, 2].map(thread => stage.memory.threadTable.state(thread))).toEqual(['ended', 'ended'])
   })
 
   test('two threads open lanes between them and talk while the main thread is blocked', async () => {
@@ -179,7 +179,7 @@ describe('a thread that is terminated at any point', () => {
       const { worker } = await stage.start(1, { plays: 'send', to: 2, lengths })
       while (stage.count(2) < 500 + round * 37) await pause(1)
       await worker.terminate()
-      stage.memory.board.declareLost(1)
+      stage.memory.threadTable.declareLost(1)
       // Thread 2 fails, and the test with it, if a frame is torn or out of order.
       const { header } = stage.memory.lane(1, 2)
       while (Atomics.load(header, HEAD) !== Atomics.load(header, TAIL)) await pause(1)
@@ -198,9 +198,9 @@ describe('a thread that is terminated at any point', () => {
         await pause(0)
       }
       await worker.terminate()
-      stage.memory.board.declareLost(1)
+      stage.memory.threadTable.declareLost(1)
       const back: number[] = []
-      const broken = stage.lanes.forsake(
+      const broken = stage.lanes.reclaim(
         1,
         numbered(({ number }) => back.push(number)),
       )
@@ -221,7 +221,7 @@ describe('a thread that is terminated at any point', () => {
       await reader.worker.terminate()
       await pause(round)
       await sender.worker.terminate()
-      for (const thread of [1, 2]) stage.memory.board.declareLost(thread)
+      for (const thread of [1, 2]) stage.memory.threadTable.declareLost(thread)
       const found: number[] = []
       const broken = stage.lanes.salvage(
         2,

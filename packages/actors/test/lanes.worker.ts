@@ -3,11 +3,11 @@
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { Clock } from '../src/runtime/threads/clock.ts'
-import type { Origin } from '../src/runtime/threads/clock.ts'
+import type { ClockOrigin } from '../src/runtime/threads/clock.ts'
 import { EventLoop } from '../src/runtime/threads/event-loop.ts'
 import { Lanes } from '../src/runtime/lanes/lanes.ts'
 import { SharedMemory } from '../src/runtime/lanes/shared-memory.ts'
-import type { SharedParts } from '../src/runtime/lanes/shared-memory.ts'
+import type { SharedBuffers } from '../src/runtime/lanes/shared-memory.ts'
 import { numbered, NumberedFrames } from './numbered-frames.ts'
 import type { Numbered } from './numbered-frames.ts'
 
@@ -17,8 +17,8 @@ export const PING = 1
 export const CLOSE = 2
 
 export interface Role {
-  readonly parts: SharedParts
-  readonly origin: Origin
+  readonly parts: SharedBuffers
+  readonly origin: ClockOrigin
   readonly self: number
   /**
    * `echo`: sends each ping back. `count`: checks that plain frames come in order and stores how many. `send`: sends

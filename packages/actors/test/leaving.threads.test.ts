@@ -1,7 +1,7 @@
 // A node that leaves while its actors are at work: what they have begun there is told to them elsewhere.
 // LEAVING_SEEDS in the environment says from how many seeds.
 import { after, type AnyRef, behavior, createSystem, node, type Ref, select, type System } from '@troupe/actors'
-import { resides } from '@troupe/actors/hosting'
+import { pinToNode } from '@troupe/actors/hosting'
 import { simulateNodes } from '@troupe/actors/testing'
 import { describe, expect, test } from 'vitest'
 
@@ -52,7 +52,7 @@ test('actors that are moved by others meanwhile do not keep it', async () => {
 const store = behavior(import.meta, {
   name: 'store',
   state: () => 0,
-  started: ctx => resides(ctx),
+  started: ctx => pinToNode(ctx),
   async stopping() {
     await select({ closed: after(50) })
   },
@@ -69,7 +69,7 @@ const user = behavior(import.meta, {
   name: 'user',
   state: (to: Ref<{ write(): number }>) => to,
   started(ctx) {
-    resides(ctx)
+    pinToNode(ctx)
     ctx.every(1, 'write')
   },
   handlers: {
@@ -125,7 +125,7 @@ describe('a program that ends in more than one way', () => {
 const rooted = behavior(import.meta, {
   name: 'rooted',
   state: () => 0,
-  handlers: { stay: ctx => resides(ctx), never: ctx => ctx.later<void>() },
+  handlers: { stay: ctx => pinToNode(ctx), never: ctx => ctx.later<void>() },
 })
 test('an ask of an actor that ends with a node that leaves blames no thread', async () => {
   const codes = new Set<string>()

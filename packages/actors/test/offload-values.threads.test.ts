@@ -4,7 +4,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NotSendable, Refusal } from '../src/core/errors.ts'
-import { buffersOf, type Job, jobOf, type Outcome, perform, resultOf } from '../src/core/offload/job.ts'
+import { buffersOf, type Job, jobOf, type JobOutcome, perform, resultOf } from '../src/core/offload/job.ts'
 import { OffloadValue, type Work } from '../src/core/offload/offload.ts'
 import { MovedBytes } from '../src/core/values/transfer.ts'
 import { Copier } from '../src/core/values/copy.ts'
@@ -19,7 +19,7 @@ const there = new Codec(new SharedTable(shapes.memory), [])
 const copier = new Copier()
 
 /** Across, as Piscina does it. */
-const posted = <T extends Job | Outcome>(given: T): T => structuredClone(given, { transfer: buffersOf(given) })
+const posted = <T extends Job | JobOutcome>(given: T): T => structuredClone(given, { transfer: buffersOf(given) })
 
 async function run(work: Work, ...args: unknown[]): Promise<unknown> {
   const value = new OffloadValue('file:///work.ts', 'work', work)

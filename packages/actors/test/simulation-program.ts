@@ -3,14 +3,14 @@
 // The audit is told of everything and judges it.
 import { Ask } from '../src/core/actors/ask.ts'
 import type { Core } from '../src/core/thread/core.ts'
-import { UserTimer } from '../src/core/turns/own-calls.ts'
+import { UserTimer } from '../src/core/turns/self-calls.ts'
 import { Turn } from '../src/core/turns/turn.ts'
 import { Random } from '../src/testing/simulation/random.ts'
 import {
   runWorld,
   type Simulation,
   type SimulationFailed,
-  type WorldParts,
+  type SimProcessOptions,
 } from '../src/testing/simulation/simulation.ts'
 import { SimLane } from '../src/testing/simulation/lane.ts'
 import type { World } from '../src/testing/simulation/world.ts'
@@ -27,7 +27,7 @@ import { type Any, codeOf, run, type RunOptions } from './simulation-run.ts'
 
 export interface ProgramOptions {
   readonly coverage?: Map<string, number>
-  readonly world?: Partial<WorldParts>
+  readonly world?: Partial<SimProcessOptions>
   readonly run?: Partial<RunOptions>
 }
 export interface Outcome {
@@ -97,7 +97,7 @@ function timersLeft(core: Core, world: World): string[] {
   const left: string[] = []
   const kinds = [Ask, Turn, UserTimer].map(({ prototype, name }) => ({ prototype, name, fire: prototype.fire }))
   for (const { prototype, name } of kinds) prototype.fire = () => void left.push(name)
-  world.course.now += 1e6
+  world.scheduler.now += 1e6
   core.timers.advance()
   for (const { prototype, fire } of kinds) prototype.fire = fire
   return left

@@ -2,7 +2,7 @@
 // used after the end, a thread that a handler never gives back.
 import { SystemClosed, type SystemOptions, thread, ThreadLost } from '@troupe/actors'
 import { expect, test } from 'vitest'
-import { deadlineOf, LONGEST_DEADLINE } from '../src/core/frames/frame.ts'
+import { deadlineOf, MAX_DEADLINE_MS } from '../src/core/frames/frame.ts'
 import { counter } from './fixtures/actors.ts'
 import { eventually, placements, stage, thrown } from './fixtures/stage.ts'
 import { culprit, onlooker } from './fixtures/trials.ts'
@@ -17,7 +17,7 @@ test.each(placements)('an ask may have no deadline, $name', async ({ threads }) 
 test('a deadline in a frame is read right however long the system runs', () => {
   const words = new Int32Array(1)
   for (const now of [0, 0.5, 2 ** 31 - 3, 2 ** 31 + 0.25, 2 ** 32 - 1, 2 ** 32 + 7.5, 2 ** 40 + 0.1]) {
-    for (const ms of [-1_000, 0, 1, 5_000, LONGEST_DEADLINE]) {
+    for (const ms of [-1_000, 0, 1, 5_000, MAX_DEADLINE_MS]) {
       words[0] = Math.ceil(now + ms)
       expect(deadlineOf(words[0], now)).toBe(Math.ceil(now + ms))
     }

@@ -239,7 +239,9 @@ class Acquisition {
     const more: AcquireMore = { id: this.#id, permits, wants: this.#wants }
     if (owner !== undefined) more.owner = owner
     if (delay !== undefined) more.delay = delay
-    return locks.with({ deadline, signal: this.#signal }).ask.acquire(name, Math.min(left, 2 * POLL_INTERVAL_MS), this.#lease, more)
+    return locks
+      .with({ deadline, signal: this.#signal })
+      .ask.acquire(name, Math.min(left, 2 * POLL_INTERVAL_MS), this.#lease, more)
   }
   #toHeldLock(grant: Grant, sent: number, retried: boolean): HeldLock {
     const { name, delay = 0, renew: renews = true } = this.#target
@@ -273,6 +275,8 @@ class Acquisition {
       : error
   }
   #pause(): Promise<void> {
-    return this.#platform.sleep?.(RETRY_DELAY_MS) ?? new Promise(done => void this.#platform.after(RETRY_DELAY_MS, done))
+    return (
+      this.#platform.sleep?.(RETRY_DELAY_MS) ?? new Promise(done => void this.#platform.after(RETRY_DELAY_MS, done))
+    )
   }
 }

@@ -4,6 +4,7 @@
 // calling thread. After crossing threads again it is a plain Refusal with the same code and data, which
 // `Busy.is(error)` also recognizes.
 import { InvalidCall, Refusal } from '@troupe/actors'
+import { describeUnknownOption } from '@troupe/actors/hosting'
 import type { WaitStep } from './deadlock.ts'
 
 function lockError<Data>(code: string, text: (data: Data) => string) {
@@ -118,11 +119,10 @@ const byCode = new Map<string, new (data: never, about: { cause?: unknown }) => 
  * Throws InvalidCall for an unknown option. A misspelt `wait` would otherwise be ignored, and the caller wait forever.
  */
 export function checkOptions(what: string, options: object, known: readonly string[]): void {
-  const isObject = typeof options === 'object' && options !== null
-  const wrong = isObject ? Object.keys(options).find(name => !known.includes(name)) : undefined
-  if (isObject && wrong === undefined) return
-  const problem = isObject ? `there is no option '${wrong}'` : `${String(options)} is not an object with options`
-  throw new InvalidCall(`${what}: ${problem}; there are ${known.join(', ')}`)
+  if (typeof options !== 'object' || options === null)
+    throw new InvalidCall(`${what}: ${String(options)} is not an object with options; there are ${known.join(', ')}`)
+  const unknownOption = describeUnknownOption(options, known)
+  if (unknownOption !== undefined) throw new InvalidCall(`${what}: ${unknownOption}`)
 }
 
 /** Converts a plain Refusal with a lock error's code into an instance of that class. Returns other errors unchanged. */

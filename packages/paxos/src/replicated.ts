@@ -14,7 +14,15 @@ import {
   type ReplyOf,
   select,
 } from '@troupe/actors'
-import { clock, hostedAs, type HostOptions, keyed, type Opener, withKey } from '@troupe/actors/hosting'
+import {
+  clock,
+  describeUnknownOption,
+  hostedAs,
+  type HostOptions,
+  keyed,
+  type Opener,
+  withKey,
+} from '@troupe/actors/hosting'
 import { BEGIN, CALL, groupProxy, STALE } from './hosting/replica-client.ts'
 import { isTransient } from './hosting/group-errors.ts'
 import { findReplicas } from './hosting/group-status.ts'
@@ -94,23 +102,15 @@ export function replicated<I extends unknown[], S, H>(
   const spec: GroupSpec = { group: name, replicas, nodes, isDurable: durable, options: others }
   return host(b, acceptReplay ? { ...spec, acceptReplay } : spec)
 }
+
+const OPTION_NAMES = ['name', 'replicas', 'nodes', 'durable', 'quorums', 'reads', 'electionTimeout', 'acceptReplay']
 /**
  * Describes the first invalid option, if any. Unknown options are errors, as a misspelt one would be ignored silently.
  */
 function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unknown>>): string | undefined {
-  const {
-    replicas,
-    nodes,
-    durable,
-    acceptReplay,
-    quorums: _,
-    reads = 'quorum',
-    electionTimeout = 1_000,
-    ...others
-  } = options
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined)
-    return `there is no option '${unknown}'; there are name, replicas, nodes, durable, quorums, reads, electionTimeout, acceptReplay`
+  const unknownOption = describeUnknownOption(options, OPTION_NAMES)
+  if (unknownOption !== undefined) return unknownOption
+  const { replicas, nodes, durable, acceptReplay, reads = 'quorum', electionTimeout = 1_000 } = options
   if (!Number.isInteger(replicas) || (replicas as number) < 1 || (replicas as number) > 15)
     return `replicas is a whole number from 1 to 15, not ${String(replicas)}`
   if (nodes !== undefined && !(Array.isArray(nodes) && nodes.every(node => typeof node === 'string')))
@@ -190,5 +190,7 @@ async function attempt(
 /** Sends the `acceptReplay` option to all replicas, as any of them may become the leader. */
 async function allowReplay(system: Opener, group: string): Promise<void> {
   const running = await findReplicas(system, group)
-  await Promise.allSettled(running.map(({ ref }) => (ref as unknown as Ref<ReplicaPeer>).ask.receive('', ACCEPT_REPLAY)))
+  await Promise.allSettled(
+    running.map(({ ref }) => (ref as unknown as Ref<ReplicaPeer>).ask.receive('', ACCEPT_REPLAY)),
+  )
 }

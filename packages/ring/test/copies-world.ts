@@ -8,7 +8,13 @@ import { serialize } from 'node:v8'
 import { inSizedParts } from '../src/available/protocol/answer-parts.ts'
 import { Replica } from '../src/available/protocol/replica.ts'
 import type { Saved } from '../src/available/protocol/journal.ts'
-import { inParts, type HandoffWire, type Message, emptyStatus, type CatchUpAnswerWire } from '../src/available/protocol/messages.ts'
+import {
+  inParts,
+  type HandoffWire,
+  type Message,
+  emptyStatus,
+  type CatchUpAnswerWire,
+} from '../src/available/protocol/messages.ts'
 import { MissingChangeSearch } from '../src/available/protocol/search.ts'
 import type { Reach } from '../src/available/protocol/replicator.ts'
 import { SummaryReceiver, SummarySender, type Summary } from '../src/available/protocol/summary.ts'
@@ -443,7 +449,13 @@ export class World {
     }
     give()
   }
-  #give(from: string, copy: Replica<Shop>, to: string, left: HandoffWire, lacking: Map<string, HandoffWire | undefined>): void {
+  #give(
+    from: string,
+    copy: Replica<Shop>,
+    to: string,
+    left: HandoffWire,
+    lacking: Map<string, HandoffWire | undefined>,
+  ): void {
     const answer = `${from} ${++this.#order}`
     for (const part of inParts(answer, left, 2))
       this.#after(1 + this.#below(8), () => {

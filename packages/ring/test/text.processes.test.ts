@@ -8,7 +8,16 @@ import { counter, mergeable, plain, text } from '@troupe/ring/mergeable'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { applyUpdate, Doc, encodeStateAsUpdate, encodeStateVector } from 'yjs'
-import { fullStateOf, changesOf, fill, packState, type DeltaWire, mergeInto, unpackState, attachWriter } from '../src/mergeable/mergeable.ts'
+import {
+  fullStateOf,
+  changesOf,
+  fill,
+  packState,
+  type DeltaWire,
+  mergeInto,
+  unpackState,
+  attachWriter,
+} from '../src/mergeable/mergeable.ts'
 
 const make = () => mergeable({ body: text() })
 type State = ReturnType<typeof make>

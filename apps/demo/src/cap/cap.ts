@@ -41,7 +41,9 @@ export async function cap(args: readonly string[]): Promise<number> {
     if (file !== undefined) writeFileSync(file, renderSvg(recording))
     const violations = findViolations(recording)
     const verdict =
-      violations.length === 0 ? 'Each hosting has kept its promise: nothing that was answered is lost.' : violations.join('\n')
+      violations.length === 0
+        ? 'Each hosting has kept its promise: nothing that was answered is lost.'
+        : violations.join('\n')
     process.stdout.write(`${renderText(recording)}${verdict}\n`)
     return violations.length === 0 ? 0 : 1
   } finally {
@@ -71,7 +73,8 @@ class Cluster {
     this.#split(true)
     await sleep(MIN_CUT_MS)
     // on a busy machine, the isolated node takes a while to detect the partition
-    const isAlone = ({ node, hosting, at }: RecordedCall): boolean => node === ISOLATED_NODE && hosting === 'available' && at > from
+    const isAlone = ({ node, hosting, at }: RecordedCall): boolean =>
+      node === ISOLATED_NODE && hosting === 'available' && at > from
     await this.#until(() => this.#calls.filter(isAlone).length > MIN_ISOLATED_CALLS)
     const to = this.#now
     this.#split(false)

@@ -94,5 +94,9 @@ test('what takes the place of a lost thread, and when', () => {
 })
 
 test('is told by its text and its cause', () => {
-  expect(lossError({ text: 'gone', cause: error })).toMatchObject({ code: 'flights-lost', message: 'gone', cause: error })
+  expect(lossError({ text: 'gone', cause: error })).toMatchObject({
+    code: 'flights-lost',
+    message: 'gone',
+    cause: error,
+  })
 })

@@ -53,7 +53,8 @@ export class Moves {
       this.#stationary.push(number)
     }
     if (this.#airports.length === 0) return
-    this.#due = read === undefined ? Math.min(this.#wanted, this.#due + MOVES_PER_BATCH) : Math.floor(this.#wanted * read)
+    this.#due =
+      read === undefined ? Math.min(this.#wanted, this.#due + MOVES_PER_BATCH) : Math.floor(this.#wanted * read)
     this.#beginMore()
   }
 
@@ -69,7 +70,11 @@ export class Moves {
   }
 
   #beginMore(): void {
-    while (this.#started < this.#due && this.#started - this.#finished < MAX_CONCURRENT_MOVES && this.#stationary.length > 0) {
+    while (
+      this.#started < this.#due &&
+      this.#started - this.#finished < MAX_CONCURRENT_MOVES &&
+      this.#stationary.length > 0
+    ) {
       this.#started++
       const [number] = this.#stationary.splice(this.#below(this.#stationary.length), 1) as [number]
       const from = this.#at[number]!

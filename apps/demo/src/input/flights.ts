@@ -99,7 +99,8 @@ function delayOf(cell: unknown, decimal: Decimal | undefined, row: number): numb
   if (typeof delay === 'object') throw ambiguousNumber(row, 'delay', cell, delay)
   if (!Number.isInteger(delay)) throw wrongNumber(row, 'delay', cell, decimal, 'a whole number of minutes')
   const minutes = delay! + 0 // -0 becomes 0, as it will once it has been added to a sum
-  if (Math.abs(minutes) > MAX_DELAY_MINUTES) throw invalidCell(row, 'delay', cell, `a delay of at most ${MAX_DELAY_MINUTES} minutes`)
+  if (Math.abs(minutes) > MAX_DELAY_MINUTES)
+    throw invalidCell(row, 'delay', cell, `a delay of at most ${MAX_DELAY_MINUTES} minutes`)
   return minutes
 }
 
@@ -118,7 +119,12 @@ function numberOf(cell: unknown, column: keyof typeof UNIT, decimal: Decimal | u
   return numberIn(cell, decimal) ?? numberIn(cell.replace(UNIT[column], ''), decimal)
 }
 
-function ambiguousNumber(row: number, column: Column, cell: unknown, [point, comma]: readonly [number, number]): RowError {
+function ambiguousNumber(
+  row: number,
+  column: Column,
+  cell: unknown,
+  [point, comma]: readonly [number, number],
+): RowError {
   const fix = `may be ${point} or ${comma}; say --decimal point or --decimal comma`
   return new RowError(row, column, `${formatValue(cell)} ${fix}`)
 }

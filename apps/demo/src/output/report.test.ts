@@ -1,6 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import type { Difference } from '../reference.ts'
-import { jsonReport, listDifferences, type ReplayOutcome, report, isCorrect, type ThreadLoss, verified } from './report.ts'
+import {
+  jsonReport,
+  listDifferences,
+  type ReplayOutcome,
+  report,
+  isCorrect,
+  type ThreadLoss,
+  verified,
+} from './report.ts'
 import type { Screen } from './screen.ts'
 
 const screen: Screen = { live: false, columns: 80, write() {}, paint: (_, text) => text }

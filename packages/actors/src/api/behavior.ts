@@ -2,11 +2,11 @@
 //
 // A behavior is a module-level value. Other threads load it from the module that `import.meta` names, and identify it
 // by its name, so `behavior()` registers the definition under both.
-import { type BehaviorValue, checkParts, define, type OnFault, source } from '../core/behaviors/definition.ts'
+import { type BehaviorValue, checkOptionKeys, define, type OnFault, source } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
 import type { Identity } from '../core/actors/caller.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
-import type { Ended } from '../core/turns/own-calls.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
+import type { Ended } from '../core/turns/self-calls.ts'
 import type { Scope, Place } from './scope.ts'
 import type { AnyRef, ArgumentsOf, ProtocolOf, Ref } from './ref.ts'
 
@@ -27,7 +27,10 @@ export type InitOf<B> = B extends Behavior<infer I, any, any> ? I : never
 export type StateOf<B> = B extends Behavior<any, infer S, any> ? S : never
 /** The type of a behavior's handlers. */
 export type HandlersOf<B> = B extends Behavior<any, any, infer H> ? H : never
-/** The type of `ctx` in a behavior's handlers. */
+/**
+ * The type of `ctx` in a behavior's handlers. Handlers and hooks can call a helper function that takes it. If the
+ * behavior's type then becomes `any`, see docs/types.md.
+ */
 export type ContextOf<B> = B extends Behavior<any, infer S, infer H> ? Context<S, keyof H & string> : never
 
 /**
@@ -118,17 +121,19 @@ export interface Definition<Init extends unknown[], State, Names extends string,
    * @default required
    */
   handlers: Handlers & { [N in Names]: unknown } & { then?: never }
+  // The hooks return `any` so that TypeScript does not look at their results while it infers the behavior. A result may
+  // come from a helper function whose `ctx` is typed by that behavior.
   /**
    * Runs before the first message. `why` is `'spawned'`, `'restarted'`, `'moved'` or `'revived'`.
    * @default nothing runs
    */
-  started?: (ctx: Context<State, Names>, why: 'spawned' | 'moved' | 'restarted' | 'revived') => void | Promise<void>
+  started?: (ctx: Context<State, Names>, why: 'spawned' | 'moved' | 'restarted' | 'revived') => any
   /**
    * Runs when the actor ends, after its children have stopped, with `'stopped'` or `'faulted'`; and with `'moved'`
    * before it leaves its thread.
    * @default nothing runs
    */
-  stopping?: (ctx: Context<State, Names>, why: 'stopped' | 'moved' | 'faulted') => void | Promise<void>
+  stopping?: (ctx: Context<State, Names>, why: 'stopped' | 'moved' | 'faulted') => any
   /**
    * Turns the state into plain data, so that an actor whose state is not plain data can move and have checkpoints.
    * @default the state as it is
@@ -155,8 +160,8 @@ export interface Definition<Init extends unknown[], State, Names extends string,
   supervision?: Supervision
   /**
    * Keeps a copy of the state outside its thread, so that the actor continues with it if the thread is lost
-   * (docs/moving.md). `'turn'`: after each turn, before anybody sees its effects. A number: at most that many ms after
-   * a change.
+   * (docs/lost-threads.md). `'turn'`: after each turn, before anybody sees its effects. A number: at most that many ms
+   * after a change.
    * @default no checkpoint
    */
   checkpoint?: 'turn' | number
@@ -189,12 +194,16 @@ export interface Log {
   /** Writes a line of level `error`. */
   error(text: string, data?: unknown): void
 }
-/** The type of `ctx.self`. It fits wherever a ref to the actor is wanted. */
+/**
+ * The type of `ctx.self`. It fits wherever a ref to the actor is wanted. Its methods take any arguments; `checked` has
+ * a typed form (docs/types.md).
+ */
 export type Self<Names extends string> = Ref<{ readonly [N in Names]: (...args: any[]) => any }>
 
 /**
  * `ctx`, the first argument of each handler. It can be used until the actor stops, restarts or moves; after that, each
- * use throws TurnEnded.
+ * use throws TurnEnded. The compiler checks the handler's name in `after`, `every`, `pipe`, `watch` and `self`, and
+ * with `checked` also the arguments (docs/types.md).
  */
 export interface Context<State = any, Names extends string = string> extends Scope {
   /** The actor's state. Change it, or assign a new one. */
@@ -243,7 +252,8 @@ export interface Context<State = any, Names extends string = string> extends Sco
   /**
    * Passes this turn's message on to another actor, as a call of `method` with `args`. That actor answers the asker.
    * Sender, caller, deadline and abort signal stay the same; what this handler returns is ignored. Throws NotSendable,
-   * or InvalidCall: for a second time in a turn, after `later`, to the actor itself, or when the turn has ended.
+   * or InvalidCall: for a second time in a turn, after `later`, to the actor itself, or when the turn has ended. To
+   * give the asker the reply's type, use `forwarded` (docs/types.md).
    */
   forward<B, M extends keyof ProtocolOf<B> & string>(ref: Ref<B>, method: M, ...args: ArgumentsOf<B, M>): void
   /** Moves this actor to another thread or node after this turn. If it cannot move, there is a `moveFailed` event. */
@@ -291,7 +301,17 @@ function checkHandlers(what: string, handlers: unknown): void {
 }
 
 const hooks = ['started', 'stopping', 'snapshot', 'restore', 'upgrade', 'merge'] as const
-const definitionKeys = ['name', 'version', 'state', 'handlers', ...hooks, 'options', 'mailbox', 'supervision', 'checkpoint']
+const definitionKeys = [
+  'name',
+  'version',
+  'state',
+  'handlers',
+  ...hooks,
+  'options',
+  'mailbox',
+  'supervision',
+  'checkpoint',
+]
 const handlerRules = ['readonly', 'idempotent', 'deadline', 'interleave', 'presence']
 const mailboxRules = ['capacity', 'bytes', 'overflow']
 const supervisionRules = ['onFault', 'max', 'within', 'backoff']
@@ -300,7 +320,7 @@ const faultDecisions = ['restart', 'resume', 'stop', 'escalate']
 
 /** Validates the options that behaviors have and wrappers do not. */
 function checkRules(what: string, definition: Definition<any, any, any, any>): void {
-  checkParts(what, definition, definitionKeys)
+  checkOptionKeys(what, definition, definitionKeys)
   for (const hook of hooks) {
     if (definition[hook] !== undefined && typeof definition[hook] !== 'function')
       throw new InvalidCall(`${what}: ${hook} must be a function`)
@@ -309,20 +329,24 @@ function checkRules(what: string, definition: Definition<any, any, any, any>): v
   for (const [handler, rules] of Object.entries(options)) {
     if (!Object.hasOwn(definition.handlers, handler))
       throw new InvalidCall(`${what}: options has '${handler}', but there is no handler of that name`)
-    checkParts(`${what}: options of '${handler}'`, rules ?? {}, handlerRules)
+    checkOptionKeys(`${what}: options of '${handler}'`, rules ?? {}, handlerRules)
     checkPositive(what, `the deadline of '${handler}'`, rules?.deadline)
     if (![undefined, 'join', 'leave'].includes(rules?.presence))
-      throw new InvalidCall(`${what}: presence of '${handler}' is ${inWords(rules?.presence)}; write 'join' or 'leave'`)
+      throw new InvalidCall(
+        `${what}: presence of '${handler}' is ${describeValue(rules?.presence)}; write 'join' or 'leave'`,
+      )
   }
   checkMailbox(what, definition.mailbox ?? {})
   checkSupervision(what, definition.supervision ?? {})
   const { checkpoint } = definition
   if (checkpoint !== undefined && checkpoint !== 'turn' && !(Number.isFinite(checkpoint) && checkpoint > 0))
-    throw new InvalidCall(`${what}: checkpoint is ${inWords(checkpoint)}; it must be 'turn', or a number of ms above 0`)
+    throw new InvalidCall(
+      `${what}: checkpoint is ${describeValue(checkpoint)}; it must be 'turn', or a number of ms above 0`,
+    )
 }
 
 function checkMailbox(what: string, mailbox: MailboxRules): void {
-  checkParts(`${what}: mailbox`, mailbox, mailboxRules)
+  checkOptionKeys(`${what}: mailbox`, mailbox, mailboxRules)
   const { capacity, bytes, overflow = 'refuse' } = mailbox
   checkPositive(what, 'mailbox.capacity', capacity)
   checkPositive(what, 'mailbox.bytes', bytes)
@@ -331,14 +355,14 @@ function checkMailbox(what: string, mailbox: MailboxRules): void {
 }
 
 function checkSupervision(what: string, supervision: Supervision): void {
-  checkParts(`${what}: supervision`, supervision, supervisionRules)
+  checkOptionKeys(`${what}: supervision`, supervision, supervisionRules)
   const { onFault = 'restart', max = 0, within, backoff } = supervision
   if (typeof onFault !== 'function' && !faultDecisions.includes(onFault))
     throw new InvalidCall(
       `${what}: supervision.onFault is ${onFault}; it must be one of ${faultDecisions.join(', ')}, or a function`,
     )
   if (!(typeof max === 'number' && max >= 0))
-    throw new InvalidCall(`${what}: supervision.max is ${inWords(max)}; it must be a number, 0 or more`)
+    throw new InvalidCall(`${what}: supervision.max is ${describeValue(max)}; it must be a number, 0 or more`)
   checkPositive(what, 'supervision.within', within)
   if (backoff !== undefined && !(backoff.first >= 0 && backoff.longest >= 0))
     throw new InvalidCall(`${what}: supervision.backoff needs first and longest, each a number of ms, 0 or more`)
@@ -346,7 +370,7 @@ function checkSupervision(what: string, supervision: Supervision): void {
 
 function checkPositive(what: string, name: string, value: unknown): void {
   if (value !== undefined && !(typeof value === 'number' && value > 0))
-    throw new InvalidCall(`${what}: ${name} is ${inWords(value)}; it must be a number above 0`)
+    throw new InvalidCall(`${what}: ${name} is ${describeValue(value)}; it must be a number above 0`)
 }
 
 /**

@@ -7,10 +7,10 @@
 // - The actor retains its last 100 events for followers that reconnect.
 // - A durable event is stored before the end of its turn is visible, and can also be read from the store.
 import { ActorRef } from '../core/actors/ref.ts'
-import { checkParts } from '../core/behaviors/definition.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
-import { ActorStopped, InvalidCall, inWords } from '../core/errors.ts'
-import { host } from '../core/context/scope.ts'
+import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
+import { scopeOwner } from '../core/context/scope.ts'
 import { threadOf } from '../core/feeds/thread.ts'
 import type { Receiver } from '../core/actors/ref.ts'
 import type { Stop } from '../client/door-types.ts'
@@ -63,12 +63,12 @@ const RETRY_DELAY_MS = 1_000
  */
 export function event<Data = void>(name: string, options: EventOptions = {}): EventKind<Data> {
   if (typeof name !== 'string' || name === '')
-    throw new InvalidCall(`event: the name must be a string that is not empty, and not ${inWords(name)}`)
+    throw new InvalidCall(`event: the name must be a string that is not empty, and not ${describeValue(name)}`)
   const durable = storeOf(name, options)
   const checkRef = (of: AnyRef): ActorRef => {
     const ref: unknown = of
     if (ref instanceof ActorRef) return ref
-    throw new InvalidCall(`event '${name}': pass the ref of the actor to follow, and not ${inWords(of)}`)
+    throw new InvalidCall(`event '${name}': pass the ref of the actor to follow, and not ${describeValue(of)}`)
   }
   return {
     name,
@@ -76,14 +76,14 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
     emit(ctx, data) {
       const context = ctx as unknown as CoreContext
       const store = durable?.['~takes'](ctx, name) as ActorRef | undefined
-      threadOf(context[host]()).feeds.say(context, name, data, store)
+      threadOf(context[scopeOwner]()).feeds.say(context, name, data, store)
     },
     follow(ctx, of, then, ...args) {
-      const cell = (ctx as unknown as CoreContext)[host]()
+      const cell = (ctx as unknown as CoreContext)[scopeOwner]()
       threadOf(cell).feeds.followBy(cell, { to: checkRef(of), name, method: then, args, at: '' })
     },
     on(system, of, listener) {
-      const core = threadOf((system as unknown as { [host](): Receiver })[host]())
+      const core = threadOf((system as unknown as { [scopeOwner](): Receiver })[scopeOwner]())
       const { feeds } = core
       const following = feeds.follow(
         checkRef(of),
@@ -114,11 +114,13 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
 }
 
 function storeOf(name: string, options: EventOptions): EventStore | undefined {
-  checkParts(`event '${name}'`, options, ['durable'] satisfies (keyof EventOptions)[])
+  checkOptionKeys(`event '${name}'`, options, ['durable'] satisfies (keyof EventOptions)[])
   const { durable } = options
   if (durable === undefined) return undefined
   if (typeof durable?.['~takes'] !== 'function')
-    throw new InvalidCall(`event '${name}': durable is ${inWords(durable)}; pass jetstream, from '@troupe/actors/nats'`)
+    throw new InvalidCall(
+      `event '${name}': durable is ${describeValue(durable)}; pass jetstream, from '@troupe/actors/nats'`,
+    )
   if (!/^[\w.-]{1,64}$/.test(name))
     throw new InvalidCall(`event '${name}': the name of a durable event is 1 to 64 letters, digits, '_', '.' and '-'`)
   return durable

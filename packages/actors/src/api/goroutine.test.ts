@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { defined } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { goroutineValue, refuseGoroutine, type Start, startOf } from '../core/context/goroutine.ts'
+import { goroutineValue, refuseGoroutine, type GoroutineCall, parseGoArguments } from '../core/context/goroutine.ts'
 import { goroutine } from './goroutine.ts'
 
 const { url } = import.meta
@@ -11,7 +11,7 @@ const work = goroutine(import.meta, 'work', async (_ctx, a: number, b: string) =
 
 describe('goroutine()', () => {
   test('defines it under its module and name, like a behavior', () => {
-    expect(defined({ url, name: 'work' })).toBe(startOf(work(1, 'x'), []).goroutine)
+    expect(defined({ url, name: 'work' })).toBe(parseGoArguments(work(1, 'x'), []).goroutine)
     expect(work.name).toBe('work')
   })
 
@@ -33,10 +33,14 @@ describe('goroutine()', () => {
 
 describe('what `go` takes', () => {
   test('a Start and options, or a goroutine and its arguments', () => {
-    const { goroutine } = work(1, 'x') as unknown as Start
-    expect(startOf(work(1, 'x'), [])).toEqual({ goroutine, args: [1, 'x'], options: {} })
-    expect(startOf(work(1, 'x'), [{ name: 'n' }])).toEqual({ goroutine, args: [1, 'x'], options: { name: 'n' } })
-    expect(startOf(work, [1, 'x'])).toEqual({ goroutine, args: [1, 'x'], options: {} })
+    const { goroutine } = work(1, 'x') as unknown as GoroutineCall
+    expect(parseGoArguments(work(1, 'x'), [])).toEqual({ goroutine, args: [1, 'x'], options: {} })
+    expect(parseGoArguments(work(1, 'x'), [{ name: 'n' }])).toEqual({
+      goroutine,
+      args: [1, 'x'],
+      options: { name: 'n' },
+    })
+    expect(parseGoArguments(work, [1, 'x'])).toEqual({ goroutine, args: [1, 'x'], options: {} })
   })
 
   test.each([
@@ -46,8 +50,8 @@ describe('what `go` takes', () => {
     ['work', "the string 'work' is not a goroutine"],
     [null, 'null is not a goroutine'],
   ])('nothing else: %o', (wrong, words) => {
-    expect(() => startOf(wrong, [])).toThrow(InvalidCall)
-    expect(() => startOf(wrong, [])).toThrow(words)
+    expect(() => parseGoArguments(wrong, [])).toThrow(InvalidCall)
+    expect(() => parseGoArguments(wrong, [])).toThrow(words)
   })
 
   test('nobody else takes it', () => {

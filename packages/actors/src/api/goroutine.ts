@@ -8,7 +8,7 @@ import type { Log } from './behavior.ts'
 import type { Receiver, Sender } from './channel.ts'
 import { define } from '../core/behaviors/definition.ts'
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
-import { type ActorId, InvalidCall, inWords } from '../core/errors.ts'
+import { type ActorId, InvalidCall, describeValue } from '../core/errors.ts'
 import { callable, goroutineValue } from '../core/context/goroutine.ts'
 import type { Scope } from './scope.ts'
 
@@ -73,11 +73,11 @@ export function goroutine<A extends unknown[], R, M = never>(
   const url = urlOfModule(meta, 'goroutine: the first argument must be import.meta, followed by a name and a function')
   if (typeof name !== 'string' || name === '') {
     throw new InvalidCall(
-      `goroutine: the second argument must be a name, a string that is not empty, and not ${inWords(name)}`,
+      `goroutine: the second argument must be a name, a string that is not empty, and not ${describeValue(name)}`,
     )
   }
   if (typeof body !== 'function') {
-    throw new InvalidCall(`goroutine '${name}': the third argument must be a function, and not ${inWords(body)}`)
+    throw new InvalidCall(`goroutine '${name}': the third argument must be a function, and not ${describeValue(body)}`)
   }
   const value = goroutineValue(url, name, body as never)
   define('behavior', url, name, value)

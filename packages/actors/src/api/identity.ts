@@ -5,9 +5,9 @@
 // - The HTTP gateway or `ref.with({ caller })` sets the identity. A handler reads its own copy.
 // - A kind is identified by its name alone, so it means the same on all threads and nodes.
 import type { Identity } from '../core/actors/caller.ts'
-import { host } from '../core/context/scope.ts'
+import { scopeOwner } from '../core/context/scope.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
-import { InvalidCall, inWords, Refusal } from '../core/errors.ts'
+import { InvalidCall, describeValue, Refusal } from '../core/errors.ts'
 import type { AnyRef } from './ref.ts'
 
 export type { Identity }
@@ -59,7 +59,9 @@ export interface IdentityKind<Who> {
 /** Declares a kind of caller: `const user = identity<{ name: string }>('user')`. */
 export function identity<Who>(kind: string): IdentityKind<Who> {
   if (typeof kind !== 'string' || kind === '' || kind.startsWith('~'))
-    throw new InvalidCall(`identity: the name must be a string that does not begin with '~', and not ${inWords(kind)}`)
+    throw new InvalidCall(
+      `identity: the name must be a string that does not begin with '~', and not ${describeValue(kind)}`,
+    )
   const whoOf = (by: Identity | undefined): Who | undefined =>
     by?.['~identity'] === kind ? (by.who as Who) : undefined
   const requireCaller = (by: Identity | undefined): Who => {
@@ -68,7 +70,7 @@ export function identity<Who>(kind: string): IdentityKind<Who> {
   }
   const feedOf = (ctx: Turn) => {
     const context = ctx as unknown as CoreContext
-    return { own: context, feed: context[host]().extra?.feed }
+    return { own: context, feed: context[scopeOwner]().extra?.feed }
   }
   return Object.assign((who: Who): Identity => ({ '~identity': kind, who }), {
     '~kind': kind,
@@ -76,8 +78,8 @@ export function identity<Who>(kind: string): IdentityKind<Who> {
     maybe: (ctx: Turn): Who | undefined => whoOf((ctx as unknown as CoreContext).caller),
     here(ctx: Turn): Who[] {
       const { own: context, feed } = feedOf(ctx)
-      const { core } = context[host]()
-      return (feed?.here(kind) ?? []).map(({ who }) => core.copyFor(who, context[host]()) as Who)
+      const { core } = context[scopeOwner]()
+      return (feed?.subscribersOf(kind) ?? []).map(({ who }) => core.copyFor(who, context[scopeOwner]()) as Who)
     },
     dismiss(ctx: Turn, test: (who: Who) => boolean): void {
       const { own: context, feed } = feedOf(ctx)

@@ -2,7 +2,7 @@
 //
 // Like a behavior it is a module-level value: the pool's threads find it by `import.meta` and its name.
 import { type Module, urlOfModule } from '../core/behaviors/module-url.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { defineOffload, type Work } from '../core/offload/offload.ts'
 import type { Moved } from './transfer.ts'
 
@@ -31,6 +31,6 @@ export function offload<A extends unknown[], R>(
     throw new InvalidCall('offload: the second argument must be a name, a string that is not empty')
   }
   if (typeof work !== 'function')
-    throw new InvalidCall(`offload '${name}': the third argument must be a function, and not ${inWords(work)}`)
+    throw new InvalidCall(`offload '${name}': the third argument must be a function, and not ${describeValue(work)}`)
   return defineOffload(url, name, work as unknown as Work) as unknown as Offload<A, ResultOf<R>>
 }

@@ -7,7 +7,7 @@
 // - A method with an argument that is not sendable cannot be called.
 import type { Identity } from '../core/actors/caller.ts'
 import type { ActorId } from '../core/errors.ts'
-import type { Behavior, Later } from './behavior.ts'
+import type { Behavior } from './behavior.ts'
 import type { Place } from './scope.ts'
 
 /**
@@ -21,8 +21,12 @@ export type ProtocolOf<B> =
           : never
       }
     : B
-/** The result type of an ask: the handler's result, with promises and deferred replies unwrapped. */
-export type ReplyOf<R> = Awaited<R> extends infer V ? (V extends Later<infer T> ? T : V) : never
+/** The result type of an ask: the handler's result, with promises, deferred and forwarded replies unwrapped. */
+export type ReplyOf<R> = Awaited<R> extends infer V ? (V extends Forwarded<infer T> ? T : V) : never
+/** A reply that the handler does not give itself. `forwarded` returns one, and a `Later` is one, too. */
+export interface Forwarded<T> {
+  readonly '~reply': T
+}
 
 type Unsendable = ((...args: any[]) => unknown) | symbol | PromiseLike<unknown> | AbortSignal
 type IsAny<T> = 0 extends 1 & T ? true : false

@@ -3,7 +3,7 @@
 // Invariant: this file holds no logic. The cases are in core/channels/cases.ts, and core/channels/select.ts picks one.
 import { type Cases, PromiseCase, TimeCase } from '../core/channels/cases.ts'
 import { selectFrom, tryFrom } from '../core/channels/select.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 
 /**
  * One thing that `select` can wait for. `receiving()`, `sending(value)`, `after(ms)` and `settled(promise)` make one.
@@ -49,7 +49,7 @@ export function trySelect<C extends CaseRecord>(cases: C): Won<C> | undefined {
 export function after(ms: number): Case<{}> {
   if (!(typeof ms === 'number' && ms < Infinity))
     throw new InvalidCall(
-      `after: the time must be a number of ms, and not ${inWords(ms)}; use null for a case that never happens`,
+      `after: the time must be a number of ms, and not ${describeValue(ms)}; use null for a case that never happens`,
     )
   return new TimeCase(Math.max(0, ms)) as unknown as Case<{}>
 }

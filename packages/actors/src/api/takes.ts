@@ -6,7 +6,7 @@
 // - Any Standard Schema works, such as those of zod, valibot and arktype.
 // - A wrapper keeps the schemas of the handlers that it wraps.
 import type { Handler } from '../core/behaviors/definition.ts'
-import { InvalidCall, inWords, Refusal, TroupeError } from '../core/errors.ts'
+import { InvalidCall, describeValue, Refusal, TroupeError } from '../core/errors.ts'
 
 /** What zod, valibot, arktype and others have in common (Standard Schema). */
 export interface Schema<Input = unknown, Output = Input> {
@@ -54,13 +54,17 @@ export function takes<
   G extends Schema<any, any> | undefined = undefined,
 >(schemas: S, handler: (this: void, ctx: C, ...args: A) => R, gives?: G): Taking<C, S, A, R, G> {
   if (typeof handler !== 'function')
-    throw new InvalidCall(`takes: the second argument must be the handler, and not ${inWords(handler)}`)
+    throw new InvalidCall(`takes: the second argument must be the handler, and not ${describeValue(handler)}`)
   const schemaList: readonly unknown[] = [schemas].flat()
   for (const schema of gives === undefined ? schemaList : [...schemaList, gives]) {
     if (typeof (schema as Partial<Schema> | undefined)?.['~standard']?.validate !== 'function')
-      throw new InvalidCall(`takes: ${inWords(schema)} is not a schema (zod, valibot, arktype: any Standard Schema)`)
+      throw new InvalidCall(
+        `takes: ${describeValue(schema)} is not a schema (zod, valibot, arktype: any Standard Schema)`,
+      )
   }
-  const streaming = schemaList.some(isStreamed) ? withCheckedStreams(schemaList, handler as Handler) : (handler as Handler)
+  const streaming = schemaList.some(isStreamed)
+    ? withCheckedStreams(schemaList, handler as Handler)
+    : (handler as Handler)
   // Annotate the function itself, because a wrapper would cost a call per message. A function that already has schemas
   // is copied first.
   const annotated = '~takes' in streaming ? streaming.bind(undefined) : streaming
@@ -96,8 +100,13 @@ export const rawIn = (schema: unknown): RawSchema | undefined =>
   (schema as Partial<RawSchema> | undefined)?.['~raw'] === undefined ? undefined : (schema as RawSchema)
 const isStreamed = (schema: unknown): boolean => rawIn(schema)?.['~raw'] === 'chunks'
 
-function raw<I, O>(kind: RawSchema['~raw'], max: number, isValid: (value: unknown) => boolean): Schema<I, O> & RawSchema {
-  if (!(max > 0)) throw new InvalidCall(`${kind}: the limit must be a number of bytes above 0, and not ${inWords(max)}`)
+function raw<I, O>(
+  kind: RawSchema['~raw'],
+  max: number,
+  isValid: (value: unknown) => boolean,
+): Schema<I, O> & RawSchema {
+  if (!(max > 0))
+    throw new InvalidCall(`${kind}: the limit must be a number of bytes above 0, and not ${describeValue(max)}`)
   const validate = (value: unknown): Validated<O> =>
     isValid(value) ? { value: value as O } : { issues: [{ message: `this must be at most ${max} bytes` }] }
   return { '~raw': kind, max, '~standard': { version: 1, vendor: 'troupe', validate } }

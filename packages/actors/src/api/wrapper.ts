@@ -9,7 +9,7 @@
 // - A turn is readonly only if neither the wrapper nor the inner behavior changes its state.
 import {
   type BehaviorValue,
-  checkParts,
+  checkOptionKeys,
   compose,
   define,
   type Handler,
@@ -101,7 +101,7 @@ export function wrapper<
   const url = checkDefinition('wrapper', meta, definition)
   const { name } = definition
   if (typeof definition.around !== 'function') throw new InvalidCall(`wrapper '${name}': around must be a function`)
-  checkParts(`wrapper '${name}'`, definition, ['name', 'state', 'around', 'readonly', 'perCopy', 'handlers'])
+  checkOptionKeys(`wrapper '${name}'`, definition, ['name', 'state', 'around', 'readonly', 'perCopy', 'handlers'])
   const wrap: Wrap = (inner, ...options) => {
     const value = wrapped(url, definition as unknown as AnyWrapper, inner, options)
     return Object.freeze({ ...value, [remake]: remaking(wrap, inner) })

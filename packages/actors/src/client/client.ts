@@ -96,7 +96,13 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
 }
 
 /** Sends a tell after the earlier tells to the same actor have ended. */
-function tellInOrder({ requests, tells }: ClientDeps, path: string, name: string, body: Body, options: CallOptions): void {
+function tellInOrder(
+  { requests, tells }: ClientDeps,
+  path: string,
+  name: string,
+  body: Body,
+  options: CallOptions,
+): void {
   const calledAt = performance.now()
   const before = tells.get(path) ?? Promise.resolve(calledAt)
   const arrived = before.then(async progress => {

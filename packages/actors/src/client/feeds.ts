@@ -108,7 +108,8 @@ export class Feeds {
   async #requestDueFeeds(): Promise<void> {
     const now = performance.now()
     const newest = this.#count // the probe does not cover a feed that is added while it is in flight
-    const isDue = ({ of, from }: Feed): boolean => (from <= now && of <= newest) || (from === OPEN && !this.#connection?.send)
+    const isDue = ({ of, from }: Feed): boolean =>
+      (from <= now && of <= newest) || (from === OPEN && !this.#connection?.send)
     try {
       this.#isProbing = this.#wantsSocket
       if (this.#isProbing && !(await this.#requests.probe(AbortSignal.timeout(IDLE_TIMEOUT_MS)))) this.#close()
@@ -155,13 +156,18 @@ export class Feeds {
 
   async #runStream(connection: Connection, onTimeout: () => void): Promise<void> {
     connection.send = undefined
-    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', 'troupe-line': this.#connectionId }
+    const headers = {
+      'content-type': 'application/json',
+      accept: 'text/event-stream',
+      'troupe-line': this.#connectionId,
+    }
     const body = JSON.stringify(this.#all(isOpen).map(feed => subscriptionOf(feed)))
     const timer = setTimeout(onTimeout, IDLE_TIMEOUT_MS)
     const response = await this.#requests
       .send(ALL_FEEDS, { method: 'POST', headers, body, signal: connection.ending.signal })
       .finally(() => clearTimeout(timer))
-    for await (const { data } of eventsOf(response)) if (data !== undefined && this.#connection === connection) this.#receive(data)
+    for await (const { data } of eventsOf(response))
+      if (data !== undefined && this.#connection === connection) this.#receive(data)
   }
 
   /** Resolves when the WebSocket ends. Rejects if it never carried a message. */

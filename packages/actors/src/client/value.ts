@@ -24,7 +24,11 @@ export function fromJson(text: string, maxDepth: number = Number.POSITIVE_INFINI
 }
 
 /** The tag, the encoder and the decoder for one kind of value. */
-type TagCodec = readonly [tag: string, tell: (value: never, depth: number) => unknown, read: (encoded: unknown) => unknown]
+type TagCodec = readonly [
+  tag: string,
+  tell: (value: never, depth: number) => unknown,
+  read: (encoded: unknown) => unknown,
+]
 /** The codecs by `Object.prototype.toString` tag, which also recognizes a date from another realm. */
 const codecs = new Map<string, TagCodec>([
   ['Undefined', ['$undefined', () => true, () => undefined]],
@@ -34,15 +38,23 @@ const codecs = new Map<string, TagCodec>([
   ['Uint8Array', ['$bytes', toBase64, encoded => Uint8Array.from(atob(textOf(encoded)), char => char.charCodeAt(0))]],
   [
     'Map',
-    ['$map', (map: Pairs, depth) => Array.from(map, pair => encodeList(pair, depth)), encoded => new Map(encoded as Pairs)],
+    [
+      '$map',
+      (map: Pairs, depth) => Array.from(map, pair => encodeList(pair, depth)),
+      encoded => new Map(encoded as Pairs),
+    ],
   ],
-  ['Set', ['$set', (set: Set<unknown>, depth) => encodeList([...set], depth), encoded => new Set(encoded as unknown[])]],
+  [
+    'Set',
+    ['$set', (set: Set<unknown>, depth) => encodeList([...set], depth), encoded => new Set(encoded as unknown[])],
+  ],
 ])
 type Pairs = Iterable<readonly [unknown, unknown]>
 
 function encodeTree(value: unknown, depth: number): unknown {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null || Number.isFinite(value)) return value
-  if (depth >= MAX_DEPTH) throw new TypeError(`a value nested more than ${MAX_DEPTH} levels deep cannot be sent as JSON`)
+  if (depth >= MAX_DEPTH)
+    throw new TypeError(`a value nested more than ${MAX_DEPTH} levels deep cannot be sent as JSON`)
   if (Array.isArray(value)) return encodeList(value, depth + 1)
   const kind = Object.prototype.toString.call(value).slice(8, -1)
   if (kind === 'Object') return encodeRecord(value as Record<string, unknown>, depth + 1)
@@ -106,6 +118,7 @@ function textOf(encoded: unknown, maxLength: number = Number.POSITIVE_INFINITY):
 const BASE64_CHUNK_BYTES = 0x8000 // stays below the limit on a function's arguments
 function toBase64(bytes: Uint8Array): string {
   let text = ''
-  for (let at = 0; at < bytes.length; at += BASE64_CHUNK_BYTES) text += String.fromCharCode(...bytes.subarray(at, at + BASE64_CHUNK_BYTES))
+  for (let at = 0; at < bytes.length; at += BASE64_CHUNK_BYTES)
+    text += String.fromCharCode(...bytes.subarray(at, at + BASE64_CHUNK_BYTES))
   return btoa(text)
 }

@@ -116,7 +116,17 @@ export function isLoss(error: unknown): error is TroupeError {
   return error instanceof ThreadLost || error instanceof NodeLost
 }
 
-const ASK_ERRORS = [Expired, Aborted, ActorStopped, ActorFault, MailboxFull, UnknownMethod, AskCycle, TurnEnded, TurnExpired]
+const ASK_ERRORS = [
+  Expired,
+  Aborted,
+  ActorStopped,
+  ActorFault,
+  MailboxFull,
+  UnknownMethod,
+  AskCycle,
+  TurnEnded,
+  TurnExpired,
+]
 const OTHER_ERRORS = [
   CheckpointFailed,
   UpgradeFailed,

@@ -126,7 +126,7 @@ export interface Platform {
    * the index of this thread's section.
    */
   readonly claims: Int32Array
-  readonly seat: number
+  readonly slot: number
   /** The tables of method names and protocols. All threads number them identically. */
   readonly methods: Symbols
   readonly protocols: Symbols

@@ -121,7 +121,9 @@ export class Reader {
     if (at < 0 || at + length > this.size) return undefined
     if (at < this.#from || at + length > this.#from + this.#bytes.length) {
       this.#bytes =
-        tryRead(this.#file, at, Math.max(length, this.#readAheadBytes)) ?? tryRead(this.#file, at, length) ?? new Uint8Array()
+        tryRead(this.#file, at, Math.max(length, this.#readAheadBytes)) ??
+        tryRead(this.#file, at, length) ??
+        new Uint8Array()
       this.#from = at
       if (this.#bytes.length < length) return undefined
     }
@@ -160,7 +162,14 @@ function batchOf(reader: Reader, mark: number, head: Buffer, at: number, from: n
   const directory = at < 0 || end > reader.size ? undefined : reader.read(from, length)
   if (directory === undefined || checksum(lengths, directory) !== crc) return undefined
   const [isComplete, rows] = unpack(directory) as [boolean, Row[]]
-  return { at, end, values: at + HEADER_BYTES + length, records: rows.map(recordOf), isComplete, isDamaged: from > at + HEADER_BYTES }
+  return {
+    at,
+    end,
+    values: at + HEADER_BYTES + length,
+    records: rows.map(recordOf),
+    isComplete,
+    isDamaged: from > at + HEADER_BYTES,
+  }
 }
 
 /** Returns a copy of a batch in which the intact header and directory overwrite the damaged ones at its other end. */

@@ -72,7 +72,12 @@ export class Journal {
     if (unsure !== undefined) {
       // Only preallocated zeros follow the last batch.
       if (last.file.size > last.size) last.file.truncate(last.size)
-      last.file.write([repairBatch(last.file.read(unsure, last.size - unsure), this.#segments.mark)], unsure, true, onSynced)
+      last.file.write(
+        [repairBatch(last.file.read(unsure, last.size - unsure), this.#segments.mark)],
+        unsure,
+        true,
+        onSynced,
+      )
       return
     }
     // Write the marker before truncating the torn tail, because until then that tail proves that earlier batches were

@@ -56,7 +56,11 @@ export class Store {
   #full: StoreError | undefined = undefined
 
   /** Opens the store on the disk, or creates one. The caller must have exclusive access, which `openStore` ensures. */
-  constructor(disk: Disk, { segment = DEFAULT_SEGMENT_BYTES, reserve = segment }: StoreOptions = {}, closed: () => void = () => {}) {
+  constructor(
+    disk: Disk,
+    { segment = DEFAULT_SEGMENT_BYTES, reserve = segment }: StoreOptions = {},
+    closed: () => void = () => {},
+  ) {
     this.#disk = disk
     this.#closed = closed
     this.#segments = new Segments(disk)

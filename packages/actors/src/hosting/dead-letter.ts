@@ -1,7 +1,7 @@
 // Lets a host report a tell that it has given up delivering.
 //
 // Invariant: like all dead letters, reports with the same actor, method and reason are counted together.
-import type { DeadReason, GivenUp } from '../core/actors/dead-letters.ts'
+import type { DeadReason, GiveUpDetails } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
 
@@ -14,7 +14,7 @@ export function deadLetter(
   to: string,
   method: string,
   reason: DeadReason,
-  givenUp?: GivenUp,
+  givenUp?: GiveUpDetails,
   key?: string,
 ): void {
   const { deadLetters, groups } = receiver(by).core

@@ -26,7 +26,7 @@ export function clockOf(ref: AnyRef): (() => number) | undefined {
 
 /** Returns the name of the node on which the ref is held, or undefined if this process is not a cluster node. */
 export function localNodeOf(ref: AnyRef): string | undefined {
-  const self = (ref as unknown as Partial<ActorRef>).address?.protocol.core.places.self
+  const self = (ref as unknown as Partial<ActorRef>).address?.protocol.core.threadIds.self
   return self === undefined || self === '' ? undefined : nameOf(self)
 }
 

@@ -7,7 +7,7 @@
 // forwards messages to it.
 import {
   type BehaviorValue,
-  checkParts,
+  checkOptionKeys,
   define,
   remake,
   remaking,
@@ -16,7 +16,7 @@ import {
 } from '../core/behaviors/definition.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context as CoreContext } from '../core/context/context.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { receiver, type Sends } from './host.ts'
 import { type HostedValue, isHosted, opening } from '../core/context/opening.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
@@ -153,7 +153,7 @@ export function withKey(ref: AnyRef, key: string): AnyRef {
     if (inner !== undefined && hostNames.has(layer!)) return new HostKeyRef(routed, key)
     return new RoutedRef(routed.group, routed.protocol, key, routed.owner, routed.limits)
   }
-  throw new InvalidCall(`${ref?.id ?? inWords(ref)} is not a ref of a sharded or replicated behavior`)
+  throw new InvalidCall(`${ref?.id ?? describeValue(ref)} is not a ref of a sharded or replicated behavior`)
 }
 
 /**
@@ -214,7 +214,7 @@ export { slotOf } from '../core/groups/groups.ts'
 
 /** Returns the ms until the deadline of the ask that this turn handles, or Infinity if no caller waits. */
 export function remainingTime(ctx: Sends): number {
-  return (ctx as unknown as CoreContext).patience
+  return (ctx as unknown as CoreContext).remainingMs
 }
 
 /**
@@ -242,7 +242,7 @@ export function composed<Options, B extends AnyBehavior>(
   }
   const compose = (inner: BehaviorValue, options: unknown): BehaviorValue => {
     const definition = make(inner, options as Options)
-    checkParts(`composed '${name}'`, definition, COMPOSED_KEYS)
+    checkOptionKeys(`composed '${name}'`, definition, COMPOSED_KEYS)
     const fullName = `${name}(${inner.name})`
     checkDefinition('composed', meta, { ...definition, name: fullName })
     const from = { url: meta.url, name, options: [options], inner: inner[source] }

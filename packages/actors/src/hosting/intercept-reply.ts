@@ -67,8 +67,8 @@ class Intercepted implements Asker, Reply {
     return this.#isAnswered || this.#caller.settled
   }
   begin(): void {}
-  goesTo(to: Address): void {
-    this.#defer().goesTo(to)
+  retarget(to: Address): void {
+    this.#defer().retarget(to)
   }
   handle(): { thread: number; number: number } {
     return this.#defer().handle()
@@ -103,7 +103,7 @@ class Intercepted implements Asker, Reply {
     relay.onValue = value => this.#answer(value)
     relay.onError = error => this.reject(error)
     relay.begin()
-    relay.begun = core.platform.now()
+    relay.startedAt = core.platform.now()
     relay.until = this.until
     if (this.until < Infinity) core.timers.set(relay, this.until)
     return relay

@@ -6,7 +6,7 @@ import type { AnyRef } from '../api/ref.ts'
 import type { Context as PublicContext } from '../api/behavior.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Context } from '../core/context/context.ts'
-import { ActorScope, host } from '../core/context/scope.ts'
+import { ActorScope, scopeOwner } from '../core/context/scope.ts'
 import { ASKED } from '../core/frames/message.ts'
 import type { Cell } from '../core/turns/cell.ts'
 import { receiver, type Sends } from './host.ts'
@@ -48,7 +48,7 @@ class CellScope extends ActorScope {
     super()
     this.#cell = cell
   }
-  [host](): Cell {
+  [scopeOwner](): Cell {
     return this.#cell
   }
 }

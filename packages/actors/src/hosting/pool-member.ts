@@ -74,7 +74,7 @@ async function reportNow(ctx: Sends, sentBefore: number): Promise<void> {
 
 /** Counts the queued messages and the concurrent turns in progress. */
 function backlogOf({ mailbox, extra }: Cell): number {
-  return (mailbox?.count ?? 0) + (extra?.aside?.count ?? 0) + (extra?.beside?.size ?? 0)
+  return (mailbox?.count ?? 0) + (extra?.interleavedQueue?.count ?? 0) + (extra?.concurrentTurns?.size ?? 0)
 }
 
 function report(cell: Cell, backlog: number, sentBefore?: number): void {

@@ -12,13 +12,13 @@ import type { BalanceThread } from '../core/balance/thread.ts'
 import {
   body,
   type BehaviorValue,
-  checkParts,
+  checkOptionKeys,
   type Handler,
   type HandlerOptions,
 } from '../core/behaviors/definition.ts'
 import { dispatcher } from '../core/behaviors/dispatcher.ts'
 import { isHosted } from '../core/context/opening.ts'
-import { ActorStopped, InvalidCall, inWords } from '../core/errors.ts'
+import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { slotOf } from '../core/groups/groups.ts'
 import { receiver } from './host.ts'
 import { composed } from './hosted.ts'
@@ -94,13 +94,13 @@ export function pool<B extends AnyBehavior>(behavior: B, options: PoolOptions = 
   if (typeof behavior === 'object' && behavior !== null && dispatcher in behavior) {
     throw new InvalidCall('pool(…): the first argument is a pool already; give one pool a larger size')
   }
-  checkParts('pool', options, ['size', 'strategy'])
+  checkOptionKeys('pool', options, ['size', 'strategy'])
   const { size, strategy = 'leastBusy' } = options
   if (size !== undefined && !(Number.isInteger(size) && size >= 1 && size <= MAX_SIZE)) {
-    throw new InvalidCall(`pool: size is ${inWords(size)}; it must be a whole number from 1 to ${MAX_SIZE}`)
+    throw new InvalidCall(`pool: size is ${describeValue(size)}; it must be a whole number from 1 to ${MAX_SIZE}`)
   }
   if (!STRATEGIES.includes(strategy)) {
-    throw new InvalidCall(`pool: strategy is ${inWords(strategy)}; it must be one of ${STRATEGIES.join(', ')}`)
+    throw new InvalidCall(`pool: strategy is ${describeValue(strategy)}; it must be one of ${STRATEGIES.join(', ')}`)
   }
   return poolRouter(behavior, { size, strategy }) as B
 }
@@ -160,7 +160,7 @@ async function startMembers(ctx: RouterContext, behavior: AnyBehavior, size: num
   cell!.pinned ??= true
   const { state } = ctx
   const threads = hostThreads(ctx)
-  const emptiest = core.platform.place()
+  const emptiest = core.platform.chooseThread()
   // Start at the least loaded thread, so that small pools do not all share one thread.
   state.firstThread = Math.max(
     0,
@@ -239,7 +239,7 @@ function route(
 function keyOf(method: string, first: unknown): string {
   if (typeof first === 'string' || typeof first === 'number' || typeof first === 'bigint') return String(first)
   throw new InvalidCall(
-    `${method}: a pool with the strategy 'byKey' needs a string or a number as the first argument, not ${inWords(first)}`,
+    `${method}: a pool with the strategy 'byKey' needs a string or a number as the first argument, not ${describeValue(first)}`,
   )
 }
 

@@ -7,7 +7,7 @@ import { type BehaviorValue, type NamedSource, source } from '../core/behaviors/
 import { RecordedActor as Actor, type RecordedOutcome, type Moment } from '../core/groups/recorded-actor.ts'
 import { ActorRef } from '../core/actors/ref.ts'
 import { InvalidCall } from '../core/errors.ts'
-import { namesOf, nearSource } from '../core/behaviors/by-name.ts'
+import { namesOf, findLocalSource } from '../core/behaviors/by-name.ts'
 import { receiver, type Sends } from './host.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { Core } from '../core/thread/core.ts'
@@ -192,7 +192,7 @@ export interface Surroundings {
 }
 /** Returns the caller's thread, its node, and the other nodes that are up. */
 export function environmentOf(by: Sends): Surroundings {
-  const { nodes, places, platform } = receiver(by).core
+  const { nodes, threadIds: places, platform } = receiver(by).core
   const others = nodes.others.filter(({ state }) => state === 'up' || state === 'suspect')
   return {
     thread: platform.thread,
@@ -218,7 +218,7 @@ export function namesIn(behavior: AnyBehavior): BehaviorNames {
 export async function behaviorNamed(by: Sends, name: string | BehaviorNames): Promise<AnyBehavior> {
   const { core } = receiver(by)
   const names = typeof name === 'string' ? { name } : name
-  const load = async (): Promise<AnyBehavior> => await core.platform.load(await nearSource(core, names))
+  const load = async (): Promise<AnyBehavior> => await core.platform.load(await findLocalSource(core, names))
   return await core.noted(load(), `the behavior '${names.name}'`)
 }
 /**
@@ -270,7 +270,7 @@ export function tellAlike(receivers: readonly AnyRef[], method: string, args: re
     else (to as AnyRef & { tell: Record<string, (...args: readonly unknown[]) => void> }).tell[method]!(...args)
   }
   const first: unknown = receivers[0]
-  if (first instanceof ActorRef) (first.address.core as Core).outbound.alike(args, () => receivers.forEach(tell))
+  if (first instanceof ActorRef) (first.address.core as Core).outbound.broadcast(args, () => receivers.forEach(tell))
   else receivers.forEach(tell)
 }
 

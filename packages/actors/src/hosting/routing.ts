@@ -34,10 +34,12 @@ export function sites(ctx: Sends, then?: string): Site[] {
  * recently joined first. `state` limits the result to the nodes in that state.
  */
 export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
-  const { nodes, places } = receiver(ctx).core
+  const { nodes, threadIds: places } = receiver(ctx).core
   const liveNames = new Set([places.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
   const lastStates = new Map(nodes.all.map(node => [nameOf(node.id), node.state]))
-  return [...lastStates].flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name])).toReversed()
+  return [...lastStates]
+    .flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name]))
+    .toReversed()
 }
 /** @deprecated Always true: replicas of every supported release know their key. */
 export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boolean {
@@ -82,13 +84,14 @@ export function closing(ctx: Sends): () => boolean {
  */
 export function isPlaceGone(ctx: Sends, ref: AnyRef): boolean {
   const { core } = receiver(ctx)
-  return core.peers.hasLost(core.routes.placeOf((ref as unknown as ActorRef).address))
+  return core.peers.hasLost(core.routes.threadIdOf((ref as unknown as ActorRef).address))
 }
 
 /**
  * Registers the calling actor as a router of the group. Call it in each `started`. Messages that arrive after the
  * router has ended go to this thread's proxy of the group. Neither the router nor the actors of its keys start a turn
- * while other nodes may have declared this node down (docs/nodes.md), because those nodes may own the keys by then.
+ * while other nodes may have declared this node down (docs/lost-nodes.md), because those nodes may own the keys by
+ * then.
  */
 export function registerRouter(ctx: Sends, group: Keyed<AnyBehavior>): void {
   const { core, cell } = receiver(ctx)
@@ -137,7 +140,7 @@ export function stateOfParent(ctx: Sends): unknown {
 export async function stopOrphans(ctx: Sends, parents: readonly AnyRef[]): Promise<void> {
   const { core } = receiver(ctx)
   const refs = parents as unknown as ActorRef[]
-  const nodes = [...new Set(refs.map(({ address }) => core.places.node(address.home)))]
+  const nodes = [...new Set(refs.map(({ address }) => core.threadIds.node(address.home)))]
   const others = core.nodes.everywhere.map(thread => {
     const ended = core.calls.ask(thread, 'bereft', [refs])
     // Always wait for a parent's home thread: the hub does not know which actors its main thread has spawned locally.

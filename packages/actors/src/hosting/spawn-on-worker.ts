@@ -9,7 +9,8 @@ import type { HandleOf } from './hosted.ts'
 import { spawnRoot } from './recorded.ts'
 import { type Site, sites } from './routing.ts'
 
-const hasWorkerThreads = ({ state, threads }: Site): boolean => state === 'up' && threads.length > 0 && !threads.includes(0)
+const hasWorkerThreads = ({ state, threads }: Site): boolean =>
+  state === 'up' && threads.length > 0 && !threads.includes(0)
 
 /**
  * Like `spawnRoot`, but on a worker thread: of this node, or of another node that knows the behavior. If no node has

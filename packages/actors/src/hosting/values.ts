@@ -6,7 +6,7 @@ import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { endSerializer } from '../core/channels/ends.ts'
 import { nativeOf } from '../core/values/natives.ts'
-import { kindOf } from '../core/values/sendable.ts'
+import { serializerOf } from '../core/values/sendable.ts'
 import { receiver, type Sends } from './host.ts'
 
 /**
@@ -40,7 +40,7 @@ export function isEqualValue(by: Sends, a: unknown, b: unknown): boolean {
 function partsOf(value: object, core: unknown): { readonly kind: unknown; readonly parts: readonly unknown[] } {
   if (Array.isArray(value)) return { kind: 'array', parts: [...(value as unknown[])] }
   const prototype = Object.getPrototypeOf(value) as object | null
-  const kind = kindOf(value)
+  const kind = serializerOf(value)
   // Compare channel ends by identity, because serializing one would count as sending it.
   if (kind === endSerializer) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
   if (kind !== undefined) return { kind, parts: [kind.pack(value, core)] }

@@ -9,5 +9,5 @@ import type { Opener } from './hosted.ts'
  * until `act` has settled. A second call with the same `id` replaces the first. `by` must be a system.
  */
 export function whenExpelled(by: Sends, id: string, act: (rejoin: () => Promise<Opener>) => Promise<void>): void {
-  receiver(by).core.farewells.set(id, act as unknown as LastHandoff)
+  receiver(by).core.lastHandoffs.set(id, act as unknown as LastHandoff)
 }

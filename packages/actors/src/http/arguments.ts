@@ -179,7 +179,10 @@ function decodeOrDeny(decode: () => unknown): unknown {
 // ── schemas ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Validates the arguments, and returns the outputs of their schemas. Throws Denied. */
-async function validateArguments(args: readonly unknown[], schemas: readonly Schema[] | undefined): Promise<readonly unknown[]> {
+async function validateArguments(
+  args: readonly unknown[],
+  schemas: readonly Schema[] | undefined,
+): Promise<readonly unknown[]> {
   if (schemas === undefined) return args
   if (args.length > schemas.length)
     throw new Denied(422, 'invalid-arguments', `this handler takes ${schemas.length} arguments, and not ${args.length}`)

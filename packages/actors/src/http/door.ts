@@ -9,14 +9,15 @@ import { ActorRef } from '../core/actors/ref.ts'
 import { KeyedRefs } from '../core/actors/keyed-ref.ts'
 import type { BehaviorValue } from '../core/behaviors/definition.ts'
 import type { Protocol } from '../core/behaviors/protocol.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { Behavior } from '../api/behavior.ts'
 import type { Receiver } from '../api/channel.ts'
 import type { EventKind } from '../api/event.ts'
 import type { IdentityKind, KeyRule, Rule } from '../api/identity.ts'
 import type { AnyRef, Ref, ReplyOf } from '../api/ref.ts'
-import { described, type InputOf, type Schema } from '../api/takes.ts'
+import { schemasOf, type InputOf, type Schema } from '../api/takes.ts'
 import type { Keyed } from '../hosting/hosted.ts'
+import { describeUnknownOption } from '../hosting/unknown-option.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -153,7 +154,7 @@ export interface ExposedHandler {
   readonly deadlineMs: number | undefined
 }
 
-const OPTION_NAMES = new Set(['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked'])
+const OPTION_NAMES = ['allow', 'reads', 'calls', 'events', 'enter', 'key', 'unchecked']
 
 export class OpenDoor {
   readonly #to: ActorRef | KeyedRefs
@@ -168,10 +169,10 @@ export class OpenDoor {
   constructor(to: unknown, options: Options) {
     if (!(to instanceof ActorRef || to instanceof KeyedRefs))
       throw new InvalidCall(
-        `door: the first argument must be a ref, or what sharded() has given, and not ${inWords(to)}`,
+        `door: the first argument must be a ref, or what sharded() has given, and not ${describeValue(to)}`,
       )
-    const unknownOption = Object.keys(options ?? {}).find(part => !OPTION_NAMES.has(part))
-    if (unknownOption !== undefined) throw invalidDoor(to, `there is no option '${unknownOption}'; there are ${[...OPTION_NAMES].join(', ')}`)
+    const unknownOption = describeUnknownOption(options ?? {}, OPTION_NAMES)
+    if (unknownOption !== undefined) throw invalidDoor(to, unknownOption)
     const { allow, events = {}, key, enter } = options ?? {}
     this.#to = to
     this.#options = options
@@ -184,7 +185,8 @@ export class OpenDoor {
     if (key !== undefined && to instanceof ActorRef) throw invalidDoor(to, 'key is for a group; this is one actor')
     const { handlers } = this // the getter throws if a handler is invalid
     const clash = [...this.events.keys()].find(name => handlers.has(name))
-    if (clash !== undefined) throw invalidDoor(to, `'${clash}' is both an event and a handler: give the event another name`)
+    if (clash !== undefined)
+      throw invalidDoor(to, `'${clash}' is both an event and a handler: give the event another name`)
   }
 
   /** True if callers name the actor's key in the path. */
@@ -228,13 +230,16 @@ function exposedHandlersOf(
   if (missing !== undefined) throw invalidDoor(to, `there is no handler '${missing}'`)
   const all = [...new Set([...reads, ...calls])].map((name): [string, ExposedHandler] => {
     const handler = handlers[name]!
-    const { takes, gives } = described(handler)
+    const { takes, gives } = schemasOf(handler)
     const isRead = reads.includes(name)
     if (isRead && rules?.[name]?.readonly !== true)
       throw invalidDoor(to, `'${name}' is not readonly: say so in the options of its behavior, or list it in calls`)
     // a wrapper's closure can have any number of parameters
     if (takes === undefined && !unchecked && handler.length > 1)
-      throw invalidDoor(to, `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`)
+      throw invalidDoor(
+        to,
+        `'${name}' does not say what it takes: write takes(schema, handler), or make the door unchecked`,
+      )
     const schemas = takes ?? (unchecked ? undefined : [])
     return [name, { name, isRead, schemas, gives, deadlineMs: rules?.[name]?.deadline }]
   })
@@ -244,5 +249,5 @@ function exposedHandlersOf(
 /** Checks that a value from the application was made by `door`, and returns it. Throws InvalidCall otherwise. */
 export function openDoor(name: string, value: AnyDoor): OpenDoor {
   if ((value as unknown) instanceof OpenDoor) return value as unknown as OpenDoor
-  throw new InvalidCall(`gateway: '${name}' is ${inWords(value)}, which is not a door; write door(ref, { … })`)
+  throw new InvalidCall(`gateway: '${name}' is ${describeValue(value)}, which is not a door; write door(ref, { … })`)
 }

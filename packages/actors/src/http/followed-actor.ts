@@ -7,15 +7,15 @@
 // - An event that a feed does not get is reported to it as `missed`.
 import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { InvalidCall, words } from '../core/errors.ts'
+import { InvalidCall, messageOf } from '../core/errors.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
-import type { Following, Heard } from '../core/feeds/following.ts'
-import { type After, KEPT, type Said } from '../core/feeds/history.ts'
+import type { Following, FeedUpdate } from '../core/feeds/following.ts'
+import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../core/feeds/history.ts'
 import { LiveAnswers, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 
 /** A feed gets a newer id after so many events of other names, so that its id is still known when it reconnects. */
-const MAX_SKIPPED_EVENTS = KEPT / 4
+const MAX_SKIPPED_EVENTS = MAX_RETAINED_EVENTS / 4
 
 interface Listener {
   readonly name: string
@@ -39,7 +39,7 @@ export class FollowedActor {
   /** The senders of all feeds, including those that are still starting. */
   readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
-  readonly #texts = new WeakMap<Said, string | undefined>()
+  readonly #texts = new WeakMap<FeedEvent, string | undefined>()
   readonly #ready = Promise.withResolvers<void>()
   #historyId = ''
   #isClosed = false
@@ -52,7 +52,7 @@ export class FollowedActor {
     this.#onClose = onClose
     this.#following = feeds.follow(
       ref,
-      KEPT,
+      MAX_RETAINED_EVENTS,
       update => this.#receive(update),
       error => this.#fail(error),
     )
@@ -96,7 +96,7 @@ export class FollowedActor {
   // ── events ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Sends the events of that name from `after` on, until the returned function is called. Await `ready` first. */
-  events(name: string, after: After, send: SendMessage): () => void {
+  events(name: string, after: ResumePoint, send: SendMessage): () => void {
     const history = this.#following.history!
     const { number, missed } = history.since(typeof after === 'number' ? this.#distanceTo(name, after) : after)
     const id = history.idOf(number)
@@ -116,7 +116,7 @@ export class FollowedActor {
   /**
    * Sends the listener its events. `events` must be the newest ones of the history, because their ids follow from that.
    */
-  #deliver(listener: Listener, events: readonly Said[]): void {
+  #deliver(listener: Listener, events: readonly FeedEvent[]): void {
     const history = this.#following.history!
     for (const [at, event] of events.entries()) {
       listener.skipped++
@@ -131,19 +131,19 @@ export class FollowedActor {
     listener.send({ id: history.id })
   }
   /** Returns the JSON of an event, or undefined if it cannot be encoded. The reason is logged once. */
-  #textOf(event: Said): string | undefined {
+  #textOf(event: FeedEvent): string | undefined {
     if (this.#texts.has(event)) return this.#texts.get(event)
     let text: string | undefined
     try {
       text = toJson(event[1])
     } catch (error) {
-      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${event[0]}': ${words(error)}`))
+      this.#problem(new InvalidCall(`${this.#id}: pages have missed an event '${event[0]}': ${messageOf(error)}`))
     }
     this.#texts.set(event, text)
     return text
   }
 
-  #receive({ events, missed, changed, out, testedUpTo }: Heard): void {
+  #receive({ events, missed, changed, out, testedUpTo }: FeedUpdate): void {
     const history = this.#following.history!
     const isSuccessor = history.born !== this.#historyId
     this.#historyId = history.born

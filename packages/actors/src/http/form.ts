@@ -49,7 +49,9 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
   })
   parser.on('partsLimit', () => fail(`the form has more than ${MAX_PARTS} parts`))
 
-  const envelope = Readable.from(withSizeLimit(withIdleTimeout(incoming.body), maxFileBytes + maxOtherBytes), { highWaterMark: 1 })
+  const envelope = Readable.from(withSizeLimit(withIdleTimeout(incoming.body), maxFileBytes + maxOtherBytes), {
+    highWaterMark: 1,
+  })
   const parsed = pipeline(envelope, parser).catch((error: unknown) => {
     const denied = error instanceof Denied ? error : unreadable()
     file?.destroy(denied)

@@ -9,7 +9,7 @@ import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Identity } from '../core/actors/caller.ts'
 import type { Feeds } from '../core/feeds/feeds.ts'
-import type { After } from '../core/feeds/history.ts'
+import type { ResumePoint } from '../core/feeds/history.ts'
 import { askHandler } from './call.ts'
 import type { AuthorizedRequest } from './access-control.ts'
 import { FollowedActor } from './followed-actor.ts'
@@ -175,7 +175,12 @@ export class GatewayFeeds {
     return stop
   }
   /** Calls the door's `enter`, and gets the first answer of a read. Returns the function that starts the feed. */
-  async #prepare(actor: FollowedActor, request: AuthorizedRequest, incoming: Incoming, args: readonly unknown[]): Promise<StartFeed> {
+  async #prepare(
+    actor: FollowedActor,
+    request: AuthorizedRequest,
+    incoming: Incoming,
+    args: readonly unknown[],
+  ): Promise<StartFeed> {
     const { ref, who, handler, event } = request
     await enter(request)
     if (event !== undefined) {
@@ -226,7 +231,7 @@ async function enter({ door: { enter: name }, ref, who: caller }: AuthorizedRequ
   const handler = { name, isRead: false, schemas: [], gives: undefined, deadlineMs: undefined }
   await askHandler(ref, handler, [], { caller })
 }
-function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): After {
+function startPositionOf({ query }: AuthorizedRequest, incoming: Incoming): ResumePoint {
   const last = incoming.header('last-event-id')
   if (last !== undefined && last !== '') return last
   const past = Number(query?.get('past') ?? 0)

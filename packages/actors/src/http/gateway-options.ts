@@ -2,7 +2,8 @@
 //
 // Invariant: an option that is unknown, or can never work, is refused when the gateway is made.
 import type { Identity } from '../api/identity.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
+import { describeUnknownOption } from '../hosting/unknown-option.ts'
 import type { Limits } from './limits.ts'
 import { isOrigin } from './origins.ts'
 
@@ -57,25 +58,29 @@ export interface GatewayOptions {
 }
 
 const MIN_FEED_LIFETIME_MS = 1_000
-const OPTIONS = new Set(['identify', 'feedLifetime', 'base', 'origins', 'limits', 'proxies', 'address'])
+const OPTIONS = ['identify', 'feedLifetime', 'base', 'origins', 'limits', 'proxies', 'address']
 
 /** Throws InvalidCall if an option or the name of a door is invalid. */
 export function checkOptions(options: GatewayOptions, doorNames: readonly string[]): void {
   const { base = '', origins = [], proxies = 0, feedLifetime = MIN_FEED_LIFETIME_MS } = options
-  const unknown = Object.keys(options).find(name => !OPTIONS.has(name))
-  if (unknown !== undefined) throw invalidOption(`there is no option '${unknown}'; there are ${[...OPTIONS].join(', ')}`)
+  const unknownOption = describeUnknownOption(options, OPTIONS)
+  if (unknownOption !== undefined) throw invalidOption(unknownOption)
   if (typeof base !== 'string' || (base !== '' && !/^\/.*[^/]$/.test(base)))
-    throw invalidOption(`base is ${inWords(base)}; it is a path such as '/api', without a slash at its end`)
+    throw invalidOption(`base is ${describeValue(base)}; it is a path such as '/api', without a slash at its end`)
   for (const origin of origins) {
     if (!isOrigin(origin)) throw invalidOption(`'${origin}' is not an origin; write 'https://app.example'`)
   }
   if (!Number.isInteger(proxies) || proxies < 0)
-    throw invalidOption(`proxies is ${inWords(proxies)}; it is the number of proxies in front of the server`)
+    throw invalidOption(`proxies is ${describeValue(proxies)}; it is the number of proxies in front of the server`)
   if (typeof feedLifetime !== 'number' || !(feedLifetime >= MIN_FEED_LIFETIME_MS))
-    throw invalidOption(`feedLifetime is ${inWords(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`)
+    throw invalidOption(
+      `feedLifetime is ${describeValue(feedLifetime)}; it is a number of ms, at least ${MIN_FEED_LIFETIME_MS}`,
+    )
   const name = doorNames.find(doorName => !/^[\w-]+$/.test(doorName))
   if (name !== undefined)
-    throw invalidOption(`a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`)
+    throw invalidOption(
+      `a door cannot be called '${name}': its name is part of a URL, and has letters, digits, _ and - alone`,
+    )
 }
 
 const invalidOption = (why: string): InvalidCall => new InvalidCall(`gateway: ${why}`)

@@ -129,7 +129,7 @@ export class OpenGateway implements ObservedGateway {
       observe: (incoming, startedAt, problem) => this.#observe(incoming, startedAt, problem),
     })
     this.#currentOpenapi()
-    const { all, ways, listeners } = gatewaysOf(system)
+    const { all, endpoints: ways, listeners } = gatewaysOf(system)
     all.add(this)
     ways.add({ close: async () => this.#stopAdmitting() })
     this.#observers = listeners
@@ -287,7 +287,11 @@ export class OpenGateway implements ObservedGateway {
     }
     const headers = { 'cache-control': 'no-cache' }
     if (path === OPENAPI_PATH)
-      return { status: 200, headers: { ...headers, 'content-type': 'application/json' }, body: this.#currentOpenapi().text }
+      return {
+        status: 200,
+        headers: { ...headers, 'content-type': 'application/json' },
+        body: this.#currentOpenapi().text,
+      }
     const script = path === CLIENT_PATH ? clientScript(new URLSearchParams(query).get('part') ?? undefined) : undefined
     if (script === undefined) throw notFound()
     return { status: 200, headers: { ...headers, 'content-type': 'text/javascript' }, body: script }

@@ -79,7 +79,8 @@ export class NodeIncoming implements Incoming {
   }
   header(name: string): string | undefined {
     const value = this.#request.headers[name]
-    if (name === 'host') return (value as string | undefined) ?? (this.#request as unknown as Http2ServerRequest).authority
+    if (name === 'host')
+      return (value as string | undefined) ?? (this.#request as unknown as Http2ServerRequest).authority
     return Array.isArray(value) ? value.join(', ') : value
   }
   signal(): AbortSignal {

@@ -6,7 +6,7 @@
 // - Callers share an answer unless its handler has accessed the caller's identity.
 // - Each answer is refreshed by itself, at most once in MIN_INTERVAL_MS, so a slow read does not delay the others.
 import { toJson } from '../client/value.ts'
-import { ANYBODY, hasLooked, type Identity } from '../core/actors/caller.ts'
+import { ANYBODY, hasReadCaller, type Identity } from '../core/actors/caller.ts'
 import type { FeedMessage } from './event-sink.ts'
 
 const MIN_INTERVAL_MS = 50
@@ -50,7 +50,7 @@ export class LiveAnswers {
       this.#all.get(question) ??
       this.#all.get(personal) ??
       (await this.#firstAnswer(question, () => ask(ANYBODY)).catch((error: unknown) => {
-        if (!hasLooked(error)) throw error
+        if (!hasReadCaller(error)) throw error
         return this.#firstAnswer(personal, () => ask(who))
       }))
     return send => this.#subscribe(live, send)
@@ -100,7 +100,7 @@ export class LiveAnswers {
     } catch (error) {
       this.#remove(live)
       // if a shared answer has come to depend on the caller, each client must resubscribe for its own
-      const last: FeedMessage = hasLooked(error)
+      const last: FeedMessage = hasReadCaller(error)
         ? { event: 'again', data: '0' }
         : { event: 'problem', data: this.#problem(error) }
       for (const send of [...live.subscribers]) send(last)

@@ -24,9 +24,14 @@ export function openapi(doors: ReadonlyMap<string, OpenDoor>, base: string): obj
       const id = `${name}.${handler.name}`
       const responses = responsesOf(id, handler, schemas)
       const post = { operationId: id, ...requestBody(id, handler, schemas), responses }
-      paths[`${path}/${handler.name}`] = { ...parameters, ...(handler.isRead && { get: getOperation(id, handler, responses) }), post }
+      paths[`${path}/${handler.name}`] = {
+        ...parameters,
+        ...(handler.isRead && { get: getOperation(id, handler, responses) }),
+        post,
+      }
     }
-    for (const event of door.events.keys()) paths[`${path}/${event}`] = { ...parameters, get: followOperation(name, event) }
+    for (const event of door.events.keys())
+      paths[`${path}/${event}`] = { ...parameters, get: followOperation(name, event) }
   }
   const info = { title: 'Actors', version: '1' }
   const detail = { type: 'object', required: ['status', 'code', 'detail', 'ran'], properties: PROBLEM }

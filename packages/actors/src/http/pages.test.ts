@@ -10,8 +10,8 @@ const ignore = (): void => {}
 function open(): { pages: Pages; log: string[] } {
   const log: string[] = []
   const actor = {
-    come: (number: number, who: Identity | undefined) => void log.push(`+${number} ${who!.who as string}`),
-    go: (number: number) => void log.push(`-${number}`),
+    pageJoined: (number: number, who: Identity | undefined) => void log.push(`+${number} ${who!.who as string}`),
+    pageLeft: (number: number) => void log.push(`-${number}`),
   }
   return { pages: new Pages(actor, ignore), log }
 }

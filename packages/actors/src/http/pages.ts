@@ -23,13 +23,13 @@ interface Page {
 }
 
 export class Pages {
-  readonly #following: Pick<Following, 'come' | 'go'>
+  readonly #following: Pick<Following, 'pageJoined' | 'pageLeft'>
   readonly #onLeave: () => void
   /** The pages by their caller's identity, as JSON. */
   readonly #pages = new Map<string, Set<Page>>()
   #lastNumber = 0
 
-  constructor(following: Pick<Following, 'come' | 'go'>, onLeave: () => void) {
+  constructor(following: Pick<Following, 'pageJoined' | 'pageLeft'>, onLeave: () => void) {
     this.#following = following
     this.#onLeave = onLeave
   }
@@ -56,7 +56,7 @@ export class Pages {
   #create(who: string, identity: Identity, connection: object): Page {
     const page: Page = { number: ++this.#lastNumber, who, connection, feeds: new Set(), grace: undefined }
     this.#pages.set(who, (this.#pages.get(who) ?? new Set<Page>()).add(page))
-    this.#following.come(page.number, identity)
+    this.#following.pageJoined(page.number, identity)
     return page
   }
 
@@ -76,7 +76,7 @@ export class Pages {
     if (callerPages?.delete(page) !== true) return
     if (callerPages.size === 0) this.#pages.delete(page.who)
     clearTimeout(page.grace)
-    this.#following.go(page.number)
+    this.#following.pageLeft(page.number)
     const feeds = [...page.feeds]
     page.feeds.clear()
     for (const end of feeds) end()

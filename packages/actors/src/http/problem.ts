@@ -85,7 +85,8 @@ export function problemOf(error: unknown, log: (logId: string, error: unknown) =
     const { code, ran } = error
     const transientDetail = TRANSIENT_ERRORS.get(code)
     const refused = error instanceof Refusal && !INTERNAL_REFUSALS.has(code) ? error.message : undefined
-    if (transientDetail !== undefined) return { status: 503, code, detail: refused ?? transientDetail, ran, retryAfter: 1 }
+    if (transientDetail !== undefined)
+      return { status: 503, code, detail: refused ?? transientDetail, ran, retryAfter: 1 }
     if (code === 'expired') return { status: 504, code, detail: refused ?? 'the actor has not replied in time', ran }
     if (error instanceof Refusal && !wrapsError(error)) return refusalProblem(error)
   }

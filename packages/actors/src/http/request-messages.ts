@@ -27,7 +27,9 @@ const HEADERS = new Set([
 const MAX_FEEDS_PER_STREAM = 1_000
 
 /** Parses one message of a WebSocket. One without a path cancels the feed or call of its number. Throws Denied. */
-export function parseRequestMessage(message: unknown): RequestMessageWire | { readonly of: number; readonly path?: undefined } {
+export function parseRequestMessage(
+  message: unknown,
+): RequestMessageWire | { readonly of: number; readonly path?: undefined } {
   const { of, path, headers = {}, args } = Object(message) as Partial<Record<keyof RequestMessageWire, unknown>>
   if (!Number.isSafeInteger(of)) throw badRequest('a message needs a number, `of`')
   if (path === undefined) return { of: of as number }
@@ -45,7 +47,8 @@ export function parseRequestMessage(message: unknown): RequestMessageWire | { re
 }
 /** Parses the list of feeds that an event stream is to carry. Throws Denied. */
 export function parseSubscriptions(list: unknown): readonly RequestMessageWire[] {
-  if (!Array.isArray(list) || list.length > MAX_FEEDS_PER_STREAM) throw badRequest(`this is a list of at most ${MAX_FEEDS_PER_STREAM} feeds`)
+  if (!Array.isArray(list) || list.length > MAX_FEEDS_PER_STREAM)
+    throw badRequest(`this is a list of at most ${MAX_FEEDS_PER_STREAM} feeds`)
   return list.map(item => {
     const request = parseRequestMessage(item)
     if (request.path === undefined || request.args !== undefined)

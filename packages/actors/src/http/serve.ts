@@ -59,11 +59,14 @@ export async function serve(api: Fetching, port: number = 3000, host?: string): 
   // an offer of h2c then stays a plain request, and its connection is kept alive
   const shouldUpgradeCallback = (request: IncomingMessage): boolean => gateway !== undefined && isWebSocket(request)
   const isMisdirected = (request: IncomingMessage): boolean => host === undefined && !hasLoopbackHost(request)
-  const server = createServer({ connectionsCheckingInterval: CHECK_INTERVAL_MS, shouldUpgradeCallback }, (request, response) => {
-    if (isMisdirected(request)) return writeAnswer(misdirectedAnswer(request), response)
-    if (request.socket.timeout === HEADERS_TIMEOUT_MS) request.socket.setTimeout(0)
-    handle(request, response)
-  })
+  const server = createServer(
+    { connectionsCheckingInterval: CHECK_INTERVAL_MS, shouldUpgradeCallback },
+    (request, response) => {
+      if (isMisdirected(request)) return writeAnswer(misdirectedAnswer(request), response)
+      if (request.socket.timeout === HEADERS_TIMEOUT_MS) request.socket.setTimeout(0)
+      handle(request, response)
+    },
+  )
   const shutdown = new GracefulShutdown(server)
   server.headersTimeout = HEADERS_TIMEOUT_MS
   // without a timeout, Node.js waits for ever for the first byte

@@ -129,7 +129,8 @@ async function sendAnswer(
   send: (feedMessage: FeedMessage) => void,
 ): Promise<void> {
   if (status >= 400) return send({ event: 'problem', data: body as string })
-  if (!(body instanceof ReplyStream)) return send({ event: 'reply', ...(body !== undefined && { data: body as string }) })
+  if (!(body instanceof ReplyStream))
+    return send({ event: 'reply', ...(body !== undefined && { data: body as string }) })
   body.onCut = () => sink.cut()
   if (cancelled.aborted) body.leave()
   cancelled.addEventListener('abort', () => body.leave())

@@ -58,7 +58,7 @@ async function confirmArrival(core: Core, ref: ActorRef, timeoutMs: number): Pro
 function isCertainToAccept(core: Core, ref: ActorRef): boolean {
   const cell = ref instanceof RoutedRef || ref.address.cell === undefined ? undefined : core.directory.at(ref.address)
   if (cell?.status !== 'running' || cell.extra?.draining === true) return false
-  return !cell.mailbox?.count && !cell.extra?.aside?.count
+  return !cell.mailbox?.count && !cell.extra?.interleavedQueue?.count
 }
 
 /** Rethrows an error unless the handler ran. The sender of a tell does not learn the handler's outcome. */

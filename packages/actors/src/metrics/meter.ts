@@ -70,10 +70,10 @@ async function figuresOf(core: Core, sent: number): Promise<ThreadFigures> {
   let scanned = 0
   for (const cell of directory) {
     add(of(cell.address.protocol.name), cell, platform.now())
-    if (++scanned % SCAN_BATCH_ACTORS === 0) await platform.rest()
+    if (++scanned % SCAN_BATCH_ACTORS === 0) await platform.yieldToEventLoop()
   }
   behaviors.delete(meter.name)
-  const paths = Array.from(platform.paths?.() ?? [], ([to, scheme]) => [core.places.node(to), scheme] as const)
+  const paths = Array.from(platform.paths?.() ?? [], ([to, scheme]) => [core.threadIds.node(to), scheme] as const)
   const stalled = platform.stalled?.() === true
   return { thread: platform.thread, waited, busy, heap, stalled, turns, paths, behaviors }
 }
@@ -82,13 +82,13 @@ function add(to: BehaviorFigures, cell: Cell, now: number): void {
   const { core, mailbox, extra, turn } = cell
   const { capacity } = cell.loaded ?? core.limits
   to.actors++
-  for (const queue of [mailbox, extra?.aside]) {
+  for (const queue of [mailbox, extra?.interleavedQueue]) {
     if (queue === undefined) continue
     to.messages += queue.count
     to.fullest = Math.max(to.fullest, queue.count / capacity)
   }
   if (turn !== undefined) to.oldest = Math.max(to.oldest, ageOf(core, turn, now))
-  for (const beside of extra?.beside ?? []) to.oldest = Math.max(to.oldest, ageOf(core, beside, now))
+  for (const beside of extra?.concurrentTurns ?? []) to.oldest = Math.max(to.oldest, ageOf(core, beside, now))
 }
 /** Returns the age of a turn in ms, derived from its deadline. Returns 0 for a turn without a deadline. */
 function ageOf({ limits }: Cell['core'], { slot, due, method }: NonNullable<Cell['turn']>, now: number): number {

@@ -5,9 +5,10 @@
 // - A series that disappears is reported as 0 once, because an SDK would keep showing its last value.
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api'
 import type { Unconfirmed } from '../core/peers/node-settings.ts'
-import { nameOf } from '../core/peers/places.ts'
+import { nameOf } from '../core/peers/thread-ids.ts'
 import type { Member } from '../system/cluster.ts'
 import type { ObservedGateway } from '../system/gateways.ts'
+import { behaviorLabels } from './behavior-labels.ts'
 import { type Instruments, instruments, type Observed } from './instruments.ts'
 import type { BehaviorFigures } from './meter.ts'
 import type { AllReadings } from './readings.ts'
@@ -44,7 +45,8 @@ export class ObservationReporter {
   report(result: BatchObservableResult, all: readonly Observation[]): void {
     const reported = new Map(all.map(item => [`${item[0]} ${Object.values(item[2]).join()}`, item]))
     for (const [key, [metric, , attributes]] of this.#reported) {
-      if (!reported.has(key) && instruments[metric][1] !== 'total') result.observe(this.#instruments[metric], 0, attributes)
+      if (!reported.has(key) && instruments[metric][1] !== 'total')
+        result.observe(this.#instruments[metric], 0, attributes)
     }
     for (const [metric, value, attributes] of all) result.observe(this.#instruments[metric], value, attributes)
     this.#reported = reported
@@ -60,7 +62,11 @@ export function observeThreads({ now, known }: AllReadings): Observation[] {
     all.push(['busy', busy, attributes], ['delay', waited / 1_000, attributes])
     const figures = known.get(thread)
     if (figures === undefined) continue
-    all.push(['heap', figures.heap, attributes], ['stalled', figures.stalled ? 1 : 0, attributes], ['turns', figures.turns, attributes])
+    all.push(
+      ['heap', figures.heap, attributes],
+      ['stalled', figures.stalled ? 1 : 0, attributes],
+      ['turns', figures.turns, attributes],
+    )
     for (const [id, scheme] of figures.paths) {
       const pathKey = `${nameOf(id)} ${scheme}`
       paths.set(pathKey, (paths.get(pathKey) ?? 0) + 1)
@@ -71,7 +77,7 @@ export function observeThreads({ now, known }: AllReadings): Observation[] {
     }
   }
   for (const [name, { actors, messages, fullest, oldest }] of behaviors) {
-    const attributes = { 'troupe.behavior': name }
+    const attributes = behaviorLabels(name)
     all.push(['actors', actors, attributes], ['messages', messages, attributes])
     all.push(['fullest', fullest, attributes], ['oldest', oldest / 1_000, attributes])
   }
@@ -83,7 +89,7 @@ export function observeThreads({ now, known }: AllReadings): Observation[] {
   for (const { behaviors: ofOne } of known.values()) {
     for (const [name, item] of ofOne) spent.set(name, (spent.get(name) ?? 0) + item.spent)
   }
-  for (const [name, ms] of spent) all.push(['spent', ms / 1_000, { 'troupe.behavior': name }])
+  for (const [name, ms] of spent) all.push(['spent', ms / 1_000, behaviorLabels(name)])
   return all
 }
 function addFigures(a: BehaviorFigures, b: BehaviorFigures): BehaviorFigures {

@@ -6,12 +6,13 @@
 // - A source that does not answer in time is left out, and the others are still reported.
 // - Observing does not change the program's output: events that the program has no listener for are still printed.
 import { type Attributes, type BatchObservableResult, metrics, type MeterProvider } from '@opentelemetry/api'
-import { overhear, type Overhear } from '../system/announcements.ts'
+import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
 import { receiver } from '../hosting/host.ts'
 import { type Linked, links } from '../system/cluster.ts'
-import { type Answered, gatewaysOf } from '../system/gateways.ts'
+import { type AnsweredRequest, gatewaysOf } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
+import { behaviorLabels } from './behavior-labels.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import {
   ObservationReporter,
@@ -77,18 +78,22 @@ export async function observe(
       readings.latest().then(observeThreads),
       observeGateways([...gateways.all]),
       withTimeout(() => (system as unknown as Linked)[links]()).then(observeLinks),
-      ...Object.entries(locks).map(async ([name, item]) => observeLocks(name, await withTimeout(() => item.ask.inspect()))),
-      ...Object.entries(groups).map(async ([name, item]) => observeGroup(name, await withTimeout(() => item.inspect()))),
+      ...Object.entries(locks).map(async ([name, item]) =>
+        observeLocks(name, await withTimeout(() => item.ask.inspect())),
+      ),
+      ...Object.entries(groups).map(async ([name, item]) =>
+        observeGroup(name, await withTimeout(() => item.inspect())),
+      ),
     ])
     levels.report(result, [...reports.flat(), ...observeNodes(system.nodes())])
   }
   const observables = Object.values(instruments).filter(item => 'addCallback' in item)
   meter.addBatchObservableCallback(collect, observables)
   for (const event of Object.keys(EVENTS)) instruments.events.add(0, { 'troupe.event': event })
-  const stopListening = (system as unknown as { readonly [overhear]: Overhear })[overhear]((event, data) =>
-    count(instruments, event as keyof Events, data),
+  const stopListening = (system as unknown as { readonly [observeEvents]: ObserveEvents })[observeEvents](
+    (event, data) => count(instruments, event as keyof Events, data),
   )
-  const onRequest = (answered: Answered): void => countRequest(instruments, answered)
+  const onRequest = (answered: AnsweredRequest): void => countRequest(instruments, answered)
   gateways.listeners.add(onRequest)
   await readings.latest()
 
@@ -105,19 +110,19 @@ function count(instruments: Instruments, event: keyof Events, data: unknown): vo
   instruments.events.add(event === 'deadLetter' ? (data as Events['deadLetter']).count : 1, { 'troupe.event': event })
   if (event === 'deadLetter') {
     const { to, reason, count: letters } = data as Events['deadLetter']
-    instruments.dead.add(letters, { 'troupe.behavior': behaviorOf(to), 'troupe.reason': reason })
+    instruments.dead.add(letters, { ...behaviorLabels(behaviorOf(to)), 'troupe.reason': reason })
   } else if (event === 'moved') instruments.moves.record((data as Events['moved']).ms / 1_000)
   else if (event === 'fault') {
     const { actor, method, error } = data as Events['fault']
     const attributes: Attributes = {
-      'troupe.behavior': behaviorOf(actor),
+      ...behaviorLabels(behaviorOf(actor)),
       'troupe.method': method,
       'error.type': typeOf(error),
     }
     instruments.faults.add(1, attributes)
   }
 }
-function countRequest(instruments: Instruments, { door, ms, problem }: Answered): void {
+function countRequest(instruments: Instruments, { door, ms, problem }: AnsweredRequest): void {
   const attributes = { 'troupe.door': door }
   instruments.requests.record(ms / 1_000, attributes)
   if (problem !== undefined) instruments.refused.add(1, { ...attributes, 'error.type': problem })

@@ -27,8 +27,9 @@ import type { Limits } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 import { Core, type HeaderOf, type TraceHeaders } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
-import { Mailbox, type Taken } from '../core/turns/mailbox.ts'
+import { Mailbox, type TakenMessage } from '../core/turns/mailbox.ts'
 import { Turn } from '../core/turns/turn.ts'
+import { spanName } from './behavior-labels.ts'
 import { endWithError, recordError, TracedBehaviors } from './traced-turns.ts'
 import { fromRequest, toHeaders } from './propagation.ts'
 import { type MessageTrace, withBaggageOf } from './trace-context.ts'
@@ -140,14 +141,17 @@ export class TracedCore extends Core {
   }
 
   #span(kind: SpanKind, to: Address, method: string): Span {
-    const name = `${to.protocol.name}/${method}`
-    return this.tracer.startSpan(name, { kind, attributes: this.attributesOf(to, name) })
+    const { name } = to.protocol
+    return this.tracer.startSpan(spanName(name, method), {
+      kind,
+      attributes: this.attributesOf(to, `${name}/${method}`),
+    })
   }
   /** Returns the attributes of a span, following OpenTelemetry's semantic conventions for RPC. */
-  attributesOf({ id }: Address, name: string): Attributes {
+  attributesOf({ id }: Address, rpcMethod: string): Attributes {
     return {
       'rpc.system.name': 'troupe',
-      'rpc.method': name,
+      'rpc.method': rpcMethod,
       'troupe.actor': id,
       'thread.id': this.platform.thread,
     }
@@ -179,7 +183,7 @@ class TracedMailbox extends Mailbox {
     this.#pushed++
     super.push(head, from, argument, bytes)
   }
-  override take(into: Taken): void {
+  override take(into: TakenMessage): void {
     const carried = this.#traces.size === 0 ? undefined : this.#traces.get(this.#taken)
     if (carried !== undefined) this.#traces.delete(this.#taken)
     this.#taken++

@@ -7,7 +7,7 @@
 import type { Address } from '../core/actors/address.ts'
 import type { Ask, From } from '../core/actors/ask.ts'
 import type { Undelivered } from '../core/actors/dead-letters.ts'
-import type { Holder } from '../core/actors/live-actor.ts'
+import type { FrameHolder } from '../core/actors/live-actor.ts'
 import * as frame from '../core/frames/frame.ts'
 import { type HeldFrame, type Parcel, wordsOf } from '../core/frames/frame.ts'
 import { Outbound } from '../core/messaging/outbound.ts'
@@ -50,12 +50,12 @@ export class TracedOutbound extends Outbound {
     method: number,
     shape: number,
     argument: unknown,
-    holder?: Holder,
+    holder?: FrameHolder,
   ): boolean {
     this.#trace = this.#core.carried
     return super.tell(to, sender, method, shape, argument, holder)
   }
-  override ask(ask: Ask, method: number, shape: number, argument: unknown, holder?: Holder): boolean {
+  override ask(ask: Ask, method: number, shape: number, argument: unknown, holder?: FrameHolder): boolean {
     this.#trace = this.#core.carried
     return super.ask(ask, method, shape, argument, holder)
   }

@@ -7,24 +7,25 @@
 // - A span ends with its turn: when the handler's promise settles, or earlier if the actor ends or the turn times out.
 import { context, type Span, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api'
 import type { BehaviorValue, Handler } from '../core/behaviors/definition.ts'
-import type { Loaded, Method } from '../core/behaviors/protocol.ts'
+import type { LoadedBehavior, Method } from '../core/behaviors/protocol.ts'
 import { Behaviors } from '../core/behaviors/registry.ts'
 import type { Context } from '../core/context/context.ts'
-import { host } from '../core/context/scope.ts'
-import { Refusal, words } from '../core/errors.ts'
+import { scopeOwner } from '../core/context/scope.ts'
+import { Refusal, messageOf } from '../core/errors.ts'
+import { spanName } from './behavior-labels.ts'
 import { contextOf, type MessageTrace } from './trace-context.ts'
 import type { TracedCore } from './traced-core.ts'
 
 /** A behavior registry that wraps each handler in a span. */
 export class TracedBehaviors extends Behaviors {
   readonly #core: TracedCore
-  readonly #traced = new WeakSet<Loaded>()
+  readonly #traced = new WeakSet<LoadedBehavior>()
   constructor(core: TracedCore) {
     super(core)
     this.#core = core
   }
 
-  override load(behavior: BehaviorValue): Loaded {
+  override load(behavior: BehaviorValue): LoadedBehavior {
     const loaded = super.load(behavior)
     if (this.#traced.has(loaded)) return loaded
     this.#traced.add(loaded)
@@ -35,18 +36,18 @@ export class TracedBehaviors extends Behaviors {
   }
 }
 
-function traced(core: TracedCore, { protocol }: Loaded, { name, handler }: Method): Handler {
-  const spanName = `${protocol.name}/${name}`
+function traced(core: TracedCore, { protocol }: LoadedBehavior, { name, handler }: Method): Handler {
+  const names = { span: spanName(protocol.name, name), rpcMethod: `${protocol.name}/${name}` }
   return (ctx, ...args) => {
     const { taken } = core
     core.taken = undefined
-    return taken === undefined ? handler(ctx, ...args) : runInSpan(core, spanName, taken, handler, ctx as Context, args)
+    return taken === undefined ? handler(ctx, ...args) : runInSpan(core, names, taken, handler, ctx as Context, args)
   }
 }
 
 function runInSpan(
   core: TracedCore,
-  name: string,
+  names: { readonly span: string; readonly rpcMethod: string },
   taken: MessageTrace,
   handler: Handler,
   ctx: Context,
@@ -54,8 +55,8 @@ function runInSpan(
 ): unknown {
   const outer = contextOf(context.active(), taken)
   const kind = ctx.asked ? SpanKind.SERVER : SpanKind.CONSUMER
-  const attributes = core.attributesOf(ctx[host]().address, name)
-  const span = core.tracer.startSpan(name, { kind, attributes }, outer)
+  const attributes = core.attributesOf(ctx[scopeOwner]().address, names.rpcMethod)
+  const span = core.tracer.startSpan(names.span, { kind, attributes }, outer)
   let result: unknown
   try {
     result = context.with(trace.setSpan(outer, span), handler, undefined, ctx, ...args)
@@ -72,7 +73,7 @@ function runInSpan(
 }
 
 function untilSettled(span: Span, ctx: Context, result: Promise<unknown>): Promise<unknown> {
-  const turn = ctx[host]().turn!
+  const turn = ctx[scopeOwner]().turn!
   const { signal } = ctx
   const revoked = (): void => {
     if (turn.ended) endWithError(span, signal.reason)
@@ -96,7 +97,7 @@ export function endWithError(span: Span, error: unknown, isHandlerSpan = false):
   span.end()
 }
 export function recordError(span: Span, error: unknown): void {
-  const exception = error instanceof Error ? error : new Error(words(error))
+  const exception = error instanceof Error ? error : new Error(messageOf(error))
   span.setAttribute('error.type', 'code' in exception ? String(exception.code) : exception.name)
   span.recordException(exception)
   span.setStatus({ code: SpanStatusCode.ERROR, message: exception.message })

@@ -81,7 +81,11 @@ export class Cursor {
   #error: Error | undefined
   #wake: (() => void) | undefined
 
-  static async open(endpoint: JetStreamEndpoint, { config: stream }: StreamInfo, options: CursorOptions): Promise<Cursor> {
+  static async open(
+    endpoint: JetStreamEndpoint,
+    { config: stream }: StreamInfo,
+    options: CursorOptions,
+  ): Promise<Cursor> {
     const config: Partial<ConsumerConfig> = {
       name: `troupe-${randomUUID()}`,
       deliver_policy: 'by_start_sequence',

@@ -33,7 +33,11 @@ export interface SentBody extends SentMessage {
 export type SenderHistory = (seq: number) => Promise<SentBody | undefined>
 
 /** Returns how many turns at the head of a sender's queue are stored already. After a result above 0, call it again. */
-export async function countStored(turns: readonly EmittingTurn[], last: SentMessage, history: SenderHistory): Promise<number> {
+export async function countStored(
+  turns: readonly EmittingTurn[],
+  last: SentMessage,
+  history: SenderHistory,
+): Promise<number> {
   const first = turns[0]!
   if (first.logTime === undefined) {
     const next = turns.findIndex(({ number, logTime }) => logTime !== undefined || number > last.number)

@@ -31,7 +31,10 @@ export function encodeEnvelope(head: RequestHeadWire | ResponseHeadWire, body: s
   return Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), typeof body === 'string' ? Buffer.from(body) : body])
 }
 /** Splits a message into its head and its body. Throws if the head is not valid JSON. */
-export function decodeEnvelope<Head>(bytes: Uint8Array): { readonly head: Head; readonly body: Uint8Array<ArrayBuffer> } {
+export function decodeEnvelope<Head>(bytes: Uint8Array): {
+  readonly head: Head
+  readonly body: Uint8Array<ArrayBuffer>
+} {
   const end = bytes.indexOf(10)
   const head = JSON.parse(Buffer.from(bytes.subarray(0, end)).toString()) as Head
   return { head, body: new Uint8Array(bytes.subarray(end + 1)) }

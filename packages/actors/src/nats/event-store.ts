@@ -157,7 +157,12 @@ class ThreadEventStore {
     await this.#request(stream, streams => streams.remove(stream, seq))
   }
   /** Loads an unhandled event whose record holds only a reference. Rejects with the reason if it is unavailable. */
-  async load(event: string, from: string | undefined, number: string, reference: EventReferenceWire): Promise<Uint8Array> {
+  async load(
+    event: string,
+    from: string | undefined,
+    number: string,
+    reference: EventReferenceWire,
+  ): Promise<Uint8Array> {
     const [seq = 0, position = 0] = number.split('.').map(Number)
     const message = await this.#request(streamOf(this.#cluster, event, true), async streams => {
       const source = await streams.source(this.#streamFor(event, from))

@@ -10,7 +10,7 @@ import { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Msg, NatsConnection, Subscription } from '@nats-io/transport-node'
 import type { Problem } from '../client/door-types.ts'
-import { InvalidCall, SystemClosed, words } from '../core/errors.ts'
+import { InvalidCall, SystemClosed, messageOf } from '../core/errors.ts'
 import { receiver } from '../hosting/host.ts'
 import { type HttpAnswer, isStream } from '../http/answer.ts'
 import { tooLarge } from '../http/body.ts'
@@ -59,7 +59,7 @@ export async function expose(api: Gateway<unknown>): Promise<Exposed> {
     throw error instanceof InvalidCall ? error : new InvalidCall(`expose: ${error.message}`, { cause: error })
   })
   const doors = new Doors(nc, gateway, self.cluster)
-  const { ways } = gatewaysOf(system)
+  const { endpoints: ways } = gatewaysOf(system)
   const close = (): Promise<void> => doors.close().finally(() => ways.delete(doors))
   ways.add(doors)
   try {
@@ -87,7 +87,12 @@ class Doors {
     this.#api = api
     this.#cluster = cluster
     const nothing = (): void => {}
-    watchServer(nc, { onDisconnect: nothing, onReconnect: nothing, onGap: nothing, onError: error => this.#deny(error) })
+    watchServer(nc, {
+      onDisconnect: nothing,
+      onReconnect: nothing,
+      onGap: nothing,
+      onError: error => this.#deny(error),
+    })
   }
 
   /** Subscribes to the doors. Rejects if the server denies this node the subscription. */
@@ -135,7 +140,7 @@ class Doors {
       const [cluster, node] = subject.split('.').slice(-2).map(nameOf) as [string, string]
       incoming = new NatsIncoming(cluster, node, `${this.#api['~base']}/${door}${head.path}`, head, body)
     } catch (error) {
-      return problem(400, 'bad-request', `the request cannot be read: ${words(error)}`, 'no')
+      return problem(400, 'bad-request', `the request cannot be read: ${messageOf(error)}`, 'no')
     }
     try {
       return await this.#encodeAnswer(await this.#api.answer(incoming))
@@ -218,7 +223,9 @@ class NatsIncoming implements Incoming {
   }
   read(maxBytes: number): Promise<Buffer> {
     const { buffer, byteOffset, length } = this.#body
-    return length > maxBytes ? Promise.reject(tooLarge(maxBytes)) : Promise.resolve(Buffer.from(buffer, byteOffset, length))
+    return length > maxBytes
+      ? Promise.reject(tooLarge(maxBytes))
+      : Promise.resolve(Buffer.from(buffer, byteOffset, length))
   }
   header(name: string): string | undefined {
     return this.#headers[name]

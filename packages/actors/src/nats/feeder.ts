@@ -8,7 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, words } from '../core/errors.ts'
+import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, messageOf } from '../core/errors.ts'
 import { type ResumePoint, findResumePoint, type StreamPosition, type ReaderPositionWire } from './position.ts'
 import { diagnose } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
@@ -176,7 +176,8 @@ export class Feeder {
       this.#position = at
       unhandledNumber = undefined
       messages.splice(0, progress.messages)
-      if (failed !== undefined) unhandledNumber = await this.#handleFailure(streams, failed, batch[batch.length - messages.length]!)
+      if (failed !== undefined)
+        unhandledNumber = await this.#handleFailure(streams, failed, batch[batch.length - messages.length]!)
       else if (hasMoved && handled === 0) await sleep(STANDBY_DELAY_MS, undefined, { ref: false })
     }
   }
@@ -188,7 +189,11 @@ export class Feeder {
     return { seq, time, bytes: this.#pack(Array.from({ length: events }, () => new Uint8Array(0))) }
   }
   /** Waits before a retry, or stores the failed event as unhandled. Returns the event's number if it was stored. */
-  async #handleFailure(streams: Streams, failed: EventFailureWire, message: StoredMessageWire | OmittedMessage): Promise<string | undefined> {
+  async #handleFailure(
+    streams: Streams,
+    failed: EventFailureWire,
+    message: StoredMessageWire | OmittedMessage,
+  ): Promise<string | undefined> {
     const { number, isFinal } = failed
     const wasOmitted = 'reason' in message
     this.#tries = number === this.#failing ? this.#tries + 1 : 1
@@ -219,7 +224,7 @@ export class Feeder {
       } catch (error) {
         const isGone = [ActorStopped, SystemClosed, UnknownMethod, InvalidCall].some(Class => error instanceof Class)
         if (error instanceof UnknownMethod || error instanceof InvalidCall)
-          this.#log(`${this.#reader.id} reads nothing: ${words(error)}`)
+          this.#log(`${this.#reader.id} reads nothing: ${messageOf(error)}`)
         if (isGone) this.end()
         if (this.#isStopped) throw error
         await this.#backOff(error)

@@ -2,8 +2,8 @@
 //
 // Invariant: `nats` returns plain data, which is sent to the hub's thread. That thread loads the transport, so the main
 // thread does not need the NATS client for it.
-import { checkParts } from '../core/behaviors/definition.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import { encodeLogin, type Login, sharedLogin, splitUrl } from './login.ts'
 
@@ -50,7 +50,7 @@ export interface NatsSettings extends NatsOptions {
  * package `@nats-io/transport-node`. Throws InvalidCall if an option is wrong.
  */
 export function nats(options: NatsOptions): NodeTransport {
-  checkParts('nats', options, ['servers', 'credentials', 'tls', 'domains'] satisfies (keyof NatsOptions)[])
+  checkOptionKeys('nats', options, ['servers', 'credentials', 'tls', 'domains'] satisfies (keyof NatsOptions)[])
   const { tls, domains } = options
   const { servers, logins } = serversOf(options.servers)
   const credentials = options.credentials === undefined ? sharedLogin(logins) : credentialsOf(options.credentials)
@@ -74,7 +74,9 @@ function serversOf(value: unknown): { servers: string[]; logins: (Login | undefi
   if (urls.length > 0 && urls.every(({ address }) => /^((nats|tls):\/\/)?[^\s/]+$/.test(address)))
     return { servers: urls.map(({ address }) => address), logins: urls.map(({ login }) => login) }
   const shown = typeof value === 'string' ? urls.map(({ address }) => address).join() : value
-  throw new InvalidCall(`nats: servers is ${inWords(shown)}; pass 'nats://host:4222', 'tls://host:4222', or several`)
+  throw new InvalidCall(
+    `nats: servers is ${describeValue(shown)}; pass 'nats://host:4222', 'tls://host:4222', or several`,
+  )
 }
 function credentialsOf(value: NonNullable<NatsOptions['credentials']>): typeof value {
   const parts = typeof value === 'object' && value !== null ? Object.entries(value) : []
@@ -87,15 +89,17 @@ function credentialsOf(value: NonNullable<NatsOptions['credentials']>): typeof v
   )
 }
 function filesOf(value: NonNullable<NatsOptions['tls']>): typeof value {
-  checkParts('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
+  checkOptionKeys('nats: tls', value, ['ca', 'cert', 'key'] satisfies (keyof typeof value)[])
   const invalid = Object.entries(value).find(([, path]) => typeof path !== 'string' || path === '')
   if (invalid === undefined && (value.cert === undefined) === (value.key === undefined)) return value
   if (invalid === undefined) throw new InvalidCall('nats: tls has one of cert and key; pass both, or none')
-  throw new InvalidCall(`nats: tls: ${invalid[0]} is ${inWords(invalid[1])}; pass the path of a PEM file`)
+  throw new InvalidCall(`nats: tls: ${invalid[0]} is ${describeValue(invalid[1])}; pass the path of a PEM file`)
 }
 function domainsOf(value: NonNullable<NatsOptions['domains']>): typeof value {
   const all = typeof value === 'object' && value !== null ? Object.values<unknown>(value) : [undefined]
   const invalid = all.find(item => typeof item !== 'string' || !/^[^\s.*>]+$/.test(item))
   if (!all.includes(invalid)) return value
-  throw new InvalidCall(`nats: domains is ${inWords(value)}; pass the JetStream domain of each cluster: { eu: 'hub' }`)
+  throw new InvalidCall(
+    `nats: domains is ${describeValue(value)}; pass the JetStream domain of each cluster: { eu: 'hub' }`,
+  )
 }

@@ -26,7 +26,10 @@ export interface ResumePoint {
   readonly warning?: string
 }
 
-export async function findResumePoint(source: Source, { at: [message], made: generation, time = 0 }: ReaderPositionWire): Promise<ResumePoint> {
+export async function findResumePoint(
+  source: Source,
+  { at: [message], made: generation, time = 0 }: ReaderPositionWire,
+): Promise<ResumePoint> {
   if (message === 0) return { from: 1, generation: generation || source.createdAt }
   const stored = time === 0 ? undefined : await source.timeOf(message)
   const isIntact = stored === undefined ? source.last >= message || source.isMirror : isSameTime(stored, time)

@@ -12,11 +12,18 @@ import type { Behavior } from '../api/behavior.ts'
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
 import { type AnyWrapper, inside, outside, wrapped } from '../api/wrapper.ts'
-import { type BehaviorValue, checkParts, define, remake, remaking, type Wrap } from '../core/behaviors/definition.ts'
+import {
+  type BehaviorValue,
+  checkOptionKeys,
+  define,
+  remake,
+  remaking,
+  type Wrap,
+} from '../core/behaviors/definition.ts'
 import type { Context } from '../core/context/context.ts'
 import { opened } from '../core/context/opening.ts'
-import { host } from '../core/context/scope.ts'
-import { InvalidCall, inWords, words } from '../core/errors.ts'
+import { scopeOwner } from '../core/context/scope.ts'
+import { InvalidCall, describeValue, messageOf } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { isPromise } from '../core/turns/turns.ts'
 import type { Sends } from '../hosting/host.ts'
@@ -86,7 +93,9 @@ define('wrapper', import.meta.url, readerWrapper.name, wrap)
 function readDeadlineOptions({ options = {} }: BehaviorValue, reads: Reads): BehaviorValue['options'] {
   const deadlines = Object.keys(reads).map(name => (options[name] ?? options[withoutCluster(name)])?.deadline)
   if (deadlines.every(deadline => deadline === undefined)) return {}
-  return { [READ]: { deadline: Math.max(...deadlines.map(item => item ?? defaultLimits.turnLimit)) + DEADLINE_SLACK_MS } }
+  return {
+    [READ]: { deadline: Math.max(...deadlines.map(item => item ?? defaultLimits.turnLimit)) + DEADLINE_SLACK_MS },
+  }
 }
 
 /** Removes the suffix `@cluster` from the name of a handler or an event. */
@@ -180,7 +189,7 @@ class ReadTurn {
       const undo = createEmitRollback(this.#ctx)
       const failed = (error: unknown): ReadProgressWire => {
         undo()
-        const failed = { number, error: words(error), event, isFinal: this.#ctx.synchronous }
+        const failed = { number, error: messageOf(error), event, isFinal: this.#ctx.synchronous }
         return this.#progress({ failed })
       }
       try {
@@ -254,7 +263,7 @@ function retry(
   const undo = createEmitRollback(ctx)
   const failed = (error: unknown): string => {
     undo()
-    return words(error)
+    return messageOf(error)
   }
   const handled = (): void => void aside.splice(aside.indexOf(number), 1)
   if (event === undefined) return handled()
@@ -272,12 +281,12 @@ function call({ handlers }: BehaviorValue, ctx: Context, name: string, bytes: Ui
 }
 /** Returns a function that discards the events which the turn emits from now on. */
 function createEmitRollback(ctx: Context): () => void {
-  const cell = ctx[host]()
+  const cell = ctx[scopeOwner]()
   const { turn } = ctx
   const count = cell.extra?.feed?.count(turn) ?? 0
-  return () => cell.extra?.feed?.forget(turn, count)
+  return () => cell.extra?.feed?.discard(turn, count)
 }
-const now = (ctx: Context): number => ctx[host]().core.platform.now()
+const now = (ctx: Context): number => ctx[scopeOwner]().core.platform.now()
 
 // ── what users write ────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -331,11 +340,11 @@ export function reader<I extends unknown[], S, H, const E extends Record<string,
 }
 /** Returns the suffixes for handler and event names: `@cluster` for each source cluster, or one empty suffix. */
 function clustersIn(options: ReaderOptions): readonly string[] {
-  checkParts('reader', options, ['from'] satisfies (keyof ReaderOptions)[])
+  checkOptionKeys('reader', options, ['from'] satisfies (keyof ReaderOptions)[])
   const { from } = options
   if (from === undefined) return ['']
   const all: readonly unknown[] = Array.isArray(from) ? from : [from]
   const invalid = all.find(item => typeof item !== 'string' || !/^[\w.-]+$/.test(item))
   if (all.length > 0 && invalid === undefined) return all.map(cluster => `@${String(cluster)}`)
-  throw new InvalidCall(`reader: from is ${inWords(invalid ?? from)}; pass the name of a cluster, or several`)
+  throw new InvalidCall(`reader: from is ${describeValue(invalid ?? from)}; pass the name of a cluster, or several`)
 }

@@ -6,7 +6,7 @@
 //
 // Invariant: a failure is permanent only if the same request cannot succeed until an operator changes a setting. A
 // writer or feeder that has no waiting call to fail retries permanent failures, too (retries.ts).
-import { InvalidCall, words } from '../core/errors.ts'
+import { InvalidCall, messageOf } from '../core/errors.ts'
 import { Unusable } from './server.ts'
 
 export interface Diagnosis {
@@ -61,9 +61,9 @@ export function diagnose(error: unknown): Diagnosis {
     return { kind: kindOf(answered), reason: `JetStream refuses: ${answered.message} (error ${answered.code})` }
   // the client reports each request without responders as "jetstream is not enabled"
   if (chain[0]?.name === 'JetStreamNotEnabled')
-    return { kind: 'unanswered', reason: `JetStream does not answer: ${words(chain.at(-1))}` }
+    return { kind: 'unanswered', reason: `JetStream does not answer: ${messageOf(chain.at(-1))}` }
   if (chain[0]?.name === 'TimeoutError') return { kind: 'unanswered', reason: 'JetStream does not answer in time' }
-  return { kind: 'unanswered', reason: words(error) }
+  return { kind: 'unanswered', reason: messageOf(error) }
 }
 function kindOf({ code, status }: ApiError): Diagnosis['kind'] {
   if (RACES.has(code)) return 'unanswered'

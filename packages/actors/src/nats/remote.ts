@@ -21,12 +21,19 @@ import {
   Refusal,
   TroupeError,
   unpackError,
-  words,
+  messageOf,
 } from '../core/errors.ts'
 import { receiver, type Sends } from '../hosting/host.ts'
 import { keyed, remainingTime } from '../hosting/hosted.ts'
 import { routesOwnKeys } from '../hosting/served-key.ts'
-import { ANY_DOOR, type ResponseHeadWire, type RequestHeadWire, doorSubject, encodeEnvelope, decodeEnvelope } from './envelope.ts'
+import {
+  ANY_DOOR,
+  type ResponseHeadWire,
+  type RequestHeadWire,
+  doorSubject,
+  encodeEnvelope,
+  decodeEnvelope,
+} from './envelope.ts'
 import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
@@ -128,7 +135,9 @@ class RemoteClusterClient {
   }
   async #translateError(error: Error, cluster: string, door: string): Promise<Error> {
     if (error instanceof TroupeError) return error
-    const { name, subject } = [error, error.cause as Partial<Error> | undefined].findLast(candidate => candidate?.name) as {
+    const { name, subject } = [error, error.cause as Partial<Error> | undefined].findLast(
+      candidate => candidate?.name,
+    ) as {
       name: string
       subject?: string
     }
@@ -145,7 +154,7 @@ class RemoteClusterClient {
         )
       }
       default:
-        return unreachable(words(error), 'unknown')
+        return unreachable(messageOf(error), 'unknown')
     }
   }
   /** Builds the error for a request without responders: the cluster is unreachable, or it lacks this door. */
@@ -172,7 +181,7 @@ function sendable(args: readonly unknown[]): Body {
   try {
     return encodeArguments(args)
   } catch (cause) {
-    const text = `these arguments cannot go to another cluster: send plain data, without refs, channels or streams (${words(cause)})`
+    const text = `these arguments cannot go to another cluster: send plain data, without refs, channels or streams (${messageOf(cause)})`
     throw new InvalidCall(text, { cause })
   }
 }
@@ -206,7 +215,9 @@ const clusters = behavior(import.meta, {
       // a caller's identity has no meaning in the other cluster, so it is dropped
       const callArgs = hasCaller(method) ? args.slice(1) : args
       const asked =
-        method === CHECK_DOOR ? client.checkDoor(cluster, door) : client.call(cluster, door, path, callArgs, Math.min(wait, MAX_CALL_TIMEOUT_MS))
+        method === CHECK_DOOR
+          ? client.checkDoor(cluster, door)
+          : client.call(cluster, door, path, callArgs, Math.min(wait, MAX_CALL_TIMEOUT_MS))
       const { deadLetters } = receiver(ctx).core
       asked.then(
         value => reply.resolve(value),

@@ -83,7 +83,9 @@ export class Source {
     if (this.#endpoint.isRemote) return await this.#peek(seq)
     // the client's types lack `next_by_subj`, but it passes the field on
     const query = { seq, next_by_subj: `${this.#stream.subject}.>` } as { seq: number }
-    const found = await this.#endpoint.ask(() => this.#endpoint.manager.streams.getMessage(this.#info.config.name, query))
+    const found = await this.#endpoint.ask(() =>
+      this.#endpoint.manager.streams.getMessage(this.#info.config.name, query),
+    )
     return found === null ? undefined : { seq: found.seq, time: found.time.getTime() }
   }
   /** Returns the first message at or after that sequence, without its body. */
@@ -110,7 +112,11 @@ export class Source {
    * Yields all messages from that sequence on, in order, as they arrive. An empty list is a heartbeat. Rejects when the
    * server, the link to it or the stream is lost, and when `signal` aborts.
    */
-  async *read(from: number, losses: ReadInterruptions, signal?: AbortSignal): AsyncGenerator<(StoredMessageWire | OmittedMessage)[], never> {
+  async *read(
+    from: number,
+    losses: ReadInterruptions,
+    signal?: AbortSignal,
+  ): AsyncGenerator<(StoredMessageWire | OmittedMessage)[], never> {
     for (let suspect = await this.#suspect(losses); ;) {
       const maxBytes = suspect === undefined ? this.#maxBytes : sizeOf(suspect)
       const cursor = await this.#open({ from, maxBytes })

@@ -116,7 +116,12 @@ export class Streams {
     this.#manager = manager
     this.#client = manager.jetstream()
     const denied = (error: Error): void => this.#deny(error)
-    watchServer(nc, { onDisconnect: () => this.#onDisconnect(), onReconnect: () => this.#onReconnect(), onGap() {}, onError: denied })
+    watchServer(nc, {
+      onDisconnect: () => this.#onDisconnect(),
+      onReconnect: () => this.#onReconnect(),
+      onGap() {},
+      onError: denied,
+    })
     void nc.closed().then(() => this.#onReconnect())
   }
   #onDisconnect(): void {
@@ -158,7 +163,11 @@ export class Streams {
     onWait: (why: string) => void,
     warn: (text: string) => void,
   ): Promise<Streams> {
-    const { jetstreamManager } = await importOptional('jetstream', '@nats-io/jetstream', () => import('@nats-io/jetstream'))
+    const { jetstreamManager } = await importOptional(
+      'jetstream',
+      '@nats-io/jetstream',
+      () => import('@nats-io/jetstream'),
+    )
     const nc = await connectTo(settings, self, onWait)
     try {
       const timeout = REQUEST_TIMEOUT_MS
@@ -254,7 +263,13 @@ export class Streams {
   /**
    * Stores a message only if `last` is still the sender's last one. After a rejection, it may still have been stored.
    */
-  async send({ subject }: StreamName, sender: string, last: SentMessage, labels: Labels, bytes: Uint8Array): Promise<SentMessage> {
+  async send(
+    { subject }: StreamName,
+    sender: string,
+    last: SentMessage,
+    labels: Labels,
+    bytes: Uint8Array,
+  ): Promise<SentMessage> {
     const attempt = `${this.#nonce}${(this.#attempts++).toString(36)}`
     const headers = writeLabels(this.#deps.newHeaders(), sender, attempt, labels)
     const options = { headers, expect: { lastSubjectSequence: last.seq }, timeout: timeoutFor(bytes) }

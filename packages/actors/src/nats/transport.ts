@@ -228,7 +228,10 @@ export class NatsTransport implements Carrier {
     const [, , , , from, , id, failed] = subject.split('.')
     if (headers?.code === 503) {
       if (id === 'hello') this.#noResponders++
-      else this.#connections.get(id!)?.connection.end(failed === 'open' ? 'absent' : 'closed', 'that node cannot be reached now')
+      else
+        this.#connections
+          .get(id!)
+          ?.connection.end(failed === 'open' ? 'absent' : 'closed', 'that node cannot be reached now')
       return
     }
     const [, , , , , incarnation, by, kind, at, received] = reply.split('.')
@@ -236,13 +239,20 @@ export class NatsTransport implements Carrier {
     if (id === 'here') return this.#meet(peer, by === 'member')
     if (id === 'open') return this.#acceptConnection(nameOf(from!), incarnation!, by!)
     const known = this.#connections.get(id!)
-    const packet: Packet = { by: by!, kind: kind as PacketKind, at: Number(at), received: Number(received), bytes: data }
+    const packet: Packet = {
+      by: by!,
+      kind: kind as PacketKind,
+      at: Number(at),
+      received: Number(received),
+      bytes: data,
+    }
     if (known?.peer === peer) known.connection.take(packet)
     // the peer does not know yet that this connection has ended
     else if (kind !== 'end') this.#refuse(from!, incarnation!, by!)
   }
   #acceptConnection(name: string, incarnation: string, remoteId: string): void {
-    if (this.#accept === undefined || this.#connections.size >= this.#limit) return this.#refuse(token(name), incarnation, remoteId)
+    if (this.#accept === undefined || this.#connections.size >= this.#limit)
+      return this.#refuse(token(name), incarnation, remoteId)
     const connection = this.#add(name, incarnation, NO_EVENTS, remoteId)
     connection.welcome()
     this.#accept(connection)
@@ -270,7 +280,8 @@ export class NatsTransport implements Carrier {
     this.#isClosed = true
     clearInterval(this.#timer)
     // flush the last messages; without a server that would be pointless
-    if (this.#isConnected) await Promise.race([this.#nc.flush().catch(() => {}), sleep(HELLO_INTERVAL_MS, undefined, { ref: false })])
+    if (this.#isConnected)
+      await Promise.race([this.#nc.flush().catch(() => {}), sleep(HELLO_INTERVAL_MS, undefined, { ref: false })])
     await this.#nc.close()
   }
 }

@@ -5,7 +5,7 @@
 import type { EventKind } from '../api/event.ts'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
-import { Refusal, words } from '../core/errors.ts'
+import { Refusal, messageOf } from '../core/errors.ts'
 import type { Sends } from '../hosting/host.ts'
 import { unseal } from '../hosting/recorded.ts'
 import { eventsOf, LOAD, REMOVE, type UnhandledRow, UNHANDLED } from './event-store.ts'
@@ -62,7 +62,7 @@ export async function* unhandled<Data>(system: Sends, event: EventKind<Data>): A
         await tell().catch(() => {}) // a reader that has stopped needs no notice
       }
       const retry = async (): Promise<void> => {
-        const why = (await load().then(tell, words)) as string | undefined
+        const why = (await load().then(tell, messageOf)) as string | undefined
         if (why !== undefined) {
           const message = `event ${number} of '${event.name}' cannot be handled: ${why}`
           throw new Refusal('unhandled', undefined, { message })

@@ -150,7 +150,8 @@ export class Writer {
   }
 }
 
-const sizeOf = ({ events }: EmittingTurn): number => events.reduce((sum, { length }) => sum + length + EVENT_OVERHEAD_BYTES, 0)
+const sizeOf = ({ events }: EmittingTurn): number =>
+  events.reduce((sum, { length }) => sum + length + EVENT_OVERHEAD_BYTES, 0)
 const describe = ({ bytes, setting }: SizeLimit): string =>
   `the ${setting === 'max_payload' ? 'NATS server' : 'stream'} takes ${bytes} (${setting})`
 

@@ -93,7 +93,9 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
       callOptions.state!(next, error)
       if (next === 'open') change(() => ({}))
     }
-    return remote!.with({ ...callOptions, state }).on(event, onData, { past, missed: () => change(() => ({ missed: true })) })
+    return remote!
+      .with({ ...callOptions, state })
+      .on(event, onData, { past, missed: () => change(() => ({ missed: true })) })
   })
   return { ...feed, ...(value ?? NO_EVENTS), loading: isPending(feed.state) && value === undefined }
 }

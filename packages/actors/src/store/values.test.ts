@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fromJson } from '../client/value.ts'
 import { Refusal } from '../core/errors.ts'
-import { codec, travel } from '../core/values/sendable.ts'
+import { codec, serializerKey } from '../core/values/sendable.ts'
 import { decode, encode, MAX_VALUE_CHARS, type RefHooks } from './values.ts'
 
 class Price {
@@ -26,7 +26,7 @@ const refs: RefHooks = {
 }
 
 class Channel {
-  get [travel](): object {
+  get [serializerKey](): object {
     return { tag: 'channel' }
   }
 }

@@ -7,8 +7,8 @@
 // surrogate pair, not even escaped, so PostgreSQL can cast it to `jsonb`. This is a stored format: only add to it.
 import { InvalidCall } from '../core/errors.ts'
 import { nameOn, partsOf } from '../core/values/names.ts'
-import { homeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
-import { codecNamed, describe, kindOf, writtenKey } from '../core/values/sendable.ts'
+import { localPrototypeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
+import { codecNamed, describe, serializerOf, formatKey } from '../core/values/sendable.ts'
 import { MAX_HOLES } from '../core/values/walk.ts'
 import type { Json } from './contract.ts'
 import { NotStorable } from './errors.ts'
@@ -99,7 +99,7 @@ class Encoder {
 
     const name = this.#refs?.nameOf(value)
     if (name !== undefined) return this.#tagged('$ref', () => this.#list(value, name, () => ''))
-    const kind = kindOf(value)
+    const kind = serializerOf(value)
     if (kind !== undefined) {
       // the system's own kinds (other refs, channels, late replies) end with their process
       if (codecNamed(kind.tag) !== kind)
@@ -109,7 +109,7 @@ class Encoder {
     const native = nativeOf(value, prototype)
     if (native !== undefined) return this.#native(value, native)
 
-    const home = homeOf(prototype)
+    const home = localPrototypeOf(prototype)
     if (home === Object.prototype) return this.#record(value as Record<string, unknown>)
     if (home === Array.prototype && Array.isArray(value)) return this.#array(value)
     throw this.#refusal(`${describe(value)} without a codec`)
@@ -119,7 +119,7 @@ class Encoder {
     const keys = Object.keys(record)
     if (!keys.every(isText)) {
       const parts = keys.flatMap(key => [key, record[key]])
-      return this.#tagged('$object', () => this.#pairs(record, parts, at => writtenKey(keys[at >> 1]!)))
+      return this.#tagged('$object', () => this.#pairs(record, parts, at => formatKey(keys[at >> 1]!)))
     }
     this.text += '{'
     for (let at = 0; at < keys.length; at++) {
@@ -136,14 +136,14 @@ class Encoder {
     const parts = partsOf(array, MAX_HOLES)
     if (parts === undefined) throw this.#refusal(`a sparse array of length ${array.length}`)
     if (parts.named !== undefined) {
-      throw this.#refusal('a named property of an array', writtenKey(parts.named[0] as string))
+      throw this.#refusal('a named property of an array', formatKey(parts.named[0] as string))
     }
     this.#list(array, parts.items)
   }
 
   #native(value: object, native: Native): void {
     const extra = native.whole ? undefined : nameOn(value)
-    if (extra !== undefined) throw this.#refusal(`a named property of a ${native.name}`, writtenKey(extra))
+    if (extra !== undefined) throw this.#refusal(`a named property of a ${native.name}`, formatKey(extra))
     let parts: unknown[]
     try {
       parts = native.parts(value)
@@ -232,7 +232,7 @@ class Encoder {
   #refusal(what: string, lastStep = ''): NotStorable {
     const steps = this.#steps.slice(0, MAX_SHOWN_STEPS).map(step => {
       if (typeof step === 'function') return step()
-      return typeof step === 'number' ? `[${step}]` : writtenKey(step)
+      return typeof step === 'number' ? `[${step}]` : formatKey(step)
     })
     return new NotStorable(this.#root, steps.join('') + (this.#steps.length > MAX_SHOWN_STEPS ? '…' : lastStep), what)
   }

@@ -68,7 +68,7 @@ export interface Linked {
 }
 
 /** Returns the health of a process that is not a cluster node. */
-export function standaloneHealth({ over }: Core, isClosing: boolean): Health {
+export function standaloneHealth({ isClosed: over }: Core, isClosing: boolean): Health {
   return { member: !over, majority: !over, leaving: isClosing }
 }
 
@@ -157,7 +157,7 @@ export class Cluster {
 
   /** Returns this node's health. `isClosing` is true if the system is closing, for any reason. */
   health(isClosing: boolean): Health {
-    const { places, platform, over } = this.#core
+    const { threadIds: places, platform, isClosed: over } = this.#core
     const state = this.#members.get(places.self)
     const isMember = !over && !this.#isExpelled && (state === 'up' || state === 'leaving')
     return {
@@ -174,7 +174,7 @@ export class Cluster {
     return this.#pendingMeasurement.promise
   }
   nodes(): Member[] {
-    const { nodes, places } = this.#core
+    const { nodes, threadIds: places } = this.#core
     const zones = new Map(nodes.all.map(({ id, zone }) => [id, zone]))
     zones.set(places.self, places.zone)
     const all = [...this.#members].map(([id, state]) => {
@@ -211,9 +211,17 @@ export class Cluster {
       case 'minority':
         return this.#emit('minority', { heard: update.heard, of: update.of, why: update.why })
       case 'expelled':
-        return this.#handleExpulsion(update.by, update.why, new SystemClosed(`this node was expelled: ${update.why}`), update.others)
+        return this.#handleExpulsion(
+          update.by,
+          update.why,
+          new SystemClosed(`this node was expelled: ${update.why}`),
+          update.others,
+        )
       case 'linkFailed':
-        return this.#emit('linkFailed', { node: nameOf(update.id), error: new TroupeError('link-failed', update.message) })
+        return this.#emit('linkFailed', {
+          node: nameOf(update.id),
+          error: new TroupeError('link-failed', update.message),
+        })
       case 'said':
         return this.#onFlushed()
       case 'unconfirmed':

@@ -43,13 +43,13 @@ test.each<[string, Partial<NodeOptions>, Reach | undefined]>([
   [
     'at ports that the system chooses, where their node has one',
     { paths: true, listen: 'tcp://0.0.0.0:4000', advertise: 'tcp://db1.example:31000', tls },
-    { socket: '/shop/a', tcp: { host: '0.0.0.0', port: 0, told: 'db1.example' } },
+    { socket: '/shop/a', tcp: { host: '0.0.0.0', port: 0, advertisedHost: 'db1.example' } },
   ],
   ['over a server by a socket alone', { over }, { socket: '/shop/a', tcp: undefined }],
   [
     'over a server at the ports that are given, without certificates',
     { over, listen: 'tcp://[::1]:4000' },
-    { socket: '/shop/a', tcp: { host: '[::1]', port: 4000, told: '[::1]' } },
+    { socket: '/shop/a', tcp: { host: '[::1]', port: 4000, advertisedHost: '[::1]' } },
   ],
 ])('threads that talk can be reached %s', (_, options, paths) => {
   const settings = nodeSettings({ name: 'a', cluster: 'shop', ...options }, 1, socketsOf)

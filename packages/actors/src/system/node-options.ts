@@ -3,8 +3,8 @@
 // Invariants:
 // - Omitted options get their defaults here.
 // - A TCP address without TLS is refused, unless `insecure` and `secret` are set and the address is a loopback address.
-import { checkParts } from '../core/behaviors/definition.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { isNodeName } from '../core/links/handshake-messages.ts'
 import type { CertificateSource, NodeSettings, NodeTransport, Reach } from '../core/peers/node-settings.ts'
 
@@ -120,12 +120,12 @@ const LOOPBACK = /^tcp:\/\/(localhost|127(\.\d+){3}|\[::1\])(:|$)/
  * InvalidCall.
  */
 export function nodeSettings(options: NodeOptions, now: number, socketsOf: SocketsOf): UnresolvedNodeSettings {
-  checkParts('createSystem: node', options, NODE_OPTION_KEYS)
+  checkOptionKeys('createSystem: node', options, NODE_OPTION_KEYS)
   const { name, cluster = 'troupe', secret, tls, insecure = false, zone = '', expect = 1 } = options
   for (const [what, value] of Object.entries({ name, cluster })) {
     if (typeof value === 'string' && isNodeName(value)) continue
     throw new InvalidCall(
-      `createSystem: node: ${what} is ${inWords(value)}; it must have 1 to 64 letters, digits, _, . and -`,
+      `createSystem: node: ${what} is ${describeValue(value)}; it must have 1 to 64 letters, digits, _, . and -`,
     )
   }
   const over = checkTransport(options)
@@ -142,18 +142,20 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
   checkReachable(listen, advertise)
   if (!Number.isInteger(expect) || expect < 1 || expect > MAX_NODES)
     throw new InvalidCall(
-      `createSystem: node: expect is ${inWords(expect)}; it must be an integer from 1 to ${MAX_NODES}`,
+      `createSystem: node: expect is ${describeValue(expect)}; it must be an integer from 1 to ${MAX_NODES}`,
     )
   if (paths !== undefined && typeof paths !== 'boolean')
-    throw new InvalidCall(`createSystem: node: paths is ${inWords(paths)}; it must be true or false`)
+    throw new InvalidCall(`createSystem: node: paths is ${describeValue(paths)}; it must be true or false`)
   if (typeof zone !== 'string' || zone.length > MAX_ZONE_LENGTH)
     throw new InvalidCall(
-      `createSystem: node: zone is ${inWords(zone)}; it must be a string of at most ${MAX_ZONE_LENGTH} characters`,
+      `createSystem: node: zone is ${describeValue(zone)}; it must be a string of at most ${MAX_ZONE_LENGTH} characters`,
     )
   // Threads open TCP ports only if the options ask for that.
   const threadAddresses = (paths ?? over !== undefined) ? listen : listen.filter(address => address.startsWith('unix:'))
   const reach =
-    paths === false ? undefined : reachOf([...threadAddresses, ...socketsOf(cluster, name)], advertise, over !== undefined)
+    paths === false
+      ? undefined
+      : reachOf([...threadAddresses, ...socketsOf(cluster, name)], advertise, over !== undefined)
   const nodeAddresses = over ? { listen: [], advertise: [] } : { listen, advertise }
   return {
     name,
@@ -182,7 +184,7 @@ function reachOf(listen: readonly string[], advertise: readonly string[], isOver
   const [, advertised = host] = tcp(advertise) ?? []
   return {
     socket: listen.find(address => address.startsWith('unix:'))!.slice('unix:'.length),
-    tcp: host === undefined ? undefined : { host, port: isOver ? Number(port) : 0, told: advertised! },
+    tcp: host === undefined ? undefined : { host, port: isOver ? Number(port) : 0, advertisedHost: advertised! },
   }
 }
 
@@ -199,7 +201,7 @@ function checkTransport(options: NodeOptions): NodeTransport | undefined {
   if (over === undefined) return undefined
   if (typeof over !== 'object' || over === null || typeof over.module !== 'string') {
     throw new InvalidCall(
-      `createSystem: node: over is ${inWords(over)}; pass nats({ servers }) from @troupe/actors/nats`,
+      `createSystem: node: over is ${describeValue(over)}; pass nats({ servers }) from @troupe/actors/nats`,
     )
   }
   for (const [part, does] of Object.entries(CONFLICTS_WITH_TRANSPORT)) {
@@ -221,13 +223,13 @@ function addresses(part: string, value: unknown, cluster: string, socketsOf: Soc
   const list = typeof value === 'string' ? [value] : value
   if (!Array.isArray(list) || !list.every(entry => typeof entry === 'string')) {
     throw new InvalidCall(
-      `createSystem: node: ${part} is ${inWords(value)}; pass 'unix:/path', 'tcp://host:port', or several`,
+      `createSystem: node: ${part} is ${describeValue(value)}; pass 'unix:/path', 'tcp://host:port', or several`,
     )
   }
   const wrong = list.find(entry => !isNodeName(entry) && !ADDRESS.test(entry))
   if (wrong !== undefined) {
     throw new InvalidCall(
-      `createSystem: node: ${part} has ${inWords(wrong)}, which is not an address: write 'unix:/path', 'tcp://host:port', or the name of a node on this machine`,
+      `createSystem: node: ${part} has ${describeValue(wrong)}, which is not an address: write 'unix:/path', 'tcp://host:port', or the name of a node on this machine`,
     )
   }
   return list.flatMap(entry => (isNodeName(entry) ? socketsOf(cluster, entry) : entry))

@@ -3,9 +3,9 @@
 // Invariant: options that pass work on this machine, as far as that can be known before the system starts.
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
-import { checkParts } from '../core/behaviors/definition.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import { defaultLimits, type Limits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
@@ -31,7 +31,7 @@ export interface LimitOptions {
   snapshot?: number
   /**
    * How many bytes each host thread may use for what its successor needs if the thread is lost: the spawns and
-   * checkpoints of its actors (docs/moving.md). This is reserved address space; memory is taken as it is used.
+   * checkpoints of its actors (docs/lost-threads.md). This is reserved address space; memory is taken as it is used.
    * @default 1 GiB
    */
   vault?: number
@@ -49,7 +49,7 @@ export const limitOptions = [
  * Validates the limits and fills in their defaults. `call` names the calling function in errors. Throws InvalidCall.
  */
 export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOptions): Limits {
-  checkParts(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
+  checkOptionKeys(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
   const values = { ...options, ...mailbox }
   const limit = (name: keyof Limits): number => aboveZero(call, name, values[name], defaultLimits[name])
   return {
@@ -65,7 +65,7 @@ export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOpt
 export function aboveZero(call: string, name: string, value: unknown, fallback: number): number {
   if (value === undefined) return fallback
   if (typeof value === 'number' && value > 0) return value
-  throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be a number above 0`)
+  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be a number above 0`)
 }
 
 // ── threads ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -109,13 +109,13 @@ export function checkThreadOptions(call: string, options: ThreadOptions): Thread
 function checkDelay(call: string, name: string, value: unknown, fallback: number): number {
   if (value === undefined) return fallback
   if (typeof value === 'number' && value >= 0) return value === 0 ? Infinity : value
-  throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be a number of ms, or 0 for never`)
+  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be a number of ms, or 0 for never`)
 }
 
 function checkFlag(call: string, name: string, value: unknown, fallback: boolean): boolean {
   if (value === undefined) return fallback
   if (typeof value === 'boolean') return value
-  throw new InvalidCall(`${call}: ${name} is ${inWords(value)}; it must be true or false`)
+  throw new InvalidCall(`${call}: ${name} is ${describeValue(value)}; it must be true or false`)
 }
 
 // ── all of them ──────────────────────────────────────────────────────────────────────────────────────────────
@@ -129,8 +129,8 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
   threads?: number
   /**
    * Whether actors move by themselves: from busy threads to idle ones, and to the actors that they exchange many
-   * messages with (docs/moving.md). Actors without hooks move within milliseconds. Others move after seconds, and their
-   * `stopping` and `started` run. An actor moves only if its state is sendable.
+   * messages with (docs/balance.md). Actors without hooks move within milliseconds. Others move after seconds, and
+   * their `stopping` and `started` run. An actor moves only if its state is sendable.
    * @default `'off'`
    */
   balance?: 'off' | 'on' | BalanceOptions
@@ -185,11 +185,13 @@ const OPTIONS = [
 
 /** Validates all options of `createSystem` and fills in their defaults. Throws InvalidCall. */
 export function checkSystemOptions(options: SystemOptions): SystemSettings {
-  checkParts('createSystem', options, OPTIONS)
+  checkOptionKeys('createSystem', options, OPTIONS)
   const balance = balanceSettings('createSystem', options.balance)
   const { threads = defaultThreads(balance?.eager === true), resourceLimits } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 1_023) {
-    throw new InvalidCall(`createSystem: threads is ${inWords(threads)}; it must be a whole number from 0 to 1023`)
+    throw new InvalidCall(
+      `createSystem: threads is ${describeValue(threads)}; it must be a whole number from 0 to 1023`,
+    )
   }
   const limits = checkLimits('createSystem', options)
   const rules = checkThreadOptions('createSystem', options)
@@ -219,7 +221,7 @@ function defaultThreads(isEager: boolean): number {
 function checkDataDir({ dataDir, node }: SystemOptions): string | undefined {
   if (dataDir === undefined) return undefined
   if (typeof dataDir !== 'string' || dataDir === '')
-    throw new InvalidCall(`createSystem: dataDir is ${inWords(dataDir)}; it must be the path of a folder`)
+    throw new InvalidCall(`createSystem: dataDir is ${describeValue(dataDir)}; it must be the path of a folder`)
   if (node === undefined) throw new InvalidCall(`createSystem: dataDir needs a node: add node: { name: … }`)
   return resolve(dataDir)
 }

@@ -20,9 +20,9 @@ test('dead letters that somebody will miss: once for each actor, method and reas
     printer.print('deadLetter', letter('box#0.0.1', reason, 3))
   printer.print('deadLetter', letter('', 'full'))
   expect(lines()).toEqual([
-    `3 dead letters to box#0.0.1.put: ${MAILBOX_FULL}`,
-    '3 dead letters to box#0.0.1.put: it has no such method',
-    '3 dead letters to box#0.0.1.put: their arguments cannot be read on its thread or node; see that each codec is registered there',
+    `3 dead letters to box #1 (from thread 0), method put: ${MAILBOX_FULL}`,
+    '3 dead letters to box #1 (from thread 0), method put: it has no such method',
+    '3 dead letters to box #1 (from thread 0), method put: their arguments cannot be read on its thread or node; see that each codec is registered there',
     `a dead letter to many actors: ${MAILBOX_FULL}`,
   ])
 })
@@ -45,7 +45,7 @@ test('what becomes of threads', () => {
   printer.print('threadStuck', { thread: 1 })
   printer.print('threadFull', { thread: 2, heap: 0.861 })
   expect(lines()).toEqual([
-    'thread 1 has been blocked for 2000 ms by box#1.0.1.put; run long computations with run()',
+    'thread 1 has been blocked for 2000 ms by box #1 (from thread 1), method put; run long computations with run()',
     'thread 0 has been blocked for 2000 ms; run long computations with run()',
     'thread 1 has ended:',
     'thread 3 is not replaced: there are no more',
@@ -57,12 +57,12 @@ test('what becomes of threads', () => {
 test('a vault that is full: once for each thread, whoever finds it so', () => {
   const printer = new Printer()
   for (const [n, thread] of [1, 1, 2].entries())
-    printer.print('vaultFull', { actor: `box#1.0.${n}` as ActorId, thread, bytes: 1_000 })
+    printer.print('vaultFull', { actor: `box#1.0.${n + 1}` as ActorId, thread, bytes: 1_000 })
   const rest =
     'and others for which there is no room, cannot be started again if that thread is lost; raise createSystem({ vault })'
   expect(lines()).toEqual([
-    `the vault of thread 1 is full (1000 bytes): box#1.0.0, ${rest}`,
-    `the vault of thread 2 is full (1000 bytes): box#1.0.2, ${rest}`,
+    `the vault of thread 1 is full (1000 bytes): box #1 (from thread 1), ${rest}`,
+    `the vault of thread 2 is full (1000 bytes): box #3 (from thread 1), ${rest}`,
   ])
 })
 
@@ -87,7 +87,8 @@ test('a program that listens hears of them, and then nothing is printed', async 
   }
   await overflow()
   await expect(ref.ask.boom()).rejects.toThrow('boom')
-  const said = [`5 dead letters to ${ref.id}.put: ${MAILBOX_FULL}`, `fault in ${ref.id}.boom (restart):`]
+  const name = `box #${ref.id.split('.').at(-1)} (from thread 0)`
+  const said = [`5 dead letters to ${name}, method put: ${MAILBOX_FULL}`, `fault in ${name}, method boom (restart):`]
   expect(lines()).toEqual(said)
   let heard = 0
   system.on('deadLetter', ({ count }) => (heard += count))
@@ -106,7 +107,7 @@ test('a key is named, and can neither begin a line nor command the terminal', ()
   expect(printed.mock.calls).toHaveLength(3)
   for (const call of printed.mock.calls) {
     const text = format(...call)
-    expect(text).toContain(String.raw` of 'a\u{a}\u{1b}[2J%s'`)
+    expect(text).toContain(String.raw` 'a\u{a}\u{1b}[2J%s'`)
     expect(text).not.toContain('\u001b')
     expect(text).not.toMatch(/\n\S/)
   }

@@ -8,7 +8,8 @@
 // - Keys are untrusted text. They cannot start a new line or send control codes to the terminal.
 import { inspect } from 'node:util'
 import { type DeadLetter, type DeadReason, MAILBOX_FULL } from '../core/actors/dead-letters.ts'
-import { escapeControls, quoteKey } from '../core/actors/keys.ts'
+import { displayActor, displayCall } from '../core/actors/display-names.ts'
+import { escapeControls } from '../core/actors/keys.ts'
 import { assertNever } from '../core/platform.ts'
 import type { Events } from '../api/events.ts'
 
@@ -32,11 +33,11 @@ export class Printer {
         return this.#deadLetter(data as DeadLetter)
       case 'fault': {
         const { actor, key, method, error, decision } = data as Events['fault']
-        return printAbout(key, `fault in ${withKeyLabel(`${actor}.${method}`, key)} (${decision}):`, error)
+        return printAbout(key, `fault in ${displayCall(actor, method, key)} (${decision}):`, error)
       }
       case 'unhandledRejection': {
         const { actor, key, thread, error } = data as Events['unhandledRejection']
-        const where = actor === undefined ? `on thread ${thread}` : `in ${withKeyLabel(actor, key)}`
+        const where = actor === undefined ? `on thread ${thread}` : `in ${displayActor(actor, key)}`
         return printAbout(key, `unhandled rejection ${where}:`, error)
       }
       case 'balanceFailed': {
@@ -61,11 +62,11 @@ export class Printer {
         return console.error(stuckLine(data as Events['threadStuck']))
       case 'log': {
         const { actor, key, level, text, data: more } = data as Events['log']
-        return printAbout(key, `${level} ${withKeyLabel(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
+        return printAbout(key, `${level} ${displayActor(actor, key)}: ${text}`, ...(more === undefined ? [] : [more]))
       }
       case 'moveFailed': {
-        const { key, error } = data as Events['moveFailed']
-        return printAbout(key, `${withKeyLabel('an actor', key)} could not move:`, error)
+        const { actor, key, error } = data as Events['moveFailed']
+        return printAbout(key, `${displayActor(actor, key)} could not move:`, error)
       }
       case 'quarantined':
         return console.error(quarantinedLine(data as Events['quarantined']))
@@ -82,12 +83,12 @@ export class Printer {
   }
 
   /** Prints a full vault once per thread, because the next actors there would repeat the message. */
-  #vaultFull({ actor, thread, bytes }: Events['vaultFull']): void {
+  #vaultFull({ actor, key, thread, bytes }: Events['vaultFull']): void {
     if (this.#fullVaults.has(thread)) return
     this.#fullVaults.add(thread)
     const what = `the vault of thread ${thread} is full (${bytes} bytes)`
     console.error(
-      `${what}: ${actor}, and others for which there is no room, cannot be started again if that thread is lost; raise createSystem({ vault })`,
+      `${what}: ${displayActor(actor, key)}, and others for which there is no room, cannot be started again if that thread is lost; raise createSystem({ vault })`,
     )
   }
 
@@ -96,14 +97,11 @@ export class Printer {
     const kind = `${to} ${method} ${reason} ${ran} ${key}`
     if (why === undefined || this.#deadLetters.has(kind) || this.#deadLetters.size >= MAX_PRINTED_DEAD_LETTERS) return
     this.#deadLetters.add(kind)
-    const which = to === '' ? 'many actors' : withKeyLabel(`${to}.${method}`, key)
+    const which = to === '' ? 'many actors' : displayCall(to, method, key)
     printAbout(key, `${count === 1 ? 'a dead letter' : `${count} dead letters`} to ${which}: ${why}`)
   }
 }
 
-function withKeyLabel(what: string, key: string | undefined): string {
-  return key === undefined ? escapeControls(what) : `${escapeControls(what)} of ${quoteKey(key)}`
-}
 /** Prints a line and values with the control characters of `key` escaped. Texts and errors may contain the raw key. */
 function printAbout(key: string | undefined, line: string, ...values: unknown[]): void {
   const clean = (text: string): string => (key === undefined ? text : text.replaceAll(key, () => escapeControls(key)))
@@ -117,11 +115,13 @@ function printAbout(key: string | undefined, line: string, ...values: unknown[])
   console.error(first, ...escaped)
 }
 function blockedLine({ thread, ms, actor, method }: Events['threadBlocked']): string {
-  return `thread ${thread} has been blocked for ${ms} ms${actor === undefined ? '' : ` by ${actor}.${method}`}; run long computations with run()`
+  const cause = actor === undefined ? '' : ` by ${displayCall(actor, method ?? '')}`
+  return `thread ${thread} has been blocked for ${ms} ms${cause}; run long computations with run()`
 }
 const clusterEvents = ['nodeChanged', 'minority', 'majority', 'expelled', 'linkFailed', 'nameLost'] as const
 type ClusterEventName = (typeof clusterEvents)[number]
-const isClusterEvent = (event: keyof Events): event is ClusterEventName => (clusterEvents as readonly string[]).includes(event)
+const isClusterEvent = (event: keyof Events): event is ClusterEventName =>
+  (clusterEvents as readonly string[]).includes(event)
 /** Prints the cluster events that need an operator's attention. Nodes that join or leave in order are not printed. */
 function printClusterEvent(event: ClusterEventName, data: unknown): void {
   switch (event) {
@@ -146,7 +146,7 @@ function printClusterEvent(event: ClusterEventName, data: unknown): void {
     }
     case 'nameLost': {
       const { actor, name } = data as Events['nameLost']
-      return console.error(`${actor} has lost the name '${name}' to an actor of another node`)
+      return console.error(`${displayActor(actor)} has lost the name '${name}' to an actor of another node`)
     }
     default:
       return assertNever(event)
@@ -160,5 +160,5 @@ function stuckLine({ thread }: Events['threadStuck']): string {
 }
 function quarantinedLine({ actor }: Events['quarantined']): string {
   const advice = 'look for an endless loop or a crash in its handlers'
-  return `${actor} has ended its thread several times, and is not started again; ${advice}`
+  return `${displayActor(actor)} has ended its thread several times, and is not started again; ${advice}`
 }

@@ -9,7 +9,7 @@
 // - Disks of the old cluster are refused by their lineage (core/links/lineage.ts).
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { checkParts } from '../core/behaviors/definition.ts'
+import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { InvalidCall } from '../core/errors.ts'
 import { BLANK, NEVER_RECOVERED } from '../core/links/lineage.ts'
 import type { NodeSettings } from '../core/peers/node-settings.ts'
@@ -53,7 +53,7 @@ function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
     throw new InvalidCall(
       `createSystem: node: recover must be { from, id }: the name of the node whose disk is left, and a text of 1 to ${MAX_ID_LENGTH} characters that names this recovery`,
     )
-  checkParts('createSystem: node: recover', recover, ['from', 'id'])
+  checkOptionKeys('createSystem: node: recover', recover, ['from', 'id'])
 }
 
 async function beginRecovery(dataDir: string, name: string, id: string): Promise<void> {

@@ -4,7 +4,7 @@
 // Invariant: the first lookup loads the implementation, so a system that uses no other cluster pays nothing for it.
 import type { AnyBehavior } from '../api/behavior.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import type { Sends } from '../hosting/host.ts'
 
@@ -32,7 +32,7 @@ export function remoteCluster(
   if (over === undefined)
     throw new InvalidCall('remote needs a NATS server: createSystem({ node: { name, over: nats({ servers }) } })')
   if (typeof cluster !== 'string' || !/^[\w.-]+$/.test(cluster))
-    throw new InvalidCall(`remote: ${inWords(cluster)} is not the name of a cluster`)
+    throw new InvalidCall(`remote: ${describeValue(cluster)} is not the name of a cluster`)
   if (cluster === self) throw new InvalidCall(`remote: '${cluster}' is this cluster: use system.lookup`)
   const lookup = async (b: AnyBehavior, door: string, key?: string): Promise<AnyRef> => {
     const module = (await import(over.module)) as RemoteModule

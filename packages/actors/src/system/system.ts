@@ -16,11 +16,12 @@ import type { Drained } from '../core/cluster/leave.ts'
 import { checkCloseOptions, type CloseOptions, stopActors } from '../core/supervision/close.ts'
 import { rejectAsks } from '../core/supervision/shutdown.ts'
 import { ActorStopped, InvalidCall, NodeRefused, SystemClosed } from '../core/errors.ts'
-import { host, SystemScope } from '../core/context/scope.ts'
+import { scopeOwner, SystemScope } from '../core/context/scope.ts'
 import type { UnresolvedNodeSettings } from './node-options.ts'
 import { Quarantine } from '../core/failover/quarantine.ts'
-import { type Lines, Rollout, type Upgraded, type UpgradeOptions } from '../core/upgrade/rollout.ts'
-import { whose } from '../core/turns/current-turn.ts'
+import { type LogicalThreads, Rollout, type Upgraded, type UpgradeOptions } from '../core/upgrade/rollout.ts'
+import { inMessage } from '../core/actors/display-names.ts'
+import { describeTurn } from '../core/turns/current-turn.ts'
 import { nodeId } from '../core/links/errors.ts'
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
 import type { HostThreads } from '../runtime/threads/host-threads.ts'
@@ -72,8 +73,8 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
    */
   move(refs: AnyRef | readonly AnyRef[], to: Place): Promise<void>
   /**
-   * Brings newer code to the running system (docs/moving.md). `module` is the URL of a module whose behaviors have the
-   * names of the running ones and higher versions. Resolves when all actors run the new code. Rejects with
+   * Brings newer code to the running system (docs/updating.md). `module` is the URL of a module whose behaviors have
+   * the names of the running ones and higher versions. Resolves when all actors run the new code. Rejects with
    * UpgradeFailed, BehaviorUnavailable, InvalidCall or SystemClosed.
    */
   upgrade(module: string | URL, options?: UpgradeOptions): Promise<Upgraded>
@@ -95,7 +96,7 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
 export type Methods<T> = { readonly [K in keyof T]: unknown }
 
 /** The logical threads of a system without host threads: none. */
-const NO_LOGICAL_THREADS = { lines: [] } as unknown as Lines
+const NO_LOGICAL_THREADS = { lines: [] } as unknown as LogicalThreads
 
 /** The default time limit for joining a cluster. */
 const JOIN_TIMEOUT_MS = 10_000
@@ -127,7 +128,8 @@ export async function startSystem(options: SystemOptions): Promise<System> {
     const node = { ...settings.node, ...prepared?.settings }
     if (!(await system.join(HubThread, node, within, until - performance.now()))) continue
     const text = prepared?.warning
-    if (text !== undefined) system[host]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
+    if (text !== undefined)
+      system[scopeOwner]().emit('log', { actor: 'recovery', level: 'warn', text, data: undefined })
     if (settings.dataDir !== undefined) startWithNode(system as unknown as System)
     return system as unknown as System
   }
@@ -205,13 +207,14 @@ class LocalSystem extends SystemScope implements Methods<System> {
       rules,
       events: {
         lost: (thread, error, turn) => {
-          const { actor } = whose(this.#core, turn)
+          const { actor } = describeTurn(this.#core, turn)
           if (actor !== undefined) quarantine.note(actor, this.#platform.now())
           this.#emit('threadLost', { thread, error })
         },
         replaced: (thread, by) => this.#emit('threadReplaced', { thread, by }),
         notReplaced: (thread, why) => this.#emit('threadNotReplaced', { thread, why }),
-        blocked: (thread, { ms, turn }) => this.#emit('threadBlocked', { thread, ms, ...whose(this.#core, turn) }),
+        blocked: (thread, { ms, turn }) =>
+          this.#emit('threadBlocked', { thread, ms, ...describeTurn(this.#core, turn) }),
         stuck: thread => this.#emit('threadStuck', { thread }),
         unwatched: error => this.#emit('unhandledRejection', { actor: undefined, thread: 0, error }),
       },
@@ -223,7 +226,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const core = this.#core
     const platform = this.#platform
     platform.onGone = (thread, inOrder) => core.lostThread(thread, hosts.reasonOf(thread), inOrder)
-    platform.onReplacement = (lost, replacement) => core.heir(lost, replacement)
+    platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
     platform.onChange = () => hosts.handleTableChange()
     if (balance !== undefined) startBalancing(core, balance)
   }
@@ -232,14 +235,19 @@ class LocalSystem extends SystemScope implements Methods<System> {
    * Joins the cluster, and resolves with true if this node became a member. Otherwise, and on errors, it closes the
    * system.
    */
-  async join(Hub: typeof HubThread, settings: UnresolvedNodeSettings, within: number, remainingMs: number): Promise<boolean> {
+  async join(
+    Hub: typeof HubThread,
+    settings: UnresolvedNodeSettings,
+    within: number,
+    remainingMs: number,
+  ): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
     // The program has not called this close, so it cannot catch its error.
     const report = (error: unknown): void => emit('unhandledRejection', { actor: undefined, thread: 0, error })
     const expelled = (): void => void this.close().catch(report)
     this.#cluster = new Cluster(this.#core, emit, expelled, others => {
       const core = this.#core
-      if (core.farewells.size === 0 || this.#closing !== undefined) return undefined
+      if (core.lastHandoffs.size === 0 || this.#closing !== undefined) return undefined
       return runLastHandoffs(core, () => this.#rejoin(Hub, [...settings.join, ...others]))
     })
     this.#announcements.hold()
@@ -269,7 +277,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const settings = { ...this.#settings, threads: 0, dataDir: undefined, node }
     const system = new LocalSystem(settings, this.#makeCore, undefined, undefined)
     for (const event of SUPPRESSED_EVENTS) system.on(event, () => {})
-    if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS))) throw new NodeRefused('it was expelled again')
+    if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS)))
+      throw new NodeRefused('it was expelled again')
     return { system, leave: () => system.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }) }
   }
   async drain({ deadline = DRAIN_TIMEOUT_MS }: { deadline?: number } = {}): Promise<Drained> {
@@ -312,7 +321,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   async [links](): ReturnType<Linked[typeof links]> {
     return (await this.#cluster?.unconfirmed()) ?? []
   }
-  [host](): Core {
+  [scopeOwner](): Core {
     return this.#core
   }
   get [observeEvents](): ObserveEvents {
@@ -367,7 +376,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#platform.part()
     await this.#cluster?.close()
     core.deadLetters.publish()
-    core.over = true
+    core.isClosed = true
     this.#platform.close()
     await new Promise(done => setImmediate(done)) // Node.js reports the most recent unhandled rejections only now.
     this.#endListening()
@@ -386,7 +395,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
   #takeRejection(reason: unknown): boolean {
     if (isReaderLeft(reason)) return true
     const hasListener = this.#events.listenerCount('unhandledRejection') > 0
-    const isCausedByClose = this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
+    const isCausedByClose =
+      this.#closing !== undefined && (reason instanceof SystemClosed || reason instanceof ActorStopped)
     if (!hasListener && !isCausedByClose && this.#core.scheduler.suspect === undefined) return false
     reportUnhandledRejection(this.#core, reason)
     return true
@@ -395,8 +405,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
 
 /** Makes the error for a thread that was terminated because it was blocked. */
 function blockedError(core: Core, { ms, turn }: BlockedReport): Error {
-  const { actor, method } = whose(core, turn)
-  const where = actor === undefined ? '' : ` in ${actor}.${method}`
+  const { actor, method } = describeTurn(core, turn)
+  const where = actor === undefined ? '' : ` in ${inMessage(actor, method)}`
   const hint = 'run long computations with run(), or raise endBlockedAfter'
   return new Error(`it was blocked for ${ms} ms${where} and ended; ${hint}`)
 }

@@ -2,7 +2,7 @@
 // libraries are loaded only on request, so other systems pay nothing for them.
 //
 // Invariant: all threads of a system use the same kind of core, including replacement threads.
-import { InvalidCall, inWords } from '../core/errors.ts'
+import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { Limits } from '../core/platform.ts'
 import { Core } from '../core/thread/core.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
@@ -30,5 +30,5 @@ export async function coreMaker(module: string | undefined): Promise<MakeCore> {
 /** Validates the `tracing` option. Throws InvalidCall. */
 export function checkedTracing(call: string, tracing: Tracing | undefined): Tracing | undefined {
   if (tracing === undefined || typeof tracing?.module === 'string') return tracing
-  throw new InvalidCall(`${call}: tracing is ${inWords(tracing)}; pass tracing from '@troupe/actors/metrics'`)
+  throw new InvalidCall(`${call}: tracing is ${describeValue(tracing)}; pass tracing from '@troupe/actors/metrics'`)
 }

@@ -30,7 +30,7 @@ export async function host({
       core.lostThread(other, undefined, inOrder)
       if (other === 0) done(false)
     }
-    platform.onReplacement = (lost, replacement) => core.heir(lost, replacement)
+    platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
     core.onEnd = done
     platform.start(core, wakePort && new WakePorts().add(0, wakePort))
     void core.upgrades.begin(upgrades)

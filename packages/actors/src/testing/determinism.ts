@@ -11,7 +11,7 @@ import { RecordedActor, type RecordedOutcome } from '../core/groups/recorded-act
 import { TroupeError } from '../core/errors.ts'
 import { defaultLimits } from '../core/platform.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
-import { writtenKey } from '../core/values/sendable.ts'
+import { formatKey } from '../core/values/sendable.ts'
 import type { Behavior } from '../api/behavior.ts'
 import type { ArgumentsOf, ProtocolOf } from '../api/ref.ts'
 import { ProbePlatform } from './probe-platform.ts'
@@ -75,7 +75,10 @@ class Run {
     const { core, cell } = this.#actor
     const copiedArgs = core.copyFor(args, cell) as unknown[]
     const at = { time, seed: time }
-    return this.#observe(() => [...this.#actor.fire(at), this.#actor.call({ ...at, method, args: copiedArgs, asked: true })])
+    return this.#observe(() => [
+      ...this.#actor.fire(at),
+      this.#actor.call({ ...at, method, args: copiedArgs, asked: true }),
+    ])
   }
   /** Runs turns with the fake globals, and returns a copy of their replies, their effects and the actor's state. */
   #observe(turns: () => RecordedOutcome[]): unknown {
@@ -128,7 +131,7 @@ function difference(first: unknown, second: unknown, path: string): string | und
     const found = difference(
       left.get(key),
       right.get(key),
-      `${path}${typeof key === 'number' ? `[${key}]` : writtenKey(key as string)}`,
+      `${path}${typeof key === 'number' ? `[${key}]` : formatKey(key as string)}`,
     )
     if (found !== undefined) return found
   }

@@ -29,7 +29,7 @@ export class ProbePlatform implements ThreadPlatform {
   readonly isProbe = true
   readonly thread = PROBE_THREAD
   readonly threads = 2
-  readonly lives = 2
+  readonly threadIdCount = 2
   readonly methods = new SimSymbols()
   readonly protocols = new SimSymbols()
   readonly #random = new Random(1)
@@ -58,7 +58,7 @@ export class ProbePlatform implements ThreadPlatform {
   load(): never {
     throw new Error('a probe loads nothing')
   }
-  place = (): number => PROBE_THREAD
+  chooseThread = (): number => PROBE_THREAD
   current = (thread: number): number => (thread === PROBE_THREAD || thread === OTHER_THREAD ? thread : -1)
   awaited = (): boolean => false
   hosts(): void {}
@@ -68,7 +68,7 @@ export class ProbePlatform implements ThreadPlatform {
   heap(): number {
     return 0
   }
-  rest(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     return Promise.resolve()
   }
   overdue(): boolean {
@@ -83,7 +83,7 @@ export class ProbePlatform implements ThreadPlatform {
   emptyVault(): void {}
   /** Empty, because a probe's selects never wait on another thread. */
   readonly claims = new Int32Array(0)
-  readonly seat = 0
+  readonly slot = 0
   readonly offloading = new OffloadingInPlace(() => Promise.resolve())
   emit(event: string, data: unknown): void {
     if (event === 'fault') this.core.faults.push(data as Fault)

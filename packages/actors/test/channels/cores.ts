@@ -7,15 +7,15 @@ import { select } from '@troupe/actors'
 import type { Channel, ChannelOptions, Receiver, Sender } from '../../src/api/channel.ts'
 import type { Chan } from '../../src/core/channels/channel.ts'
 import { Channel as End } from '../../src/core/channels/ends.ts'
-import type { Entry } from '../../src/core/channels/entries.ts'
+import type { ChannelEntry } from '../../src/core/channels/entries.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { SimCore } from '../../src/testing/simulation/core.ts'
-import { runWorld, type Simulation, type WorldParts } from '../../src/testing/simulation/simulation.ts'
+import { runWorld, type Simulation, type SimProcessOptions } from '../../src/testing/simulation/simulation.ts'
 import type { World } from '../../src/testing/simulation/world.ts'
 
 type AnyEnd = Channel<any> | Sender<any> | Receiver<any>
 
-export type CoresOptions = Partial<Pick<WorldParts, 'seed' | 'latency' | 'lane'>>
+export type CoresOptions = Partial<Pick<SimProcessOptions, 'seed' | 'latency' | 'lane'>>
 
 /** Runs on three simulated cores; fails when the promise does, or waits for ever. */
 export function onCores(run: (cores: Cores) => Promise<void>, options: CoresOptions = {}): Promise<void> {
@@ -67,7 +67,7 @@ export class Cores {
       Reflect.deleteProperty(lane, 'take')
     }
   }
-  entries(thread: number): Entry[] {
+  entries(thread: number): ChannelEntry[] {
     return [...this.core(thread).channels.entries]
   }
 
@@ -89,7 +89,7 @@ export class Cores {
   call(end: AnyEnd): Promise<void> {
     const chan = chanOf(end)
     return this.until(() => {
-      chan.proxy?.want()
+      chan.proxy?.requestHome()
       return chan.home !== undefined
     })
   }

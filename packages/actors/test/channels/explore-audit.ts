@@ -3,7 +3,7 @@
 // Of each pair that met at a channel both say so, or, where a thread was lost, one may have failed instead; nobody
 // waits for what is there, nor for what only a lost thread could have given; who does not wait any more has left
 // nothing behind.
-import { CLAIMS } from '../../src/core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../src/core/channels/claims.ts'
 import type { Waiter, WaitQueue } from '../../src/core/channels/waiter.ts'
 import type { Course, Fate, Operation } from './explore-course.ts'
 import { chanOf, valueOf } from './explore-world.ts'
@@ -148,7 +148,7 @@ export function auditLeft(course: Course): void {
   }
   for (const word of course.words) {
     const open = (world.claims[word]! & 3) === 1 || (world.claims[word]! & 3) === 2
-    if (open && !lost.has(Math.floor(word / CLAIMS))) throw new Error(`the word ${word} is open`)
+    if (open && !lost.has(Math.floor(word / CLAIMS_PER_THREAD))) throw new Error(`the word ${word} is open`)
   }
   world.events.length = 0
 }

@@ -5,7 +5,7 @@
 import type { Channel } from '../../src/api/channel.ts'
 import { Channel as End } from '../../src/core/channels/ends.ts'
 import type { Home } from '../../src/core/channels/home.ts'
-import { CLAIMS } from '../../src/core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../src/core/channels/claims.ts'
 import { after, type Case, select } from '../../src/api/select.ts'
 import type { Done, System } from './explore.ts'
 import { touches } from './explore-atomics.ts'
@@ -138,7 +138,8 @@ export class Course implements System {
     return this.program.homes.flatMap((_, c) => {
       const home = this.homeOf(c)
       const peers = home?.peers
-      if (peers === undefined || home!.granted > 0 || peers.ownUnderWay || peers.placement.unsettled.size > 0) return []
+      if (peers === undefined || home!.granted > 0 || peers.hasOwnFramesInTransit || peers.placement.unsettled.size > 0)
+        return []
       const { thread } = home!.core.platform
       const others = this.world.threads.filter(to => to.thread !== thread && peers.has(to.thread))
       return others.filter(to => !home!.core.peers.hasLost(to.thread)).map(to => `${thread} moves ${c} to ${to.thread}`)
@@ -185,7 +186,7 @@ export class Course implements System {
 
   /** The same in every replay: which of its thread's words it is, from the first that this course uses. */
   #nameOf(word: number): string {
-    const thread = Math.floor(word / CLAIMS)
+    const thread = Math.floor(word / CLAIMS_PER_THREAD)
     return `word ${word - this.#firstWords[thread]!} of ${thread}`
   }
 

@@ -9,10 +9,10 @@ import type { Chan } from '../../src/core/channels/channel.ts'
 import type { Channel } from '../../src/api/channel.ts'
 import { Peers } from '../../src/core/peers/peers.ts'
 import { Channel as End } from '../../src/core/channels/ends.ts'
-import { CLAIMS } from '../../src/core/channels/claims.ts'
+import { CLAIMS_PER_THREAD } from '../../src/core/channels/claims.ts'
 import { Core } from '../../src/core/thread/core.ts'
 import { loseThread } from '../../src/core/supervision/shutdown.ts'
-import { travelKinds } from '../../src/core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../src/core/thread/serializers.ts'
 import type { Offloading } from '../../src/core/offload/queue.ts'
 import { defaultLimits, type FrameCodec, type Symbols } from '../../src/core/platform.ts'
 import type { ThreadPlatform } from '../../src/core/thread/platform.ts'
@@ -40,7 +40,7 @@ export class ExploredWorld {
   chances = 0
 
   constructor(count: number) {
-    this.claims = new Int32Array(CLAIMS * count)
+    this.claims = new Int32Array(CLAIMS_PER_THREAD * count)
     for (let number = 0; number < count; number++) this.threads.push(new ExploredThread(this, number, count))
   }
 
@@ -113,7 +113,7 @@ export class ExploredThread implements ThreadPlatform {
     this.threads = threads
     this.lanes = Array.from({ length: threads }, () => [])
     this.core = new ExploredCore(this, defaultLimits)
-    this.codec = new Codec(new SharedTable(world.shapes.memory), travelKinds, this.core)
+    this.codec = new Codec(new SharedTable(world.shapes.memory), systemSerializers, this.core)
   }
 
   // ── steps ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -186,7 +186,7 @@ export class ExploredThread implements ThreadPlatform {
     return true
   }
   /** Something that can be waited for with `then` alone: what comes next is a step, in which all happens at once. */
-  rest(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     const then = (go: () => void): void => void this.#resting.push(go)
     // oxlint-disable-next-line unicorn/no-thenable -- it stands for a promise
     return { then } as unknown as Promise<void>
@@ -200,10 +200,10 @@ export class ExploredThread implements ThreadPlatform {
   get claims(): Int32Array {
     return this.world.claims
   }
-  get lives(): number {
+  get threadIdCount(): number {
     return this.threads
   }
-  get seat(): number {
+  get slot(): number {
     return this.thread
   }
   get methods(): Symbols {
@@ -218,7 +218,7 @@ export class ExploredThread implements ThreadPlatform {
   load(): Promise<BehaviorValue> {
     throw new Error('there are no actors here')
   }
-  place(): number {
+  chooseThread(): number {
     throw new Error('there are no actors here')
   }
   current(thread: number): number {

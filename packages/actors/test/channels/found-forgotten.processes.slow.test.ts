@@ -107,7 +107,7 @@ test('a home that is lost with what was under way to it is forgotten with the la
         const sends: Promise<void>[] = []
         await cores.until(() => {
           sends.push(channel.send(1))
-          chanOf(channel).proxy?.want()
+          chanOf(channel).proxy?.requestHome()
           return chanOf(channel).home !== undefined
         })
         const ends = Promise.allSettled(sends)

@@ -148,11 +148,11 @@ describe('a channel that is closed is known to be', () => {
           }
           await cores.until(() => {
             sends.push(send(sends.length))
-            chanOf(channel).proxy?.want()
+            chanOf(channel).proxy?.requestHome()
             return chanOf(channel).home !== undefined
           })
           const ends = Promise.allSettled(sends)
-          const under = chanOf(channel).home!.peers!.ownUnderWay
+          const under = chanOf(channel).home!.peers!.hasOwnFramesInTransit
           channel.close()
           expect(channel.closed).toBe(true)
           expect(() => channel.close()).toThrow(expect.objectContaining(closed))

@@ -10,7 +10,7 @@ describe('message numbers come round after 2^32', () => {
   /** As if a thread had sent so many more messages to the home on thread 0 already. */
   function shift(cores: Cores, thread: number, by: number): Proxy {
     const proxy = cores.entries(thread)[0]!.proxy!
-    const peer = cores.entries(0)[0]!.known!.home!.peers!.find(thread, proxy.life)!
+    const peer = cores.entries(0)[0]!.known!.home!.peers!.find(thread, proxy.incarnation)!
     peer.next = proxy.sent = (proxy.sent + by) | 0
     return proxy
   }
@@ -47,14 +47,15 @@ describe('message numbers come round after 2^32', () => {
         const send = (): void => void sends.push(channel.send(sends.length))
         await cores.until(() => {
           send()
-          chanOf(there).proxy?.want()
+          chanOf(there).proxy?.requestHome()
           return from === 1 ? chanOf(there).home !== undefined : proxy.homeThread === 1
         })
         last = proxy.sent
         for (let i = 0; i < 20; i++) {
           send()
           const peers = chanOf(there).home?.peers
-          matters ||= from === 1 ? peers!.ownUnderWay : peers?.all.some(({ early }) => early !== undefined) === true
+          matters ||=
+            from === 1 ? peers!.hasOwnFramesInTransit : peers?.all.some(({ early }) => early !== undefined) === true
           await cores.sim.sleep(0.05)
         }
         const received = await Promise.all(sends.map(() => there.receive()))

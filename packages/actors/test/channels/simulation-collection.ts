@@ -3,11 +3,11 @@
 //
 // Invariants: what is collected can be: no code of its thread has it, so none waits at it, and no other thread needs
 // its home. Between its end and the moment when that is found out another may take its place, as with weak references.
-import { Entry } from '../../src/core/channels/entries.ts'
+import { ChannelEntry } from '../../src/core/channels/entries.ts'
 import type { Chan } from '../../src/core/channels/channel.ts'
 
 export class Collection {
-  readonly #chans = new Map<Entry, Chan>()
+  readonly #chans = new Map<ChannelEntry, Chan>()
   /** Of each that is known, what is to be called once it is gone. */
   readonly #watched = new Map<Chan, (() => void)[]>()
   /** How often the code of its thread has one. */
@@ -18,20 +18,20 @@ export class Collection {
 
   /** Takes the place of weak references, until `uninstall`. */
   install(): void {
-    const { prototype } = Entry
+    const { prototype } = ChannelEntry
     const { known, meet } = Object.getOwnPropertyDescriptors(prototype)
     this.#repair = () => void Object.defineProperties(prototype, { known, meet })
     const chans = this.#chans
     Object.defineProperties(prototype, {
       known: {
         configurable: true,
-        get(this: Entry) {
+        get(this: ChannelEntry) {
           return this.chan ?? chans.get(this)
         },
       },
       meet: {
         configurable: true,
-        value(this: Entry, chan: Chan) {
+        value(this: ChannelEntry, chan: Chan) {
           chans.set(this, chan)
         },
       },

@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest'
 import { Channel as End } from '../../src/core/channels/ends.ts'
 import type { Core } from '../../src/core/thread/core.ts'
-import { Peers } from '../../src/core/channels/peers.ts'
+import { ChannelPeers } from '../../src/core/channels/peers.ts'
 import { Proxy } from '../../src/core/channels/proxy.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { Channel } from '../../src/api/channel.ts'
@@ -124,16 +124,16 @@ test('streams come out even', async () => {
 }, 120_000)
 
 test('promised room that never comes back is noticed', async () => {
-  const { revoke } = Peers.prototype
+  const { revoke } = ChannelPeers.prototype
   const { fire } = Proxy.prototype
-  Peers.prototype.revoke = Proxy.prototype.fire = () => {}
+  ChannelPeers.prototype.revoke = Proxy.prototype.fire = () => {}
   const many = async (): Promise<void> => {
     for (let seed = 1; seed <= 200; seed++) await run(seed)
   }
   try {
     await expect(many()).rejects.toThrow(/nothing is left to happen/)
   } finally {
-    Peers.prototype.revoke = revoke
+    ChannelPeers.prototype.revoke = revoke
     Proxy.prototype.fire = fire
   }
 })

@@ -292,7 +292,7 @@ describe('a checkpoint', () => {
         [1, false, 5],
         [2, false, 4],
       ])
-      expect(cell.extra!.timersMade).toBe(3)
+      expect(cell.extra!.timerCount).toBe(3)
       expect([...cell.extra!.watching!.keys()]).toEqual([other.id])
       expect([...cell.extra!.watching!.values()][0]!.take()).toEqual(['ended', {}])
       await ref.ask.cancel()
@@ -304,8 +304,8 @@ describe('a checkpoint', () => {
       await ref.ask.pipes()
       await vaults.sim.sleep(20)
       const [atItsEnd] = await Promise.all(kept().map(left => vaults.revived(ref, 1, left)))
-      expect(atItsEnd!.extra!.side!.count).toBe(2)
-      expect((await vaults.revived(ref)).extra!.side).toBe(undefined)
+      expect(atItsEnd!.extra!.systemQueue!.count).toBe(2)
+      expect((await vaults.revived(ref)).extra!.systemQueue).toBe(undefined)
     }))
 
   test('of a periodic timer goes on with it, also after it has fired', () =>
@@ -357,7 +357,7 @@ describe('a checkpoint', () => {
       expect(await ref.ask.add()).toBe(1)
       const cell = await vaults.revived(ref)
       expect(cell.state).toEqual({ n: 1 })
-      expect([cell.extra!.lives, cell.extra!.restarts.length]).toEqual([1, 1])
+      expect([cell.extra!.endedIncarnations, cell.extra!.restarts.length]).toEqual([1, 1])
       expect(said).toEqual(['before the fault'])
       await ref.stop()
       expect([vaults.bytes(1) < 200, vaults.names(1)]).toEqual([true, []])

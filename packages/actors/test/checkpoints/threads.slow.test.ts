@@ -2,11 +2,11 @@
 import { type AnyRef, createSystem, type Ref, thread } from '@troupe/actors'
 import { describe, expect, test } from 'vitest'
 import type { Core } from '../../src/core/thread/core.ts'
-import { host } from '../../src/core/context/scope.ts'
+import { scopeOwner } from '../../src/core/context/scope.ts'
 import { type SavedActor, savedActors } from '../../src/core/failover/checkpoint-reader.ts'
 import { account, ender, hourly, Money } from '../fixtures/checkpoints.ts'
 
-const coreOf = (system: unknown): Core => (system as { [host](): Core })[host]()
+const coreOf = (system: unknown): Core => (system as { [scopeOwner](): Core })[scopeOwner]()
 
 interface Adding {
   asked: number

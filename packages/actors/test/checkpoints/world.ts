@@ -3,7 +3,7 @@ import type { Cell } from '../../src/core/turns/cell.ts'
 import { defaultLimits, type Limits } from '../../src/core/platform.ts'
 import { type SavedActor, savedActors } from '../../src/core/failover/checkpoint-reader.ts'
 import { runWorld, type Simulation } from '../../src/testing/simulation/simulation.ts'
-import { waiting } from '../../src/testing/simulation/waiting.ts'
+import { trackWait } from '../../src/testing/simulation/waiting.ts'
 import type { World } from '../../src/testing/simulation/world.ts'
 
 export class Vaults {
@@ -24,7 +24,7 @@ export class Vaults {
   async revived(ref: { id: string }, thread = 1, left = this.left(thread)): Promise<Cell> {
     const found = left.find(({ address }) => address.id === ref.id)
     if (found === undefined) throw new Error(`nothing is left of ${ref.id}`)
-    return await waiting(`the revival of ${ref.id}`, found.actor())
+    return await trackWait(`the revival of ${ref.id}`, found.actor())
   }
   async state(ref: { id: string }, thread = 1): Promise<unknown> {
     return (await this.revived(ref, thread)).state

@@ -8,7 +8,7 @@ import { connect } from '@nats-io/transport-node'
 import { createSystem } from '@troupe/actors'
 import { nats } from '@troupe/actors/nats'
 import { describe, expect, test, vi } from 'vitest'
-import { mayPart } from '../../src/nats/streams.ts'
+import { replicasMayDiverge } from '../../src/nats/streams.ts'
 import { hearing, teller } from '../fixtures/durable-events.ts'
 import { hasNats, JETSTREAM, NatsServer } from '../fixtures/nats-server.ts'
 
@@ -37,7 +37,7 @@ describe.skipIf(!hasNats)('events on three servers', { timeout: 300_000 }, () =>
     const over = nats({ servers: urls })
     const system = await createSystem({ threads: 1, node: { name: 'a', cluster: 'three', over, within: 60_000 } })
     const nc = await connect({ servers: urls })
-    const isOld = mayPart(nc.info!.version)
+    const isOld = replicasMayDiverge(nc.info!.version)
     const warnings: string[] = []
     system.on('log', ({ text }) => void (text.includes('has replicas') && warnings.push(text)))
     let isOver = false
@@ -84,5 +84,8 @@ describe.skipIf(!hasNats)('events on three servers', { timeout: 300_000 }, () =>
 })
 
 test('replicas may part on servers before 2.11', () => {
-  expect(['2.9.10', '2.10.27', '2.11.0-RC.1', '2.15.1', '3.0.0', ''].filter(mayPart)).toEqual(['2.9.10', '2.10.27'])
+  expect(['2.9.10', '2.10.27', '2.11.0-RC.1', '2.15.1', '3.0.0', ''].filter(replicasMayDiverge)).toEqual([
+    '2.9.10',
+    '2.10.27',
+  ])
 })

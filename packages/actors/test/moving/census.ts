@@ -91,7 +91,7 @@ export class Census {
         const place = this.#places.get(keyOf(address))
         const what = `thread ${thread} still has a route of ${address.id}, ${phase}`
         this.#audit.check(place !== undefined, () => `${what}, which has ended`)
-        const needed = thread === core.peers.standIn(address.home) && place !== thread
+        const needed = thread === core.peers.lastReplacement(address.home) && place !== thread
         this.#audit.check(place === undefined || needed, () => `${what}, which is on thread ${place}`)
         this.#audit.check(held.length === 0 && fence === 0, () => `${what}, with ${held.length} frames held`)
       }

@@ -37,12 +37,12 @@ export function tidy(thread: Thread): void {
     if (route === undefined) return
     route.used = false // to rest is tried at any time
     if (route.fence === 0) route.fences = 0
-    for (const [to, epoch] of route.told) if (epoch < route.epoch) route.told.delete(to)
-    if (route.originGoes < route.epoch) route.originGoes = 0
-    route.knowers.sort((a, b) => a - b)
+    for (const [to, epoch] of route.notifiedEpochs) if (epoch < route.epoch) route.notifiedEpochs.delete(to)
+    if (route.originEpoch < route.epoch) route.originEpoch = 0
+    route.subscribers.sort((a, b) => a - b)
   })
   const { rounds } = thread
-  if (rounds.debts.size === 0) rounds.tickets = 0
+  if (rounds.pendingFlushes.size === 0) rounds.tickets = 0
 }
 
 export function keyOf({ rests, actors, routes, senderFences, rounds }: Thread): string {

@@ -1,11 +1,11 @@
 // What explorations of the handoff have found, as short as it can be said.
 import { expect, test } from 'vitest'
 import { FlushRounds } from '../../src/core/moving/sender-fence.ts'
-import { type Effect, HOLD, Route } from '../../src/core/moving/route.ts'
+import { type RouteEffect, HOLD, Route } from '../../src/core/moving/route.ts'
 
 /** The route of an actor of thread 0 on another thread, or there, and what it asks for. */
-function standingOn(self: number): { route: Route<string>; effects: Effect[] } {
-  const effects: Effect[] = []
+function standingOn(self: number): { route: Route<string>; effects: RouteEffect[] } {
+  const effects: RouteEffect[] = []
   return { route: new Route<string>(self, 0, effect => effects.push(effect)), effects }
 }
 
@@ -13,26 +13,26 @@ test('the origin asks the way like others, but is told of moves anyway: it is no
   const { route } = standingOn(1)
   route.offered(1)
   route.committed(1, [], 0)
-  expect(route.met('way', 0)).toBe('way')
-  expect(route.met('way', 2)).toBe('way')
-  expect(route.knowers).toEqual([2])
+  expect(route.answerFence('way', 0)).toBe('way')
+  expect(route.answerFence('way', 2)).toBe('way')
+  expect(route.subscribers).toEqual([2])
 })
 
 test('a stream does not end while that of the origin goes by an earlier stay', () => {
   const { route } = standingOn(1)
   route.offered(2)
   route.committed(2, [2], 0)
-  expect(route.met('end', 2)).toBe('way')
-  route.known(1)
-  expect(route.met('end', 2)).toBe('way')
-  route.known(2)
-  expect(route.met('end', 2)).toBe('end')
+  expect(route.answerFence('end', 2)).toBe('way')
+  route.recordOriginEpoch(1)
+  expect(route.answerFence('end', 2)).toBe('way')
+  route.recordOriginEpoch(2)
+  expect(route.answerFence('end', 2)).toBe('end')
 })
 
 test('a route is not forgotten when the actor is on its way to it', () => {
   const { route, effects } = standingOn(1)
-  route.rest()
-  const { ticket } = effects.pop() as Extract<Effect, { do: 'fence' }>
+  route.sweep()
+  const { ticket } = effects.pop() as Extract<RouteEffect, { do: 'fence' }>
   expect(route.offered(1)).toBe(true)
   route.answered(ticket, 'end', 0, 0)
   expect(effects).toEqual([{ do: 'flush' }])
@@ -46,15 +46,15 @@ test('what has been held for others and goes out is still on its way', () => {
   route.offer()
   route.commit(1)
   expect(route.send()).toBe(1)
-  route.heard(2, 2)
+  route.updateLocation(2, 2)
   const { ticket } = effects.find(effect => effect.do === 'fence')!
-  expect(route.pass(0, 3)).toBe(HOLD)
+  expect(route.forward(0, 3)).toBe(HOLD)
   route.held.push('a frame of thread 3')
   route.answered(ticket, 'way', 2, 2)
   expect(effects.at(-1)).toEqual({ do: 'flush' })
   route.held.pop()
   expect(route.send()).toBe(2)
-  expect(route.passed).toBe(true)
+  expect(route.hasForwarded).toBe(true)
 })
 
 test('a mark may come back before the others have been sent', () => {

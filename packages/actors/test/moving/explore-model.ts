@@ -127,7 +127,8 @@ function atRest(thread: Thread, places: readonly number[]): void {
     if ((route.phase === 'here') !== (places[number] === self)) fail(`${number} is ${route.phase} on ${self}`)
   })
   if (thread.senderFences.some(senderFence => senderFence !== undefined)) fail(`an actor on ${self} is never settled`)
-  if (rounds.debts.size > 0 || rounds.round !== 0 || rounds.next.length > 0) fail(`thread ${self} owes an answer`)
+  if (rounds.pendingFlushes.size > 0 || rounds.round !== 0 || rounds.next.length > 0)
+    fail(`thread ${self} owes an answer`)
 }
 
 /** All threads let go what is not used, until nothing changes any more. */
@@ -155,7 +156,7 @@ function nothingLeft(thread: Thread, places: readonly number[]): void {
   atRest(thread, places)
   thread.routes.forEach((route, number) => {
     if (route === undefined) return
-    const { place, knowers, phase, clean } = route
+    const { threadId: place, subscribers: knowers, phase, clean } = route
     if (place !== places[number]) fail(`thread ${self} takes ${number} to be on ${place} for ever`)
     if (program.homes[number] !== self && phase !== 'here') fail(`thread ${self} keeps its route of ${number} for ever`)
     if (knowers.length > 0) fail(`thread ${self} tells ${knowers.join()} of ${number} for ever`)

@@ -6,7 +6,7 @@
 // Invariant: of an actor without a route here, this thread has sent all by way of its origin, or it lives here.
 import { assertNever } from '../../src/core/platform.ts'
 import { FlushRounds, SenderFence } from '../../src/core/moving/sender-fence.ts'
-import { type Effect, HOLD, Route } from '../../src/core/moving/route.ts'
+import { type RouteEffect, HOLD, Route } from '../../src/core/moving/route.ts'
 import { Actor } from './explore-actor.ts'
 import type { Answer, Fence, Frame, Message, Program, Traveller } from './explore-frames.ts'
 import type { Post } from './explore.ts'
@@ -102,7 +102,7 @@ export class Thread {
   #arrives({ what, stamp }: OnFrame<'on'>, from: number): void {
     if (this.routes[what.to] === undefined && this.actors[what.to] !== undefined) return this.takeIn(what)
     const route = this.route(what.to)
-    const to = route.pass(stamp, from)
+    const to = route.forward(stamp, from)
     const arriving = to === this.self && route.phase === 'arriving'
     if (arriving && this.actors[what.to]!.other !== from) throw new Error(`mail for ${what.to} not from its giver`)
     this.go(route, { what, own: false }, to)
@@ -118,7 +118,7 @@ export class Thread {
   }
   #met({ to: actor, from, kind, ticket }: Fence): void {
     const route = this.routes[actor]
-    const answer = route?.met(kind, from) ?? kind
+    const answer = route?.answerFence(kind, from) ?? kind
     const epoch = route?.epoch ?? this.actors[actor]!.epoch
     const fenced = { is: 'fenced', actor, kind: answer, ticket, epoch } as const
     if (from === this.self) this.#fenced(fenced, from)
@@ -145,14 +145,14 @@ export class Thread {
     let marks = 0
     this.routes.forEach((route, to) => {
       if (route === undefined) return
-      if (!route.passed && route.held.length === 0 && !(own && route.fence !== 0)) return
+      if (!route.hasForwarded && route.held.length === 0 && !(own && route.fence !== 0)) return
       marks++
       this.dispatch({ is: 'fence', to, from: this.self, kind: 'mark', ticket: { of: 'round', ticket } })
     })
     return marks
   }
 
-  #do(actor: number, effect: Effect): void {
+  #do(actor: number, effect: RouteEffect): void {
     const route = this.routes[actor]!
     switch (effect.do) {
       case 'fence': {
@@ -221,7 +221,7 @@ export class Thread {
   commit(actor: Actor): void {
     const { number, other, mailbox } = actor
     const route = this.routes[number]!
-    const { knowers } = route
+    const { subscribers: knowers } = route
     route.commit(other)
     for (const what of mailbox.splice(0)) this.post(other, { is: 'on', stamp: route.epoch, what })
     this.post(other, { is: 'commit', actor: number, epoch: route.epoch, knowers })
@@ -242,7 +242,7 @@ export class Thread {
   #moved({ actor, place, epoch }: OnFrame<'moved'>): void {
     const atOrigin = this.program.homes[actor] === this.self
     if (this.routes[actor] === undefined && (atOrigin || this.actors[actor] !== undefined)) return
-    this.route(actor).heard(place, epoch)
+    this.route(actor).updateLocation(place, epoch)
   }
 
   /** Looks whether it needs its route; what was used since the last look is no reason to keep it. */
@@ -250,7 +250,7 @@ export class Thread {
     const route = this.routes[number]
     if (route === undefined) return
     route.used = false
-    route.rest()
+    route.sweep()
   }
 
   receive(frame: Frame, from: number): void {
@@ -262,7 +262,7 @@ export class Thread {
       case 'moved':
         return this.#moved(frame)
       case 'known':
-        return this.routes[frame.actor]?.known(frame.epoch)
+        return this.routes[frame.actor]?.recordOriginEpoch(frame.epoch)
       case 'offer':
         return this.#offered(frame, from)
       case 'ready':

@@ -12,7 +12,18 @@ import { MoveAudit } from './move-audit.ts'
 
 type Method = (this: any, ...args: unknown[]) => unknown
 
-const route = ['send', 'forward', 'answerFence', 'answered', 'updateLocation', 'settle', 'offer', 'rollBack', 'commit', 'returned']
+const route = [
+  'send',
+  'forward',
+  'answerFence',
+  'answered',
+  'updateLocation',
+  'settle',
+  'offer',
+  'rollBack',
+  'commit',
+  'returned',
+]
 route.push('offered', 'committed', 'cancelled')
 const audit = ['sending', 'asked', 'dead', 'begin', 'leave', 'started', 'stopping', 'spawned', 'stopped', 'setTimer']
 audit.push('cancelled', 'fired', 'watching', 'unwatched', 'noticed', 'piping', 'piped')

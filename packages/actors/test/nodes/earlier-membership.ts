@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Roster } from '../../src/core/membership/roster.ts'
+import type { MembershipView } from '../../src/core/membership/membership-view.ts'
 import type { Release } from './membership-world.ts'
 
 const COMMIT = '60a3477'
@@ -43,7 +43,7 @@ export async function membershipOf(commit: string): Promise<Release | undefined>
 /** Its roster is one list; what a joiner has heard of one that it is not in is not all there is to it. */
 function ofAllVoters(Earlier: Release['Membership']): Release['Membership'] {
   return class extends Earlier {
-    override get roster(): Roster | undefined {
+    override get roster(): MembershipView | undefined {
       const roster = super.roster
       return roster?.voters.includes(this.id) === true ? { ...roster, members: roster.voters } : undefined
     }

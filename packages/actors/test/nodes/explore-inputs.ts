@@ -40,7 +40,7 @@ export class ProgramNode extends ExploredNode {
   }
   get #ref(): Mover {
     const { core, world } = this
-    const home = core.places.number(`${NODES[A]}/0`)
+    const home = core.threadIds.number(`${NODES[A]}/0`)
     const protocol = core.behaviors.protocol(world.protocols.intern(protocolText(mover as never)))
     return new ActorRef(core.address(protocol, home, home, 1), undefined) as unknown as Mover
   }

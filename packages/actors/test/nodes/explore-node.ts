@@ -10,7 +10,7 @@ import { RELEASE } from '../../src/core/peers/release.ts'
 import { defaultLimits } from '../../src/core/platform.ts'
 import type { HubLink } from '../../src/runtime/hub/hub.ts'
 import { TABLE } from '../../src/runtime/hub/records.ts'
-import { Course } from '../../src/testing/simulation/course.ts'
+import { SimScheduler } from '../../src/testing/simulation/scheduler.ts'
 import { SimHub } from '../../src/testing/simulation/hub.ts'
 import { World } from '../../src/testing/simulation/world.ts'
 
@@ -43,7 +43,7 @@ class Way implements HubLink {
     this.send(kind, bytes, start, end)
   }
   flush(): void {}
-  forsake(take: TakeBack): void {
+  reclaim(take: TakeBack): void {
     for (const records of this.sent.slice(this.acknowledged)) {
       for (const [kind, bytes] of records) take(kind, bytes, 0, bytes.length, true)
     }
@@ -52,7 +52,7 @@ class Way implements HubLink {
 
 export class ExploredNode {
   readonly id: string
-  readonly course: Course
+  readonly course: SimScheduler
   readonly world: World
   readonly hub: SimHub
   readonly ways = new Map<string, Way>()
@@ -60,7 +60,7 @@ export class ExploredNode {
 
   constructor(id: string, others: readonly string[]) {
     this.id = id
-    this.course = new Course({ seed: 1, steps: 100_000, heard: () => true })
+    this.course = new SimScheduler({ seed: 1, steps: 100_000, hasListeners: () => true })
     const places = others.map(other => `${other}/0`)
     this.world = new World(this.course, {
       count: 1,

@@ -4,12 +4,12 @@
 // The two ends of a path are the real ones, and so is what they have in shared memory. The hubs are a lane for each
 // sender that loses nothing, in which system frames may go ahead of user frames and never the other way round.
 // Invariant: a world depends on its steps alone, so it is made again from them.
-import { HUB, Places } from '../../src/core/peers/places.ts'
-import { PeerTables, ToldTables } from '../../src/runtime/codec/wire-tables.ts'
-import { DOUBT_BIT, NUMBERED_BIT, SYSTEM_BIT } from '../../src/runtime/lanes/far-lanes.ts'
+import { HUB, ThreadIds } from '../../src/core/peers/thread-ids.ts'
+import { PeerTables, SentTables } from '../../src/runtime/codec/wire-tables.ts'
+import { DOUBT_BIT, NUMBERED_BIT, SYSTEM_BIT } from '../../src/runtime/lanes/remote-lanes.ts'
 import type { Connection } from '../../src/runtime/net/transport.ts'
 import { PathMemory } from '../../src/runtime/paths/memory.ts'
-import { LastNumbers, Numbers } from '../../src/runtime/paths/numbers.ts'
+import { LastSequenceNumbers, SequenceNumbers } from '../../src/runtime/paths/numbers.ts'
 import { PathReader } from '../../src/runtime/paths/reader.ts'
 import { PathWriter } from '../../src/runtime/paths/writer.ts'
 import { SimSymbols } from '../../src/testing/simulation/symbols.ts'
@@ -91,7 +91,7 @@ class SmallWorld {
   readonly #broken: Rule | undefined
   readonly #senders: readonly Sender[]
   readonly #memory = new PathMemory(PathMemory.create(SMALL))
-  readonly #numbers = new Numbers(this.#memory)
+  readonly #numbers = new SequenceNumbers(this.#memory)
   readonly #got: number[][] = [[], []]
   readonly #sent: number[] = []
   /** What was sent to a node that was down. */
@@ -104,7 +104,7 @@ class SmallWorld {
    */
   #isLost = false
   #isTold = false
-  #last: LastNumbers | undefined
+  #last: LastSequenceNumbers | undefined
   #isDown = false
   #hasLeft = false
   #isKilled = false
@@ -114,7 +114,7 @@ class SmallWorld {
     this.#broken = broken
     this.#cuts = scene.cuts ?? 0
     this.#senders = scene.scripts.map((_, i) => this.#sender(i))
-    for (const i of scene.scripts.keys()) this.#numbers.meet(FIRST + i)
+    for (const i of scene.scripts.keys()) this.#numbers.register(FIRST + i)
   }
   #sender(i: number): Sender {
     const sender = new Sender()
@@ -166,7 +166,7 @@ class SmallWorld {
         sender.writer.isOpen &&
         !pipe!.isCut &&
         count! > sender.writer.acknowledged &&
-        !reader!.over
+        !reader!.closed
       )
         steps.push(`${i} hears what was taken in`)
       if (this.#cuts > 0 && pipe?.isCut === false)
@@ -214,7 +214,7 @@ class SmallWorld {
     if (who === 'hubs' && does === 'tell') return this.#isKilled ? this.#tellDown() : this.#tellLoss()
     if (who === 'hubs') return this.#bringByHubs(this.#senders[Number(does)]!, Number(does), Number(rest[0]))
     if (who === 'path') return this.#bringByPath(this.#senders[Number(does)]!, Number(rest[0]))
-    if (who === 'receiver') return void (this.#last = new LastNumbers(this.#memory))
+    if (who === 'receiver') return void (this.#last = new LastSequenceNumbers(this.#memory))
     if (who === 'node') return this.#end(does!, Number(rest.at(-1)))
     const sender = this.#senders[Number(who)]!
     switch (`${does} ${rest[0]}`) {
@@ -236,7 +236,7 @@ class SmallWorld {
       case 'hears of':
         sender.knows = true
         if (this.#broken === 'mark') return
-        sender.writer.mark()
+        sender.writer.barrier()
         return this.#shows(sender)
       case 'loses its': {
         this.#cuts--
@@ -254,7 +254,7 @@ class SmallWorld {
     sender.opened++
     const pipe = new Pipe()
     const tables = { protocols: new SimSymbols(), methods: new SimSymbols(), places: new SimSymbols() }
-    const places = new Places({ id: 'b~1', places: tables.places })
+    const places = new ThreadIds({ id: 'b~1', places: tables.places })
     const made = { pipe, count: 0 } as (typeof sender.pipes)[number]
     const reader = new PathReader(FIRST + i, pipe, new PeerTables({ ...tables, places, lives: () => 1 }, 'a~1'), {
       numbers: this.#numbers,
@@ -265,7 +265,7 @@ class SmallWorld {
       after: () => () => {},
     })
     sender.pipes.push(Object.assign(made, { reader }))
-    sender.writer.open(sender.memory.rings[0]!, pipe, new ToldTables(tables.places, tables.protocols, tables.methods))
+    sender.writer.open(sender.memory.rings[0]!, pipe, new SentTables(tables.places, tables.protocols, tables.methods))
   }
   #send(sender: Sender, i: number, what: string): void {
     const number = i * 10 + sender.next++
@@ -373,7 +373,7 @@ class SmallWorld {
     const [{ pipes }] = this.#senders as [Sender]
     const isNext = ({ pipe, reader }: (typeof pipes)[number]): boolean => {
       const words = pipe.coming[0] && new Int32Array(pipe.coming[0].buffer)
-      if (words === undefined || reader.over) return false
+      if (words === undefined || reader.closed) return false
       const [number, last] = words.subarray((words[0]! >> 2) - 2, words[0]! >> 2)
       return this.#numbers.ahead(FIRST, (last! & SYSTEM_BIT) !== 0, number!) <= 1
     }

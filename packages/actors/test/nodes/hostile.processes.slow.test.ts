@@ -6,14 +6,14 @@
 // FRAMES in the environment takes more of them than 50,000, SEED others.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { node, type Ref } from '@troupe/actors'
-import { FIRST_FAR } from '../../src/core/platform.ts'
+import { FIRST_REMOTE_THREAD } from '../../src/core/platform.ts'
 import * as frame from '../../src/core/frames/frame.ts'
-import { travelKinds } from '../../src/core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../src/core/thread/serializers.ts'
 import { BadFrame } from '../../src/runtime/codec/wire-bytes.ts'
 import { FLOW, FRAMES as FRAMES_RECORD, TABLE, THREADS } from '../../src/runtime/hub/records.ts'
-import { FrameGate } from '../../src/runtime/codec/wire-frame.ts'
+import { FrameValidator } from '../../src/runtime/codec/wire-frame.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
-import { callForms } from '../../src/core/thread/actor-calls.ts'
+import { callSchemas } from '../../src/core/thread/actor-calls.ts'
 import { counter } from '../fixtures/node-actors.ts'
 import { TestCluster } from '../fixtures/node-cluster.ts'
 import { runProgram } from '../simulation-program.ts'
@@ -82,7 +82,7 @@ interface Told {
   readonly mutation: Mutation
 }
 function toldBy(sent: Sent, random: Random): Told {
-  const records = [...sent.tables.news()]
+  const records = [...sent.tables.newRecords()]
   const said = records.map(record => JSON.parse(new TextDecoder().decode(record)) as [string, number, string[]])
   // with gaps: a peer is told only of the threads that frames mention
   const places = Math.max(0, ...said.map(([kind, first, texts]) => (kind === 'places' ? first + texts.length : 0)))
@@ -90,7 +90,7 @@ function toldBy(sent: Sent, random: Random): Told {
   records.push(encoder.encode(JSON.stringify(['places', places, [`${id}/0`]])))
   const receiver = new Receiver()
   for (const record of records) receiver.peer.take(record)
-  return { records, receiver, mutation: new Mutation(sent.frames, random, FIRST_FAR + places, DECOYS) }
+  return { records, receiver, mutation: new Mutation(sent.frames, random, FIRST_REMOTE_THREAD + places, DECOYS) }
 }
 
 describe('a node under hostile frames', () => {
@@ -100,7 +100,7 @@ describe('a node under hostile frames', () => {
     for (const seed of [1, 2, 3, 4, 5, 6])
       told.push(toldBy(await sentToNode(() => runNodes(seed, new Map(), { selects: true }), 8), random))
     told.push(toldBy(await sentBy(() => runProgram(1, { run: RUN }), 8), random))
-    const gate = new FrameGate(travelKinds, callForms)
+    const gate = new FrameValidator(systemSerializers, callSchemas)
     const before = held()
     let [frames, entered, early] = [0, 0, 0]
     for (let round = 0; frames < FRAMES; round++) {

@@ -1,7 +1,7 @@
 // Actors of keys on a node that the others declare down while it runs: they do nothing any more by then, though their
 // timers are due and messages wait.
 import { behavior, type Keyed, node, type Ref } from '@troupe/actors'
-import { direct, keyed, type Router, routes } from '@troupe/actors/hosting'
+import { direct, keyed, type Router, registerRouter } from '@troupe/actors/hosting'
 import { simulateNodes } from '@troupe/actors/testing'
 import { expect, test } from 'vitest'
 import { LeaseGate } from '../../src/core/groups/lease-gate.ts'
@@ -35,7 +35,7 @@ const soleRouter = behavior(import.meta, {
   name: 'router of clockwork',
   state: () => ({ child: undefined as Ref<typeof clockwork> | undefined }),
   started(ctx) {
-    routes(ctx, keyed(ctx, clockwork, gateway, 'clocks'))
+    registerRouter(ctx, keyed(ctx, clockwork, gateway, 'clocks'))
   },
   handlers: {
     route(ctx, key: string, method: 'tick') {

@@ -366,7 +366,10 @@ describe.each(media)('over $name', medium => {
     test('say whom they refuse, if that one was given up just before it confirmed', async () => {
       const [a, b] = [await node('a'), await node('b')]
       const { send: say } = PendingConnection.prototype
-      const spy = vi.spyOn(PendingConnection.prototype, 'send').mockImplementation(function (this: PendingConnection, message) {
+      const spy = vi.spyOn(PendingConnection.prototype, 'send').mockImplementation(function (
+        this: PendingConnection,
+        message,
+      ) {
         if (message.type === 'confirm') a.links.giveUp(a.to(b).peer)
         say.call(this, message)
       })

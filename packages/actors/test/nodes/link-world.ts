@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import type { LinkFailed, LinkRefusal } from '../../src/core/links/errors.ts'
 import type { Link } from '../../src/runtime/net/link.ts'
 import { Links, type Dialed, type LinksOptions } from '../../src/runtime/net/links.ts'
-import type { GreetingFailure } from '../../src/runtime/net/greeting.ts'
+import type { HandshakeFailure } from '../../src/runtime/net/pending-connection.ts'
 import { PipeTransport } from '../../src/runtime/net/pipe.ts'
 import type { ConnectionEnd, Transport } from '../../src/runtime/net/transport.ts'
 import { type Certificates, TcpTransport } from '../../src/runtime/net/tcp.ts'
@@ -154,7 +154,7 @@ export class LinkNode {
   bytes = 0
   readonly beats: number[] = []
   readonly detached: (ConnectionEnd | LinkFailed)[] = []
-  readonly turnedAway: GreetingFailure[] = []
+  readonly turnedAway: HandshakeFailure[] = []
   attached = 0
   rooms = 0
   refuses: LinkRefusal | undefined

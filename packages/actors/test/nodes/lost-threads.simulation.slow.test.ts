@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { behavior, node, type Ref } from '../../src/index.ts'
 import type { TroupeError } from '../../src/core/errors.ts'
 import { runCluster } from '../../src/testing/simulation/cluster.ts'
-import { LastNumbers } from '../../src/runtime/paths/numbers.ts'
+import { LastSequenceNumbers } from '../../src/runtime/paths/numbers.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../breaking.ts'
 
@@ -96,9 +96,9 @@ async function run(seed: number): Promise<string[]> {
         const { system } = random.below(2) === 0 ? a : b
         system.loseThread(1 + random.below(2))
       }
-      await cluster.course.sleep(random.below(3) === 0 ? 0 : random.unit() * 8)
+      await cluster.scheduler.sleep(random.below(3) === 0 ? 0 : random.unit() * 8)
     }
-    await cluster.course.sleep(REST)
+    await cluster.scheduler.sleep(REST)
   })
   const wrong: string[] = []
   for (const [way, numbers] of heard) {
@@ -121,7 +121,7 @@ test('found once: seed 1011', async () => {
   expect(await run(1_011)).toEqual([])
 })
 test('where nobody knows what a lost thread had taken in, it is found out', { timeout: 300_000 }, async () => {
-  breaks(LastNumbers.prototype, 'has', () => () => false)
+  breaks(LastSequenceNumbers.prototype, 'has', () => () => false)
   const found: string[] = []
   for (let seed = 1_000; found.length === 0 && seed < 2_000; seed++) found.push(...(await run(seed)))
   expect(found.join()).toMatch(/ran 2 times|to hearer/)

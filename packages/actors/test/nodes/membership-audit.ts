@@ -2,7 +2,7 @@
 // the faults have ended. What is wrong is thrown as an error that says when, and who.
 import { expect } from 'vitest'
 import type { MembershipEffect } from '../../src/core/membership/events.ts'
-import { isQuorum, type NodeId } from '../../src/core/membership/roster.ts'
+import { isQuorum, type NodeId } from '../../src/core/membership/membership-view.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
 import { CURRENT, type SimNode, type World } from './membership-world.ts'
 

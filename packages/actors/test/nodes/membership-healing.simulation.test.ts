@@ -2,8 +2,8 @@
 //
 // SEEDS in the environment is the number of seeds of the random search, FIRST_SEED the first one.
 import { describe, expect, test } from 'vitest'
-import { Council } from '../../src/core/membership/council.ts'
-import { nameOf } from '../../src/core/membership/roster.ts'
+import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
+import { nameOf } from '../../src/core/membership/membership-view.ts'
 import type { VoteRecord } from '../../src/core/membership/vote-records.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { breaks } from '../breaking.ts'
@@ -92,10 +92,10 @@ describe('nodes that come back with their folders', () => {
   })
   test('the audit notices a survivor that ignores their last votes', () => {
     breaks(
-      Council.prototype,
-      'inherit',
+      MembershipConsensus.prototype,
+      'takeOverVote',
       old =>
-        function (this: Council, record: VoteRecord, now: number) {
+        function (this: MembershipConsensus, record: VoteRecord, now: number) {
           old.call(this, { ...record, accepted: null }, now)
         },
     )

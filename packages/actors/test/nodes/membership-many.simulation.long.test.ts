@@ -4,7 +4,7 @@
 //   COUNT=1000 NODE_OPTIONS=--max-old-space-size=8000 pnpm test:long membership-many
 import { expect, test } from 'vitest'
 import type { MembershipEffect } from '../../src/core/membership/events.ts'
-import { nameOf, type NodeId } from '../../src/core/membership/roster.ts'
+import { nameOf, type NodeId } from '../../src/core/membership/membership-view.ts'
 import { started } from './membership-faults.ts'
 import type { SimNode, World } from './membership-world.ts'
 

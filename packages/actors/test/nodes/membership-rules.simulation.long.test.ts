@@ -3,9 +3,9 @@
 //
 // MEMBERSHIP_RUNS in the environment multiplies the seeds, MEMBERSHIP_SEED is the first.
 import { describe, expect, test } from 'vitest'
-import { Council } from '../../src/core/membership/council.ts'
-import type { Motion } from '../../src/core/membership/votes.ts'
-import { Peer } from '../../src/core/membership/peer.ts'
+import { MembershipConsensus } from '../../src/core/membership/consensus.ts'
+import type { PaxosRoundWire } from '../../src/core/membership/votes.ts'
+import { MemberPeer } from '../../src/core/membership/peer.ts'
 import { Quorum } from '../../src/core/membership/quorum.ts'
 import { Votes } from '../../src/core/membership/votes.ts'
 import { breaks } from '../breaking.ts'
@@ -91,12 +91,13 @@ describe('what breaking a rule does', () => {
 
   test('a voter has a lease of one that has accepted a roster which it has not', () => {
     // as where it does not hear of it: by itself that is no fault
-    const isOut = (council: Council, { value }: Motion): boolean => value?.members.includes(council.self) === false
+    const isOut = (council: MembershipConsensus, { value }: PaxosRoundWire): boolean =>
+      value?.members.includes(council.self) === false
     breaks(
-      Council.prototype,
-      'hear',
+      MembershipConsensus.prototype,
+      'mergeRound',
       old =>
-        function (this: Council, motion: Motion, now: number) {
+        function (this: MembershipConsensus, motion: PaxosRoundWire, now: number) {
           return !isOut(this, motion) && old.call(this, motion, now)
         },
     )
@@ -110,10 +111,10 @@ describe('what breaking a rule does', () => {
   })
   test('a lease lasts longer than the quorum of the voter that gave it', () => {
     breaks(
-      Peer.prototype,
+      MemberPeer.prototype,
       'trust',
       old =>
-        function (this: Peer, ...args: Parameters<Peer['trust']>) {
+        function (this: MemberPeer, ...args: Parameters<MemberPeer['trust']>) {
           old.apply(this, args)
           this.quorum = this.lease
         },
@@ -140,7 +141,7 @@ describe('what breaking a rule does', () => {
     expect(caught(60, /has a quorum/)).toBeDefined()
   })
   test('silence counts while nobody is heard', () => {
-    breaks(Council.prototype, 'countsSilence', () => () => true)
+    breaks(MembershipConsensus.prototype, 'countsSilence', () => () => true)
     expect(seeds(20).flatMap(expelledBy)).not.toEqual([])
   })
 })

@@ -7,7 +7,7 @@
 import type { MembershipEffect, MembershipEvent, MembershipSettings } from '../../src/core/membership/events.ts'
 import { forWire, membershipMessage } from '../../src/core/membership/messages.ts'
 import type { Objection } from '../../src/core/membership/objections.ts'
-import { nameOf, type NodeId } from '../../src/core/membership/roster.ts'
+import { nameOf, type NodeId } from '../../src/core/membership/membership-view.ts'
 import { MEMBERSHIP_TIMES } from '../../src/core/membership/times.ts'
 import { type VoteRecord, withRecord } from '../../src/core/membership/vote-records.ts'
 import { Membership } from '../../src/core/membership/membership.ts'

@@ -3,12 +3,12 @@
 //
 // MEMBERSHIP_RUNS in the environment multiplies the seeds, MEMBERSHIP_SEED is the first.
 import { describe, expect, test } from 'vitest'
-import { type Fact, Members } from '../../src/core/membership/members.ts'
-import { Peer } from '../../src/core/membership/peer.ts'
+import { type MemberRecordWire, Members } from '../../src/core/membership/members.ts'
+import { MemberPeer } from '../../src/core/membership/peer.ts'
 import { Quorum } from '../../src/core/membership/quorum.ts'
-import { nameOf } from '../../src/core/membership/roster.ts'
+import { nameOf } from '../../src/core/membership/membership-view.ts'
 import { Seeds } from '../../src/core/membership/seeds.ts'
-import { View } from '../../src/core/membership/view.ts'
+import { MemberReporter } from '../../src/core/membership/member-reporter.ts'
 import { Votes } from '../../src/core/membership/votes.ts'
 import { FailureDetector } from '../../src/core/membership/failure-detector.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
@@ -321,7 +321,7 @@ describe('what breaking a rule does', () => {
       'put',
       old =>
         function (this: Votes, ...args: Parameters<Votes['put']>) {
-          this.motion = { ...this.motion!, best: null }
+          this.round = { ...this.round!, best: null }
           return old.apply(this, args)
         },
     )
@@ -330,9 +330,9 @@ describe('what breaking a rule does', () => {
   test('an end of which a minority takes note', () => {
     breaks(
       Quorum.prototype,
-      'heed',
+      'noteEnded',
       old =>
-        function (this: Quorum, ...args: Parameters<Quorum['heed']>) {
+        function (this: Quorum, ...args: Parameters<Quorum['noteEnded']>) {
           Object.defineProperty(this, 'holds', { configurable: true, value: () => true })
           old.apply(this, args)
           Reflect.deleteProperty(this, 'holds')
@@ -345,7 +345,7 @@ describe('what breaking a rule does', () => {
       Members.prototype,
       'merge',
       old =>
-        function (this: Members, fact: Fact, told: boolean) {
+        function (this: Members, fact: MemberRecordWire, told: boolean) {
           return old.call(this, fact.state === 'down' ? { ...fact, state: 'up' } : fact, told)
         },
     )
@@ -353,10 +353,10 @@ describe('what breaking a rule does', () => {
   }, 60_000)
   test('what is said twice', () => {
     breaks(
-      View.prototype,
+      MemberReporter.prototype,
       'quorum',
       old =>
-        function* (this: View, until: number, now: number) {
+        function* (this: MemberReporter, until: number, now: number) {
           for (const effect of old.call(this, until, now)) yield* [effect, effect]
         },
     )
@@ -364,7 +364,7 @@ describe('what breaking a rule does', () => {
   })
   test('silence while this process did not run', () => {
     breaks(FailureDetector.prototype, 'excuse', () => () => {})
-    breaks(Peer.prototype, 'excuse', () => () => {})
+    breaks(MemberPeer.prototype, 'excuse', () => () => {})
     // nothing came meanwhile, as all of them stood still
     const { world, since } = formed(1, 4)
     for (const node of world.nodes) world.pause(node, 3_000)
@@ -377,7 +377,7 @@ describe('what breaking a rule does', () => {
       'mayFound',
       () =>
         function (this: Seeds) {
-          return this.mine
+          return this.isEligible
         },
     )
     const apart = (): void => {

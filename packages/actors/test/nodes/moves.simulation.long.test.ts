@@ -8,7 +8,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Arrivals } from '../../src/core/moving/arrivals.ts'
 import * as say from '../../src/core/frames/move-frame.ts'
-import { FarWaiter } from '../../src/core/channels/remote-waiter.ts'
+import { RemoteNodeWaiter } from '../../src/core/channels/remote-waiter.ts'
 import { Inbound } from '../../src/core/thread/inbound.ts'
 import { NodeLosses } from '../../src/core/cluster/node-down.ts'
 import { Outbound } from '../../src/core/messaging/outbound.ts'
@@ -255,14 +255,14 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(TWICE, {}, 35)).toBe(true)
   })
   test('what a node sends that was declared down is taken in', async () => {
-    breaks(SimLink.prototype, 'hears', () => () => true)
+    breaks(SimLink.prototype, 'isReceiving', () => () => true)
     breaks(Hub.prototype, 'record', old => {
       return function (this: Hub, link: Parameters<typeof old>[0], ...rest: [number, Uint8Array, number, number]) {
         const peer = this.peer(link.id)
-        const { over } = peer
-        peer.over = false
+        const { isEnded: over } = peer
+        peer.isEnded = false
         old.call(this, link, ...rest)
-        peer.over = over
+        peer.isEnded = over
       }
     })
     expect(await shows(/./)).toBe(true)
@@ -291,7 +291,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
       }
     })
     breaks(RollCalls.prototype, 'answer', () => {
-      return function (this: RollCalls, id: string, { chair }: Roll) {
+      return function (this: RollCalls, id: string, { coordinator: chair }: Roll) {
         queueMicrotask(() => cores.get(this)!.allPresent(id, [], chair))
       }
     })
@@ -328,7 +328,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(MISSED, LEAVES, 278)).toBe(true)
   })
   test('nobody says who stands in for a node that has left', async () => {
-    breaks(NodeLosses.prototype, 'standIns', () => () => {})
+    breaks(NodeLosses.prototype, 'recordReplacements', () => () => {})
     expect(await shows(MISSED, LEAVES)).toBe(true)
   })
 
@@ -343,7 +343,7 @@ describe('a rule that is broken on purpose is found out', { timeout: 300_000 }, 
     expect(await shows(ASTRAY, SELECTS)).toBe(true)
   })
   test('a select that was held in vain is not let go', async () => {
-    breaks(FarWaiter.prototype, 'letGo', () => () => {})
+    breaks(RemoteNodeWaiter.prototype, 'letGo', () => () => {})
     expect(await shows(ASTRAY, SELECTS)).toBe(true)
   })
   test('a select stays held though it was let go', async () => {

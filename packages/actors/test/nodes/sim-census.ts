@@ -31,7 +31,7 @@ export class Census {
 
   *#threads(): Iterable<[node: SimNode, thread: SimThread]> {
     for (const node of this.#cluster.nodes) {
-      if (node.life === 'over') continue
+      if (node.status === 'over') continue
       for (const thread of node.world.threads) if (thread.state === 'running') yield [node, thread]
     }
   }
@@ -52,7 +52,7 @@ export class Census {
     if (sizes === this.#sizes && ++this.#notes % SELDOM > 0) return
     this.#sizes = sizes
     this.#look()
-    for (const node of this.#cluster.nodes) if (node.life === 'expelled') this.losing(node)
+    for (const node of this.#cluster.nodes) if (node.status === 'expelled') this.losing(node)
   }
   #look(): void {
     const places = this.#places
@@ -66,7 +66,7 @@ export class Census {
   }
   /** Whether the node is gone that an actor was spawned on: of such a one nobody can be asked where it is. */
   #isOrphan({ address }: LiveRoute): boolean {
-    return address.core.peers.isForsaken(address.home)
+    return address.core.peers.hasNoReplacement(address.home)
   }
   /** What a node has, live or not, goes with it. */
   losing(node: SimNode): void {
@@ -101,7 +101,7 @@ export class Census {
           continue
         }
         check(
-          place === undefined || (core.peers.standIn(address.home) === thread && place !== here),
+          place === undefined || (core.peers.lastReplacement(address.home) === thread && place !== here),
           `${what}, which is on ${place}`,
         )
         check(held.length === 0 && fence === 0, `${what}, with ${held.length} frames held`)
@@ -127,7 +127,7 @@ export class Census {
     for (const node of this.#cluster.living) {
       for (const peer of node.hub.hub.peers()) check(!peer.waits, `${node.name} has frames that wait for ${peer.id}`)
       for (const { id, pending } of node.links.values()) {
-        check(node.sees.get(id) === 'down' || pending === 0, `${node.name} has ${pending} bytes for ${id}`)
+        check(node.view.get(id) === 'down' || pending === 0, `${node.name} has ${pending} bytes for ${id}`)
       }
     }
   }

@@ -7,7 +7,7 @@
 import { ActorRef } from '../../src/core/actors/ref.ts'
 import { MoveFailed, TroupeError } from '../../src/core/errors.ts'
 import { node as placed, type Place } from '../../src/index.ts'
-import { type ClusterParts, runCluster, type SimCluster } from '../../src/testing/simulation/cluster.ts'
+import { type SimClusterOptions, runCluster, type SimCluster } from '../../src/testing/simulation/cluster.ts'
 import type { SimNode } from '../../src/testing/simulation/node.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { Census } from './sim-census.ts'
@@ -41,7 +41,7 @@ export interface Chances {
   /** Whether nothing happens from time to time, for so long that threads forget where actors are. */
   readonly pauses: boolean
   /** Whether threads speak by connections of their own, too. */
-  readonly paths: NonNullable<ClusterParts['paths']>
+  readonly paths: NonNullable<SimClusterOptions['paths']>
   /** How many nodes there are at first: so many, or one more. */
   readonly nodes: number
 }
@@ -99,10 +99,10 @@ interface Known {
 /** The same actor's ref, as another node has it. */
 function as({ ref }: Known, by: SimNode): Mover {
   const { home, birth, serial, protocol } = (ref as unknown as ActorRef).address
-  const { places: theirs, platform } = protocol.core
+  const { threadIds: theirs, platform } = protocol.core
   const { core } = by.world.threads[0]!
   const known = core.behaviors.protocol(by.world.protocols.intern(platform.protocols.text(protocol.number)))
-  const here = (thread: number): number => core.places.number(theirs.text(thread))
+  const here = (thread: number): number => core.threadIds.number(theirs.text(thread))
   return new ActorRef(core.address(known, here(home), here(birth), serial), undefined) as unknown as Mover
 }
 
@@ -165,10 +165,11 @@ class Program {
   /** After each step. */
   note(): void {
     this.census.note()
-    if (this.#cluster.nodes.some(({ sees }) => [...sees.values()].includes('suspect'))) this.#suspected = this.#now
+    if (this.#cluster.nodes.some(({ view: sees }) => [...sees.values()].includes('suspect')))
+      this.#suspected = this.#now
   }
   get #now(): number {
-    return this.#cluster.course.now
+    return this.#cluster.scheduler.now
   }
 
   async run(): Promise<void> {
@@ -178,8 +179,8 @@ class Program {
       if (this.#below(100) < this.#chances.faults) this.#fault()
       else if (this.#leaves > 0 && this.#below(100) < TURNOVER) this.#turnover()
       else this.#deed()
-      if (this.#chances.pauses && this.#below(8) === 0) await this.#cluster.course.sleep(PAUSE)
-      await this.#cluster.course.sleep(this.#below(4) === 0 ? 0 : this.#random.unit() * 12)
+      if (this.#chances.pauses && this.#below(8) === 0) await this.#cluster.scheduler.sleep(PAUSE)
+      await this.#cluster.scheduler.sleep(this.#below(4) === 0 ? 0 : this.#random.unit() * 12)
     }
     await this.#rest()
   }
@@ -212,7 +213,7 @@ class Program {
   /** A node that is not known to be gone, or a thread of it. */
   #place(by?: SimNode): Place {
     const { name, world } = this.#pick(
-      this.#cluster.nodes.filter(one => by === undefined || one === by || (by.sees.get(one.id) ?? 'down') !== 'down'),
+      this.#cluster.nodes.filter(one => by === undefined || one === by || (by.view.get(one.id) ?? 'down') !== 'down'),
     )
     return this.#below(2) === 0 ? placed(name) : { node: name, thread: this.#below(world.count) }
   }
@@ -322,8 +323,8 @@ class Program {
       if (living.length < 2) return
       const node = this.#pick(living)
       // there must be one that all who leave can go to
-      const leaving = [node, ...members.filter(({ life }) => life === 'leaving')]
-      if (!living.some(one => leaving.every(({ sees }) => sees.get(one.id) === 'up'))) return
+      const leaving = [node, ...members.filter(({ status: life }) => life === 'leaving')]
+      if (!living.some(one => leaving.every(({ view: sees }) => sees.get(one.id) === 'up'))) return
       this.#left = true
       this.#wait('leave', node, () => this.#leave(node), Infinity)
       void this.#chatter()
@@ -340,13 +341,13 @@ class Program {
   async #chatter(): Promise<void> {
     for (let left = CHATTER; left > 0 && !this.#over; left--) {
       this.#tell(this.#pick(this.#cluster.living), this.#any())
-      await this.#cluster.course.sleep(this.#random.unit() * 5)
+      await this.#cluster.scheduler.sleep(this.#random.unit() * 5)
     }
   }
   async #join(): Promise<void> {
     const by = await this.#cluster.join(1 + this.#below(3))
     this.#saw('joined')
-    if (by.life !== 'runs' || this.#over) return
+    if (by.status !== 'runs' || this.#over) return
     const spawn = async (): Promise<void> => {
       this.#roots.push({ ref: await by.system.spawn(mover), by })
     }
@@ -380,10 +381,10 @@ class Program {
   }
   /** A cut ends, or lasts: then one side is declared down. */
   async #mendLater(one: SimNode, two: SimNode, lasts: boolean): Promise<void> {
-    const { course } = this.#cluster
+    const { scheduler: course } = this.#cluster
     await course.after(this.#random.unit() * (this.#below(3) === 0 ? 400 : 40), undefined)
     if (!this.#cluster.isCut(one, two)) return
-    if (!lasts || this.#over || one.life !== 'runs' || two.life !== 'runs') return this.#cluster.mend(one, two)
+    if (!lasts || this.#over || one.status !== 'runs' || two.status !== 'runs') return this.#cluster.mend(one, two)
     const loser = this.#below(2) === 0 ? one : two
     this.#saw('declared down')
     this.#lose(loser)
@@ -404,7 +405,7 @@ class Program {
       if (how === 'invalid-call') this.#refused = true
       this.#open.delete(name)
       const took = this.#now - begun
-      this.#check(took <= within + SLACK || by.life !== 'runs', () => `${name} took ${took} ms`)
+      this.#check(took <= within + SLACK || by.status !== 'runs', () => `${name} took ${took} ms`)
       const doubted = how !== 'move-in-doubt' || this.#now - this.#suspected < ECHO
       this.#check(
         doubted,
@@ -428,14 +429,14 @@ class Program {
   // ── afterwards ────────────────────────────────────────────────────────────────────────────────────────────────
 
   async #rest(): Promise<void> {
-    const { course, nodes, living } = this.#cluster
+    const { scheduler: course, nodes, living } = this.#cluster
     this.#over = true
     for (const one of living) for (const two of living) if (one !== two) this.#cluster.mend(one, two)
     await course.sleep(LONG)
     for (const [name, by] of this.#open) {
       // as in Go, whoever waits at a channel whose other side is gone, or never began, waits for ever
       const waits = (this.#lost || this.#left || this.#refused) && /^(send|receive|split|merge) /.test(name)
-      const gone = by.life !== 'runs' && !(by.life === 'leaving' && !this.#lost)
+      const gone = by.status !== 'runs' && !(by.status === 'leaving' && !this.#lost)
       this.#check(waits || gone, () => `${name} never ended`)
     }
     const places = new Map(this.census.living())
@@ -449,7 +450,7 @@ class Program {
       else this.#check(this.#lost || !reports.has(eye), () => `${eye} was told to watch ${id}, and does not`)
     }
     for (const node of nodes) {
-      if (node.life !== 'runs') continue
+      if (node.status !== 'runs') continue
       for (const [name, id] of this.#names) {
         const found = (await node.system.lookup(mover, name))?.id
         const right = (found === id) === places.has(id)

@@ -70,7 +70,7 @@ export async function trafficOf(count: number, threads = 2): Promise<Map<string,
   const counts = Array.from({ length: count }, () => threads)
   const parts = { seed: 1, counts, limits: LIMITS, latency: 2, steps: 1e9, room: 2 ** 24 }
   await runCluster(parts, async cluster => {
-    const { course, nodes } = cluster
+    const { scheduler: course, nodes } = cluster
     const [first, second, third] = nodes as [SimNode, SimNode, SimNode]
     const during = async (what: string, run: () => unknown): Promise<void> => {
       counter.listen(cluster)
@@ -115,7 +115,7 @@ export async function restartsOf(count: number, rounds: number, threads = 2): Pr
   const counts = Array.from({ length: count }, () => threads)
   const parts = { seed: 1, counts, limits: LIMITS, latency: 2, steps: 1e9, room: 2 ** 24 }
   await runCluster(parts, async cluster => {
-    const { course, nodes } = cluster
+    const { scheduler: course, nodes } = cluster
     for (const node of [...nodes]) await node.system.spawn(resident)
     for (const { name } of Array.from({ length: rounds }, () => nodes.slice(0, count)).flat()) {
       counter.listen(cluster)

@@ -4,15 +4,15 @@
 //
 // SEED in the environment runs others, and FRAMES more of them.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { callForms } from '../../src/core/thread/actor-calls.ts'
+import { callSchemas } from '../../src/core/thread/actor-calls.ts'
 import * as channel from '../../src/core/frames/channel-frame.ts'
 import * as frame from '../../src/core/frames/frame.ts'
 import { FLUSH, FLUSHED, OFFER } from '../../src/core/frames/move-frame.ts'
-import { travelKinds } from '../../src/core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../src/core/thread/serializers.ts'
 import { readPrimitives } from '../../src/core/values/primitives.ts'
 import { BehaviorUnavailable } from '../../src/core/errors.ts'
 import { BadFrame } from '../../src/runtime/codec/wire-bytes.ts'
-import { FrameGate } from '../../src/runtime/codec/wire-frame.ts'
+import { FrameValidator } from '../../src/runtime/codec/wire-frame.ts'
 import { Random } from '../../src/testing/simulation/random.ts'
 import { simulate, type Simulation } from '../../src/testing/simulation/simulation.ts'
 import { friend, routed } from '../fixtures/routers.ts'
@@ -24,7 +24,7 @@ import { bodyOf, Receiver, type Sent, sentBy, sentToNode, sortOf } from './wire-
 const SEED = Number(process.env['SEED'] ?? 1)
 const FRAMES = Number(process.env['FRAMES'] ?? 1_000_000)
 /** What the arguments hold, among them. */
-const TRAVELLERS = travelKinds.map(({ tag }) => tag)
+const TRAVELLERS = systemSerializers.map(({ tag }) => tag)
 /** Bytes, with what stands before and behind. */
 const ROOM = 64 * 1024
 const BEFORE = 64
@@ -41,7 +41,7 @@ interface Pair {
   readonly receiver: Receiver
 }
 const pairs: Pair[] = []
-const gate = new FrameGate(travelKinds, callForms)
+const gate = new FrameValidator(systemSerializers, callSchemas)
 
 beforeAll(async () => {
   const run = { moves: true, losses: false, budget: 35, steps: 100 }
@@ -50,13 +50,13 @@ beforeAll(async () => {
   for (const program of [...runs, ...losses, () => simulate(1, keys, { threads: 2 })]) {
     const sent = await sentBy(program, 8)
     const receiver = new Receiver()
-    for (const record of sent.tables.news()) receiver.peer.take(record)
+    for (const record of sent.tables.newRecords()) receiver.peer.take(record)
     pairs.push({ sent, receiver })
   }
   for (const seed of [3, 4, 5]) {
     const sent = await sentToNode(() => runNodes(seed, new Map(), { selects: true }), 8)
     const receiver = new Receiver()
-    for (const record of sent.tables.news()) receiver.peer.take(record)
+    for (const record of sent.tables.newRecords()) receiver.peer.take(record)
     pairs.push({ sent, receiver })
   }
 }, 120_000)
@@ -223,7 +223,7 @@ function readSections(receiver: Receiver, own: Int32Array, flags: number): void 
   if ((flags & frame.DEADLINE) !== 0) at++
   if ((flags & frame.CHAIN) === 0) return
   const count = own[at++]!
-  if (count > frame.LONGEST_CHAIN) throw new Error('a chain that is too long')
+  if (count > frame.MAX_CHAIN_ENTRIES) throw new Error('a chain that is too long')
   for (let entry = 0; entry < count; entry++, at += frame.CHAIN_WORDS) {
     readActor(receiver, own, at, own[at + 2]! & 0xffff)
     receiver.methods.text(own[at + 4]!)

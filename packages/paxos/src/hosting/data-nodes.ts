@@ -24,7 +24,9 @@ const DATA_NODES_NAME = 'data nodes'
 const sortedSet = (names: readonly string[]): string[] => [...new Set(names)].toSorted()
 
 export function unionOf(all: readonly DataNodes[]): DataNodes {
-  const majorities = new Map(all.flatMap(entry => entry.majorities).map(entry => [sortedSet(entry).join(), sortedSet(entry)]))
+  const majorities = new Map(
+    all.flatMap(entry => entry.majorities).map(entry => [sortedSet(entry).join(), sortedSet(entry)]),
+  )
   return {
     nodes: sortedSet(all.flatMap(entry => entry.nodes)),
     founders: sortedSet(all.flatMap(entry => entry.founders)),

@@ -39,7 +39,8 @@ export class Flood {
     const refused = refusals - this.#refused
     this.#quietPeriods = refused === 0 ? this.#quietPeriods + 1 : 0
     if (this.#quietPeriods >= PERIODS_TO_SWITCH) this.#overloadedPeriods = 0
-    else if (!this.isOn && answered > 0) this.#overloadedPeriods = refused > OVERLOAD_REFUSAL_RATIO * answered ? this.#overloadedPeriods + 1 : 0
+    else if (!this.isOn && answered > 0)
+      this.#overloadedPeriods = refused > OVERLOAD_REFUSAL_RATIO * answered ? this.#overloadedPeriods + 1 : 0
     this.answered = 0
     this.#refused = refusals
     this.#since = now

@@ -49,7 +49,8 @@ export function chooseFounders(spec: GroupSpec, view: ClusterView): Founders {
   const members = Array.from({ length: replicas }, (_, at) => String(at))
   const { prepare, accept } = quorumsOf(members, options.quorums)
   const known = absentOf([...data.nodes, ...data.founders])
-  const absent = known.length > 0 ? known : absentOf([...gone, ...(options.isKeyed === true ? (requestedNodes ?? []) : [])])
+  const absent =
+    known.length > 0 ? known : absentOf([...gone, ...(options.isKeyed === true ? (requestedNodes ?? []) : [])])
   const isSurelyNew = !spec.isDurable || absent.length < accept
   if (isSurelyNew && eligible.length >= Math.max(prepare, accept) && eligible.length + absent.length >= replicas)
     return { present: eligible, absent: absent.slice(0, replicas - eligible.length) }

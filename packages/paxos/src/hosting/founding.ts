@@ -98,9 +98,15 @@ export async function syncDataNodes(
 /** Adds `node` to every list of data nodes. Call this before `node` gets a replica of an existing durable group. */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
   const up = nodesWithQueries(ctx).filter(name => nodesOf(ctx).includes(name))
-  const answers = await Promise.allSettled(up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })))
+  const answers = await Promise.allSettled(
+    up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })),
+  )
   // the new node may outlive all nodes that know that the groups have regrown
-  if (answers.some(result => result.status === 'fulfilled' && result.value?.recovery !== undefined && result.value.list.isRegrown))
+  if (
+    answers.some(
+      result => result.status === 'fulfilled' && result.value?.recovery !== undefined && result.value.list.isRegrown,
+    )
+  )
     await syncDataNodes(ctx, node, REGROWN)
 }
 
@@ -109,10 +115,13 @@ export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: Gr
   const { members, silent, report } = status
   const [spec] = members
   // the remains of a founding that another founding has superseded must never become a group
-  if (spec === undefined || silent.length > 0 || members.some(replica => replica.founders[0] !== spec.founders[0])) return
+  if (spec === undefined || silent.length > 0 || members.some(replica => replica.founders[0] !== spec.founders[0]))
+    return
   const names = members.map(({ member }) => member)
   const decided = report.replicas.map(replica => replica.decided)
-  const missing = unstartedFounders(spec.founders, names, decided).filter(member => spec.vacancies?.includes(member) !== true)
+  const missing = unstartedFounders(spec.founders, names, decided).filter(
+    member => spec.vacancies?.includes(member) !== true,
+  )
   if (!missing.every(member => nodesOf(ctx).includes(nodeOf(member) || undefined))) return
   await Promise.all(missing.map(member => startReplica(ctx, kind, { ...spec, member, isNew: true })))
 }

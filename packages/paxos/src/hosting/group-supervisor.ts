@@ -17,10 +17,10 @@ import {
   type Timer,
   TroupeError,
 } from '@troupe/actors'
-import { clock, composed, remainingTime, sites, spawnOnWorker } from '@troupe/actors/hosting'
+import { clock, composed, findOrSpawn, remainingTime, sites, spawnOnWorker } from '@troupe/actors/hosting'
 import { foundGroup, noteDataNode, resumeFounding } from './founding.ts'
 import { GroupRefused, isTransient } from './group-errors.ts'
-import { findOrSpawn, nodeReplicasOf, nodesOf } from './node-replicas.ts'
+import { nodeReplicasOf, nodesOf } from './node-replicas.ts'
 import { isDone, type MemberChange, nextStep, type ReconfigurationStep } from './reconfiguration.ts'
 import { nodesToGrowOn } from './regrowth.ts'
 import { type GroupSpec, newMember, nodeOf, type ReplicaSpec } from './replica-spec.ts'
@@ -118,7 +118,9 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         } catch (error) {
           const { cause } = error as Error
           // `cause` is why a replica could not start; neither that nor a lost node is a fault of the supervisor
-          reply.reject(cause instanceof Refusal ? new GroupRefused(cause.message, isTransient(cause)) : (error as Error))
+          reply.reject(
+            cause instanceof Refusal ? new GroupRefused(cause.message, isTransient(cause)) : (error as Error),
+          )
         }
         return reply
       },
@@ -273,7 +275,9 @@ async function growthCandidates(
  */
 function keyCheckDelay(state: State): number {
   state.calmLooks = (state.calmLooks ?? 0) + 1
-  return state.isOpened === true ? KEY_CHECK_INTERVAL_MS : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
+  return state.isOpened === true
+    ? KEY_CHECK_INTERVAL_MS
+    : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
 }
 /**
  * True if an unopened key is idle on all replicas. False while any node runs release 8, which would fail to open a key
@@ -376,7 +380,12 @@ function changeOf(
   if (to !== from && on(to) !== undefined) throw new GroupRefused(`${group}: ${to} has a replica already`)
   return { leaving, joining: newMember(to, ctx.random()) }
 }
-async function takeStep(ctx: SupervisorContext, kind: ReplicaKind, status: GroupStatus, step: ReconfigurationStep): Promise<void> {
+async function takeStep(
+  ctx: SupervisorContext,
+  kind: ReplicaKind,
+  status: GroupStatus,
+  step: ReconfigurationStep,
+): Promise<void> {
   const { voters, ref, spec } = status.leader!
   switch (step.do) {
     case 'begin': {

@@ -80,7 +80,11 @@ export function followLeader(ctx: ProxyContext, named: Ref<ReplicaEndpoint> | un
   scheduleFlush(ctx)
 }
 /** Handles a rejection from `asked`, which did not lead when the calls arrived. `named` is the leader that it knows. */
-export function handleRedirect(ctx: ProxyContext, asked: Ref<ReplicaEndpoint>, named: Ref<ReplicaEndpoint> | undefined): void {
+export function handleRedirect(
+  ctx: ProxyContext,
+  asked: Ref<ReplicaEndpoint>,
+  named: Ref<ReplicaEndpoint> | undefined,
+): void {
   const id = idOf(asked)!
   if (idOf(named) === id) return followLeader(ctx, named)
   ruleOut(ctx, id)

@@ -5,10 +5,11 @@
 // - All disk access of replicas goes through this actor, so there is one writer, and waiting writes share one sync.
 // - A replica is registered from start to stop. It registers again periodically, in case this actor has restarted.
 // - A store failure stops this actor. Its next incarnation reads what is on disk.
-import { behavior, type Context, type Later, NameTaken, node, type Ref } from '@troupe/actors'
+import { behavior, type Context, type Later, node, type Ref } from '@troupe/actors'
 import {
   behaviorNamed,
   expendable,
+  findOrSpawn,
   type Opener,
   pendingRecovery,
   type RecoveryRole,
@@ -323,21 +324,6 @@ export async function nodeReplicasOf(by: By, name: string | undefined): Promise<
     () => findNodeReplicas(by, name),
     () => spawnRoot(by, nodeReplicas, undefined, { ...on, name: nameFor(name), pinned: true }),
   )
-}
-/** Finds or spawns an actor with a cluster-wide name. Concurrent callers all get the same actor. */
-export async function findOrSpawn<B>(
-  find: () => Promise<Ref<B> | undefined>,
-  spawn: () => Promise<Ref<B>>,
-): Promise<Ref<B>> {
-  for (;;) {
-    const known = await find()
-    if (known !== undefined) return known
-    try {
-      return await spawn()
-    } catch (error) {
-      if (!(error instanceof NameTaken)) throw error
-    }
-  }
 }
 /** Returns the names of this node and of the other nodes that are up. */
 export function nodesOf(by: Pick<Context, 'lookup'>): readonly (string | undefined)[] {

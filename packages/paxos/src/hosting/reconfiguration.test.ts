@@ -1,10 +1,18 @@
 import { describe, expect, test } from 'vitest'
-import { type GroupView, spreadOverZones, type MemberChange, nextStep, type ReconfigurationStep, unstartedFounders } from './reconfiguration.ts'
+import {
+  type GroupView,
+  spreadOverZones,
+  type MemberChange,
+  nextStep,
+  type ReconfigurationStep,
+  unstartedFounders,
+} from './reconfiguration.ts'
 
 const view = (more: Partial<GroupView>): GroupView => {
   return { voters: ['a!1', 'b!1', 'c!1'], running: ['a!1', 'b!1', 'c!1'], lost: [], ...more }
 }
-const step = (more: Partial<GroupView>, ...changes: MemberChange[]): ReconfigurationStep | undefined => nextStep(view(more), changes)
+const step = (more: Partial<GroupView>, ...changes: MemberChange[]): ReconfigurationStep | undefined =>
+  nextStep(view(more), changes)
 
 test('replicas begin in as many zones as there are', () => {
   const zoneOf = (node: string): string => node[0]!

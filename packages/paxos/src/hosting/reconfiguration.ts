@@ -46,7 +46,11 @@ export function spreadOverZones(nodes: readonly string[], zoneOf: (node: string)
  * are those that exist, and `decided` has the last decided slot of each that answered. Returns none if a member did not
  * answer, as it may know of a decision.
  */
-export function unstartedFounders(founders: readonly string[], members: readonly string[], decided: readonly number[]): string[] {
+export function unstartedFounders(
+  founders: readonly string[],
+  members: readonly string[],
+  decided: readonly number[],
+): string[] {
   const missing = founders.filter(founder => !members.includes(founder))
   const isNew = decided.length === members.length && decided.every(upTo => upTo === 0)
   return isNew && missing.length * 2 >= founders.length ? missing : []
@@ -67,14 +71,20 @@ export function nextStep(view: GroupView, changes: readonly MemberChange[]): Rec
   const leaving = voters.find(voter => lost.includes(voter))
   if (leaving === undefined && growsOn.length > 0) {
     const joining = spare.find(member => growsOn.includes(nodeOf(member)))
-    return joining === undefined ? { do: 'begin', node: growsOn[0]! } : stepTowards({ leaving, joining }, voters, running)
+    return joining === undefined
+      ? { do: 'begin', node: growsOn[0]! }
+      : stepTowards({ leaving, joining }, voters, running)
   }
   if (leaving === undefined) return spare[0] === undefined ? undefined : { do: 'end', member: spare[0] }
   const node = nodeOf(leaving)
   const joining = spare.find(member => nodeOf(member) === node)
   return joining === undefined ? { do: 'begin', node } : stepTowards({ leaving, joining }, voters, running)
 }
-function stepTowards({ leaving, joining }: MemberChange, voters: readonly string[], running: readonly string[]): ReconfigurationStep {
+function stepTowards(
+  { leaving, joining }: MemberChange,
+  voters: readonly string[],
+  running: readonly string[],
+): ReconfigurationStep {
   if (joining !== undefined && !running.includes(joining))
     return { do: 'begin', node: nodeOf(joining), member: joining }
   const others = voters.filter(voter => voter !== leaving && voter !== joining)

@@ -45,7 +45,14 @@ const relay = behavior(import.meta, {
     ): void {
       const { client, leader } = ctx.state
       const isSame = (next as AnyRef | undefined)?.id === (leader as AnyRef).id
-      client.tell.answers(incarnation, isSame ? (ctx.self as unknown as Ref<ReplicaEndpoint>) : next, all, true, ballot, ...costs)
+      client.tell.answers(
+        incarnation,
+        isSame ? (ctx.self as unknown as Ref<ReplicaEndpoint>) : next,
+        all,
+        true,
+        ballot,
+        ...costs,
+      )
     },
     settled: (ctx, replies: readonly (readonly [number, Sealed])[]) => ctx.state.client.tell.settled(replies),
     over: ctx => ctx.stop(),

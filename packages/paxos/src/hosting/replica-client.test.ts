@@ -39,7 +39,10 @@ test('what a session that was forgotten cannot have applied goes again in a new 
 test('one that has stood still, and takes itself for the leader still, is not asked again', () => {
   const ctx = gateway()
   const { state } = ctx
-  const [one, two] = ['one', 'two'].map(id => ({ id }) as unknown as Ref<ReplicaEndpoint>) as [Ref<ReplicaEndpoint>, Ref<ReplicaEndpoint>]
+  const [one, two] = ['one', 'two'].map(id => ({ id }) as unknown as Ref<ReplicaEndpoint>) as [
+    Ref<ReplicaEndpoint>,
+    Ref<ReplicaEndpoint>,
+  ]
   const says = (round: number | undefined, isRelayed = false): boolean =>
     isBetterLeader(ctx, two, true, isRelayed, round === undefined ? undefined : { round, node: 'two' })
   expect([says(1), says(1, true)]).toEqual([true, true])

@@ -25,7 +25,15 @@ import {
 } from '@troupe/actors/hosting'
 import type { Ballot } from '../ballot.ts'
 import type { Outcome } from '../log/replica-events.ts'
-import { type ProxyState, type ProxyContext, isIdle, initialProxyState, type PendingWrite, scheduleFlush, type WaitingCall } from './calls.ts'
+import {
+  type ProxyState,
+  type ProxyContext,
+  isIdle,
+  initialProxyState,
+  type PendingWrite,
+  scheduleFlush,
+  type WaitingCall,
+} from './calls.ts'
 import type { CallResult, Command } from './command.ts'
 import { GroupRefused, NoQuorum } from './group-errors.ts'
 import { findReplicas } from './group-status.ts'
@@ -162,8 +170,10 @@ export const groupProxy = behavior(import.meta, {
       const isItself = from === idOf(leader)
       const isAsked = from === idOf(state.leader)
       // switch if a better leader is offered, or if the leader has restarted and so has lost the calls sent to it
-      const isOffered = all.length === 0 && leader !== undefined && isBetterLeader(ctx, leader, isItself, isRelayed, ballot)
-      if (isAsked ? state.incarnation !== 0 && state.incarnation !== incarnation : isOffered) followLeader(ctx, leader, isRelayed && isItself)
+      const isOffered =
+        all.length === 0 && leader !== undefined && isBetterLeader(ctx, leader, isItself, isRelayed, ballot)
+      if (isAsked ? state.incarnation !== 0 && state.incarnation !== incarnation : isOffered)
+        followLeader(ctx, leader, isRelayed && isItself)
       if (from === idOf(state.leader)) {
         state.incarnation = incarnation
         if (!isRelayed) state.isCutOff = false
@@ -195,7 +205,12 @@ export const groupProxy = behavior(import.meta, {
       state.isTickScheduled = false
       expireCalls(ctx)
       if (state.receivedReplies.length > 0) {
-        enqueue(ctx, seal(ctx, ['heard', state.receivedReplies.splice(0)] satisfies Command), undefined, TELL_TIMEOUT_MS)
+        enqueue(
+          ctx,
+          seal(ctx, ['heard', state.receivedReplies.splice(0)] satisfies Command),
+          undefined,
+          TELL_TIMEOUT_MS,
+        )
       }
       const now = clock(ctx)
       reviewLoad(ctx, now)
@@ -211,7 +226,8 @@ export const groupProxy = behavior(import.meta, {
       else if (silence > LEADER_INQUIRY_MS && state.pending.size + state.reading.size > 0) {
         // back off: replicas remember the subscription, and may be silent because they are busy
         if (now - state.inquiredAt > silence / 2) askForLeader(ctx, now)
-      } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0) state.leader?.tell.waits([...state.deferred.keys()])
+      } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0)
+        state.leader?.tell.waits([...state.deferred.keys()])
       scheduleFlush(ctx) // resend the calls that the leader refused because its queue was full
       scheduleTick(ctx)
     },
@@ -434,7 +450,12 @@ function handleReadResponse(ctx: ProxyContext, number: number, outcome: Outcome<
   return false
 }
 /** Passes an answer to its caller, or starts waiting for a deferred reply. `age` is set for stale reads. */
-function deliverAnswer(ctx: ProxyContext, waiting: WaitingCall & Partial<PendingWrite>, sealed: Sealed, age?: number): void {
+function deliverAnswer(
+  ctx: ProxyContext,
+  waiting: WaitingCall & Partial<PendingWrite>,
+  sealed: Sealed,
+  age?: number,
+): void {
   const answer = unseal(ctx, sealed) as CallResult
   ctx.state.flood.answered++
   if (waiting.key?.isTell === true && !('error' in answer)) waiting.reply?.resolve(undefined)

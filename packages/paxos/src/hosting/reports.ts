@@ -51,7 +51,12 @@ export class ReportQueue {
 }
 
 /** Publishes reports as events of this node's system. `key` is empty unless the group is the actor of a key. */
-export function publish(ctx: Pick<Context, 'lookup'>, group: string, key: string, reports: readonly ActorReport[]): void {
+export function publish(
+  ctx: Pick<Context, 'lookup'>,
+  group: string,
+  key: string,
+  reports: readonly ActorReport[],
+): void {
   const about = { actor: group as ActorId, ...(key !== '' && { key }) }
   for (const report of reports) {
     if (report.kind === 'fault') {

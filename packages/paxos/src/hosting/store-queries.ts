@@ -112,7 +112,11 @@ function durableRefs({ running }: RegistryState): object[] {
   const all = [...running.values()].flatMap(members => [...members.values()])
   return all.filter(({ seat }) => seat.isDurable).map(({ ref }) => ref)
 }
-async function logsOfStoppedGroup(store: Store, { seats, running }: RegistryState, group: string): Promise<Answers['logs']> {
+async function logsOfStoppedGroup(
+  store: Store,
+  { seats, running }: RegistryState,
+  group: string,
+): Promise<Answers['logs']> {
   await store.ready()
   if (running.has(group)) return undefined
   const all: StoredReplica[] = []

@@ -91,7 +91,10 @@ export class Window {
     this.reads = this.#sizeFor(readCost)
   }
   #sizeFor(cost: number | undefined): number {
-    const fits = cost === undefined ? MAX_WINDOW_CALLS : Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * this.#roundTripMs) / cost)
+    const fits =
+      cost === undefined
+        ? MAX_WINDOW_CALLS
+        : Math.floor((BATCH_TARGET_MS + BATCH_ROUND_TRIPS * this.#roundTripMs) / cost)
     return Math.max(MIN_WINDOW_CALLS, Math.min(MAX_WINDOW_CALLS, fits))
   }
 }

@@ -206,7 +206,8 @@ export class Leadership<Command, Reply> {
   broadcastProbe(): void {
     const proposer = this.#proposer
     if (proposer === undefined || !proposer.isLeading) return
-    for (const other of proposer.others) this.#deps.outbox.send(other, proposer.probeMessage(other, this.#decided), true)
+    for (const other of proposer.others)
+      this.#deps.outbox.send(other, proposer.probeMessage(other, this.#decided), true)
   }
   /** Acts on the latest probe that a quorum has answered: extends the lease, and answers the confirmed reads. */
   #confirm(proposer: LogProposer<Command>, now: number): void {

@@ -83,7 +83,10 @@ export class Rounds {
     this.#slowest = 0
     this.#startTimes = [now, ...this.#startTimes.slice(0, TRACKED_ROUNDS - 1)]
     if (this.#mayIdle) this.#quietRounds++
-    const longer = this.#quietRounds > IDLE_AFTER_ROUNDS ? Math.min(MAX_IDLE_FACTOR, 2 ** (this.#quietRounds - IDLE_AFTER_ROUNDS)) : 1
+    const longer =
+      this.#quietRounds > IDLE_AFTER_ROUNDS
+        ? Math.min(MAX_IDLE_FACTOR, 2 ** (this.#quietRounds - IDLE_AFTER_ROUNDS))
+        : 1
     this.#next = now + (this.#short > 0 ? this.#normalMs / SHORT_ROUNDS : this.#normalMs * longer)
     if (this.#short > 0) this.#short--
   }

@@ -12,13 +12,14 @@ import {
   type HandlersOf,
   InvalidCall,
   type Keyed,
-  NameTaken,
   type ProtocolOf,
   type Ref,
   type ReplyOf,
   type StateOf,
 } from '@troupe/actors'
 import {
+  describeUnknownOption,
+  findOrSpawn,
   hostedAs,
   type HostOptions,
   keyed,
@@ -38,6 +39,8 @@ import { SessionTokens } from './session-token.ts'
 import { type AvailableSettings, hostName } from './settings.ts'
 import type { AnyField } from '../mergeable/field.ts'
 import type { CannotMerge, Mergeable } from '../mergeable/mergeable.ts'
+
+const OPTION_NAMES = ['name', 'copies', 'write', 'read', 'least', 'standIn', 'durable', 'merged']
 
 /** The options of `available`. */
 export interface AvailableOptions<Names = string> {
@@ -116,21 +119,10 @@ export function available<B extends AnyBehavior>(
   b: B & Merges<B>,
   options: AvailableOptions<keyof HandlersOf<B> & string> = {},
 ): B {
-  const {
-    name = b?.name,
-    copies = 3,
-    write = 2,
-    read = 1,
-    least = 1,
-    standIn,
-    durable = true,
-    merged,
-    ...others
-  } = options
+  const { name = b?.name, copies = 3, write = 2, read = 1, least = 1, standIn, durable = true, merged } = options
   const invalid = (why: string): InvalidCall => new InvalidCall(`available '${name}': ${why}`)
-  const [unknownOption] = Object.keys(others)
-  if (unknownOption !== undefined)
-    throw invalid(`there is no option '${unknownOption}'; there are name, copies, write, read, least, standIn, durable, merged`)
+  const unknownOption = describeUnknownOption(options, OPTION_NAMES)
+  if (unknownOption !== undefined) throw invalid(unknownOption)
   if (options.name !== undefined && (typeof name !== 'string' || name === ''))
     throw new InvalidCall('available: the name of a group must be a string that is not empty')
   const maxCopies = copies === 'all' ? Infinity : copies
@@ -211,17 +203,12 @@ async function open(
   })
   return keyed(system, inner, availableProxy, group)
 }
-async function findOrSpawnHost(system: Opener, settings: AvailableSettings): Promise<Ref<typeof replicaHost>> {
+function findOrSpawnHost(system: Opener, settings: AvailableSettings): Promise<Ref<typeof replicaHost>> {
   const name = hostName(sites(system)[0]!.id, settings.group)
-  for (;;) {
-    const known = await system.lookup(replicaHost, name)
-    if (known !== undefined) return known
-    try {
-      return await spawnRoot(system, replicaHost, settings, { name, pinned: true })
-    } catch (error) {
-      if (!(error instanceof NameTaken)) throw error
-    }
-  }
+  return findOrSpawn(
+    () => system.lookup(replicaHost, name),
+    () => spawnRoot(system, replicaHost, settings, { name, pinned: true }),
+  )
 }
 
 // ── staleness and sessions ───────────────────────────────────────────────────────────────────────────────────────

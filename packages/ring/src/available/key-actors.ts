@@ -63,7 +63,10 @@ export class KeyActors {
   #spawn(key: string): KeyActor {
     const ctx = this.#ctx
     const as = keyed(ctx, this.#inner, availableProxy, this.#settings.group).at(key) as AnyRef
-    const ref = ctx.spawn(replicaActor(this.#inner, undefined), undefined, { as, pinned: true }) as unknown as UntypedRef
+    const ref = ctx.spawn(replicaActor(this.#inner, undefined), undefined, {
+      as,
+      pinned: true,
+    }) as unknown as UntypedRef
     const actor: KeyActor = { ref, usedAt: clock(ctx), held: undefined }
     this.#actors.set(key, actor)
     ctx.watch(ref, 'ended', key, ref.id)

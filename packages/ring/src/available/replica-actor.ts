@@ -75,7 +75,9 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
       method,
       (ctx, ...args) => {
         const builtInCall = hostOf(ctx)!.envelopes.unwrap(method, args)
-        return builtInCall === undefined ? call(ctx, method, args, plainReply) : builtIn[builtInCall[0]]!(ctx, ...builtInCall[1])
+        return builtInCall === undefined
+          ? call(ctx, method, args, plainReply)
+          : builtIn[builtInCall[0]]!(ctx, ...builtInCall[1])
       },
     ])
     return {
@@ -113,7 +115,8 @@ function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void 
   const reachable = host.withinReach(ctx.key ?? '')
   if (reachable >= host.least) return
   const refused = tooFewCopiesError(ctx.self.id, reachable, host.least, 'no')
-  if (remainingTime(ctx) === Infinity) deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
+  if (remainingTime(ctx) === Infinity)
+    deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
   throw refused
 }
 /** Runs a lifecycle hook as a turn. It ignores `least`, or else the actor could not start for a `readonly` call. */
@@ -133,12 +136,18 @@ function runInSession(
   const [shard, replica] = [host.shardOf(key), host.copyOf(key)]
   if (isTooLong(token)) throw behindError(ctx.self.id, true, 'more than a token can hold: begin a new one')
   const seen = seenIn(token, shard)
-  if (!replica.has(seen)) return retryWhenCaughtUp(ctx, replica, seen, host.envelopes.wrap(SESSION, SESSION, [token, ...call]))
+  if (!replica.has(seen))
+    return retryWhenCaughtUp(ctx, replica, seen, host.envelopes.wrap(SESSION, SESSION, [token, ...call]))
   const format: ReplyFormat = (value, _, { sessionEvents }) => ({ value, seen: tokenOf(shard, sessionEvents) })
   return replica.shortenTokens(key) ? waitForMilestone(replica).then(() => run(format)) : run(format)
 }
 /** Repeats a call once this replica has everything that the session has seen. Other turns run meanwhile. */
-function retryWhenCaughtUp(ctx: Context, replica: Replica<object>, seen: VersionVector, [method, args]: Invocation): unknown {
+function retryWhenCaughtUp(
+  ctx: Context,
+  replica: Replica<object>,
+  seen: VersionVector,
+  [method, args]: Invocation,
+): unknown {
   const reply = ctx.later<unknown>()
   const retry = (ctx.self as unknown as UntypedRef).with({ deadline: remainingTime(ctx), caller: ctx.caller }).ask
   waitForChanges(ctx.self.id, replica, seen)
@@ -171,7 +180,8 @@ async function waitForChanges(id: string, replica: Replica<object>, seen: Versio
   const search = new MissingChangeSearch(replica, seen)
   for (let waited = 0, found = search.poll(); found !== 'here'; waited += SESSION_POLL_MS, found = search.poll()) {
     if (found === 'lost') throw behindError(id, true, 'on no disk any more: begin a new one')
-    if (waited >= CATCH_UP_TIMEOUT_MS) throw behindError(id, false, 'on the other side of a split network: try again later')
+    if (waited >= CATCH_UP_TIMEOUT_MS)
+      throw behindError(id, false, 'on the other side of a split network: try again later')
     await select({ later: after(SESSION_POLL_MS) })
   }
 }

@@ -30,7 +30,13 @@ import {
 } from '@troupe/actors/hosting'
 import { Replica } from './protocol/replica.ts'
 import { Members, type MemberTable } from './protocol/members.ts'
-import { type AnswerPart, type HandoffWire, type Message, emptyStatus, type CatchUpAnswerWire } from './protocol/messages.ts'
+import {
+  type AnswerPart,
+  type HandoffWire,
+  type Message,
+  emptyStatus,
+  type CatchUpAnswerWire,
+} from './protocol/messages.ts'
 import type { Reach } from './protocol/replicator.ts'
 import { SummaryReceiver, SummarySender, type Summary } from './protocol/summary.ts'
 import { countMissing } from './protocol/writer.ts'
@@ -203,10 +209,14 @@ export class ReplicaGroup implements ReplicaActorHost {
   }
   async #handOver(): Promise<void> {
     const recipients = new Set(this.#sites.map(({ name }) => nameOf(name)))
-    const given = this.#collectHandoffs(name => recipients.has(name) && this.#peerAt(name) !== undefined).flatMap(handoff => {
-      const replica = this.#replicas.get(handoff.shard)!
-      return handoff.owners.map(owner => sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)))
-    })
+    const given = this.#collectHandoffs(name => recipients.has(name) && this.#peerAt(name) !== undefined).flatMap(
+      handoff => {
+        const replica = this.#replicas.get(handoff.shard)!
+        return handoff.owners.map(owner =>
+          sendHandoff(this.#peerAt(owner)!.ref, this.#incarnation, handoff, seen => replica.handoffFor(seen)),
+        )
+      },
+    )
     await select({ given: settled(Promise.allSettled(given)), later: after(HANDOFF_TIMEOUT_MS) })
   }
   /**
@@ -283,7 +293,8 @@ export class ReplicaGroup implements ReplicaActorHost {
         send: (to, message) => this.#send(to, shard, message),
         stream: (to, round, answer, content) => this.#stream(to, shard, round, answer, content),
         keep: (entries, whole) => {
-          if (!this.#owns(shard)) this.#standInBytes.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
+          if (!this.#owns(shard))
+            this.#standInBytes.set(shard, this.#standInFor(shard) + seal(scope, entries).bytes.length)
           this.#store.keep(shard, entries, whole, () => replica.onSaved())
         },
         ...(merged !== undefined && { merged: (keys: readonly string[]) => this.#tellMerged(keys) }),
@@ -381,7 +392,11 @@ export class ReplicaGroup implements ReplicaActorHost {
     const owners = this.#members.ownersOf(shard)
     const reachableOwners = owners.filter(isReachable)
     const others = this.#members.listOf(shard).slice(owners.length).filter(isReachable)
-    return { nodes: [...reachableOwners, ...others], owners: reachableOwners.length, isWhole: this.#members.names.every(isReachable) }
+    return {
+      nodes: [...reachableOwners, ...others],
+      owners: reachableOwners.length,
+      isWhole: this.#members.names.every(isReachable),
+    }
   }
   /** Updates replicas and routes after nodes have joined, left or become unreachable. */
   changed(): void {
@@ -447,7 +462,8 @@ export class ReplicaGroup implements ReplicaActorHost {
   hear(from: string, shard: number, message: Message): void {
     if (message.is === 'news' && message.of > 1) this.#transfers.set(from, clock(this.#scope))
     // a node that does not own the shard creates a replica only to store a change for others
-    const replica = this.#owns(shard) || message.is === 'change' ? this.#ensureReplica(shard) : this.#replicas.get(shard)
+    const replica =
+      this.#owns(shard) || message.is === 'change' ? this.#ensureReplica(shard) : this.#replicas.get(shard)
     if (replica !== undefined) replica.receive(from, message)
     else if (message.is === 'has' && message.asks === true)
       this.#peerAt(from)?.ref.tell.hear(this.node, shard, emptyStatus(message))

@@ -113,7 +113,8 @@ export class ReplicaStore {
     const log = this.#logs.get(name) ?? { next: 1, snapshotBytes: 0, bytesSinceSnapshot: 0 }
     this.#logs.set(name, log)
     this.#write(() => {
-      if (log.bytesSinceSnapshot > Math.max(MIN_LOG_BYTES, 2 * log.snapshotBytes)) return this.#replace(name, takeSnapshot())
+      if (log.bytesSinceSnapshot > Math.max(MIN_LOG_BYTES, 2 * log.snapshotBytes))
+        return this.#replace(name, takeSnapshot())
       const { bytes } = seal(this.#by, entries)
       log.bytesSinceSnapshot += bytes.length
       store.write(name, [{ do: 'persist', record: { from: log.next, votes: [bytes], decided: log.next++ } }])

@@ -90,7 +90,8 @@ export class Router {
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
     // The next owner knows sooner than this node when it has caught up, and passes messages on until then.
-    if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current)) return this.#setRoute(shard, first)
+    if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
+      return this.#setRoute(shard, first)
     if (current === undefined || !candidates.includes(current)) {
       const all = candidates.map(node => this.#seenAt(node, shard))
       const best = candidates.find((_, at) => all.every(seen => covers(all[at]!, seen)))
@@ -98,7 +99,9 @@ export class Router {
     }
     const next = this.#pendingRoutes.get(shard)
     if (next?.to !== first) this.#pendingRoutes.set(shard, { to: first, seen: copyOf(this.#seenAt(current, shard)) })
-    return covers(this.#seenAt(first, shard), this.#pendingRoutes.get(shard)!.seen) ? this.#setRoute(shard, first) : current
+    return covers(this.#seenAt(first, shard), this.#pendingRoutes.get(shard)!.seen)
+      ? this.#setRoute(shard, first)
+      : current
   }
   #setRoute(shard: number, to: string): string {
     this.#pendingRoutes.delete(shard)
@@ -118,7 +121,8 @@ export class Router {
   route(ctx: Context, hops: number, key: string, method: string, args: readonly unknown[]): void | Later<unknown> {
     const called = handlerOf(ctx, method, false)
     const handlerArgs = called === method ? args : args.slice(1) // the first argument is the caller's identity
-    const handler = called === STATED ? (handlerArgs[0] as string) : called === SESSION ? (handlerArgs[1] as string) : called
+    const handler =
+      called === STATED ? (handlerArgs[0] as string) : called === SESSION ? (handlerArgs[1] as string) : called
     const to = hops >= MAX_HOPS ? this.#host.node : this.#destinationOf(key, handler)
     const peer = to === this.#host.node ? undefined : this.#host.hostAt(to)
     if (peer === undefined) return this.#actors.forward(ctx, key, ...this.#host.envelopes.wrap(method, called, args))
@@ -153,7 +157,9 @@ export class Router {
       )
     else {
       const [name, handlerArgs] = this.#host.envelopes.wrap(method, call.called, args)
-      this.#actors.send(key, actor => this.#ask(call, detached(actor).with({ deadline: ms }).ask[name]!(...handlerArgs)))
+      this.#actors.send(key, actor =>
+        this.#ask(call, detached(actor).with({ deadline: ms }).ask[name]!(...handlerArgs)),
+      )
     }
   }
   /**

@@ -22,7 +22,8 @@ export interface RingNode {
 const MAX_NODES = 65_535
 
 export function nodesOf(specs: readonly NodeSpec[], inOrder: boolean): RingNode[] {
-  if (!Array.isArray(specs)) throw new RingError('bad-node', `a ring is made of an array of nodes, not ${formatValue(specs)}`)
+  if (!Array.isArray(specs))
+    throw new RingError('bad-node', `a ring is made of an array of nodes, not ${formatValue(specs)}`)
   if (specs.length === 0) throw new RingError('no-nodes', 'a ring needs at least one node')
   if (specs.length > MAX_NODES)
     throw new RingError('too-many-nodes', `a ring has at most ${MAX_NODES} nodes, not ${specs.length}`)
@@ -51,6 +52,9 @@ function checkNode(spec: NodeSpec): RingNode {
     throw new RingError('bad-node', `node ${formatValue(id)} has the weight ${formatValue(weight)}: ${advice}`)
   }
   if (zone !== undefined && typeof zone !== 'string')
-    throw new RingError('bad-node', `node ${formatValue(id)} has the zone ${formatValue(zone)}: it must be a string, or left out`)
+    throw new RingError(
+      'bad-node',
+      `node ${formatValue(id)} has the zone ${formatValue(zone)}: it must be a string, or left out`,
+    )
   return { id, weight, zone }
 }

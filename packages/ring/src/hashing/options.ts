@@ -36,7 +36,8 @@ const TABLE_SIZE = 65_537
 const MAX_TABLE_SIZE = 2 ** 24
 
 export function resolveOptions(options: RingOptions): Settings {
-  for (const name of Object.keys(options)) if (!NAMES.includes(name)) throw badOption(`there is no option ${formatValue(name)}`)
+  for (const name of Object.keys(options))
+    if (!NAMES.includes(name)) throw badOption(`there is no option ${formatValue(name)}`)
   const { strategy = 'ring', virtualNodes, tableSize } = options
   if (!STRATEGIES.includes(strategy))
     throw badOption(`there is no strategy ${formatValue(strategy)}: use one of ${STRATEGIES.join(', ')}`)
@@ -71,7 +72,9 @@ function checkTableSize(size: number): number {
   let prime = Number.isInteger(size) && size >= 2 && size <= MAX_TABLE_SIZE
   for (let factor = 2; prime && factor * factor <= size; factor++) prime = size % factor !== 0
   if (prime) return size
-  throw badOption(`tableSize is a prime number up to ${MAX_TABLE_SIZE}, such as ${TABLE_SIZE}, and ${formatValue(size)} is not`)
+  throw badOption(
+    `tableSize is a prime number up to ${MAX_TABLE_SIZE}, such as ${TABLE_SIZE}, and ${formatValue(size)} is not`,
+  )
 }
 
 const badOption = (text: string): RingError => new RingError('bad-option', text)

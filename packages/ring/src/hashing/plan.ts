@@ -84,7 +84,10 @@ function rangesOf(before: PlannableRing, a: Spans, after: PlannableRing, b: Span
   return ranges
 }
 
-function sumByNodePair<T extends { from: string; to: string }>(list: readonly T[], shareOf: (move: T) => number): Move[] {
+function sumByNodePair<T extends { from: string; to: string }>(
+  list: readonly T[],
+  shareOf: (move: T) => number,
+): Move[] {
   const pairs = new Map<string, { from: string; to: string; share: number }>()
   for (const move of list) {
     const { from, to } = move

@@ -99,10 +99,16 @@ class PlacedRing implements Ring, PlannableRing {
   }
   owners(key: Key, count: number): string[] {
     if (!(Number.isInteger(count) && count >= 1))
-      throw new RingError('bad-count', `owners(key, count) takes a whole number, 1 or more, and not ${formatValue(count)}`)
+      throw new RingError(
+        'bad-count',
+        `owners(key, count) takes a whole number, 1 or more, and not ${formatValue(count)}`,
+      )
     return preferenceList(this.#placement, this.#zones, key, count).map(node => this.#ids[node]!)
   }
-  assign<K extends Key>(keys: Iterable<K>, { bound = DEFAULT_LOAD_BOUND }: { readonly bound?: number } = {}): Map<K, string> {
+  assign<K extends Key>(
+    keys: Iterable<K>,
+    { bound = DEFAULT_LOAD_BOUND }: { readonly bound?: number } = {},
+  ): Map<K, string> {
     const list = [...keys]
     const hash = hashNamed(this.hash)
     const owners = assignBounded(list, this.nodes, { placement: this.#placement, hash, bound })

@@ -64,7 +64,9 @@ export function ownersByLoad(
 ): readonly string[] {
   const totalLoad = loads.reduce((sum, load) => sum + load, 0)
   const threads = nodes.reduce((sum, node) => sum + node.threads.length, 0)
-  const capacity = new Map(nodes.map(({ name, threads: nodeThreads }) => [name, (MAX_LOAD_FACTOR * totalLoad * nodeThreads.length) / threads]))
+  const capacity = new Map(
+    nodes.map(({ name, threads: nodeThreads }) => [name, (MAX_LOAD_FACTOR * totalLoad * nodeThreads.length) / threads]),
+  )
   for (const [shard, owner] of owners.entries()) capacity.set(owner, (capacity.get(owner) ?? 0) - loads[shard]!)
   if ([...capacity.values()].every(left => left >= 0)) return owners
   const next = [...owners]
@@ -112,7 +114,8 @@ export async function measureLoads(
   return true
 }
 
-const fingerprintOf = (nodes: readonly Site[]): string => nodes.map(({ id, threads }) => `${id} ${threads.length}`).join()
+const fingerprintOf = (nodes: readonly Site[]): string =>
+  nodes.map(({ id, threads }) => `${id} ${threads.length}`).join()
 
 /** Chooses threads for shards: each shard gets the thread of its node that has the fewest shards. */
 export class ThreadAllocation {

@@ -32,7 +32,15 @@ export interface GroupWire {
 }
 
 export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }: GroupSettings): GroupWire {
-  return { name: group, behavior: inner.name, shards, idle, init: describeValue(init), isHosted: isHosted(inner), table }
+  return {
+    name: group,
+    behavior: inner.name,
+    shards,
+    idle,
+    init: describeValue(init),
+    isHosted: isHosted(inner),
+    table,
+  }
 }
 
 /** Returns the registered name of the group's region on a node. */

@@ -27,12 +27,7 @@ const loggedFailuresOf = perThread(() => new Map<string, number>())
 const openingQueueOf = perThread(() => new OpeningQueue())
 
 /** Opens or finds the hosted actor of a key. The calling turn stays open until the promise settles. */
-export function openHost(
-  ctx: Ctx,
-  inner: AnyBehavior,
-  { group, init }: GroupSettings,
-  key: string,
-): Promise<AnyRef> {
+export function openHost(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): Promise<AnyRef> {
   const options = { name: `${group}/${key}`, key }
   return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
 }

@@ -67,7 +67,9 @@ export const passivatable = composed<undefined, Behavior<[PassivatableInit], unk
       options: { ...(options as object | undefined), [READ_STATE]: { readonly: true } },
     }
     // a definition must omit the parts that the behavior lacks, not set them to undefined
-    return Object.fromEntries(Object.entries(definition).filter(([, part]) => part !== undefined)) as typeof definition as never
+    return Object.fromEntries(
+      Object.entries(definition).filter(([, part]) => part !== undefined),
+    ) as typeof definition as never
   },
 )
 interface BehaviorDefinition {

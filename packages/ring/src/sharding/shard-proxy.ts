@@ -160,10 +160,7 @@ function hostProxyOf(ctx: Ctx, key: string): HostProxy {
   const { hosts, group } = ctx.state
   let proxy = hosts.get(key)
   if (proxy === undefined)
-    hosts.set(
-      key,
-      (proxy = keyed(ctx, hostProxy, hostProxy, hostProxyName(group, key)) as unknown as HostProxy),
-    )
+    hosts.set(key, (proxy = keyed(ctx, hostProxy, hostProxy, hostProxyName(group, key)) as unknown as HostProxy))
   return proxy
 }
 /**

@@ -101,7 +101,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   snapshot: toWire,
   restore: fromWire,
   upgrade(from, old: ShardStateWire) {
-    const kept = [...old.kept].map(([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const)
+    const kept = [...old.kept].map(
+      ([key, { state }]) => [key, { state: upgradeSavedState(inner, from, state) }] as const,
+    )
     return fromWire({ ...old, kept: new Map(kept) })
   },
   async started(ctx, why) {
@@ -177,7 +179,12 @@ function buildReport(ctx: Ctx): ShardReport {
   return { node: sites(ctx)[0]!.name, thread: environmentOf(ctx).thread, keys: live.size, passed }
 }
 
-function stopKeyActor(ctx: Ctx, { group }: GroupSettings, key: string, drain: boolean): void | Promise<void> | Later<void> {
+function stopKeyActor(
+  ctx: Ctx,
+  { group }: GroupSettings,
+  key: string,
+  drain: boolean,
+): void | Promise<void> | Later<void> {
   const actor = ctx.state.live.get(key)
   if (actor === undefined) return void ctx.state.kept.delete(key)
   if (actor.isHosted) {

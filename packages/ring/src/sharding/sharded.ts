@@ -11,11 +11,10 @@ import {
   type Hosted,
   InvalidCall,
   type Keyed,
-  NameTaken,
   type Ref,
   type SpawnOptions,
 } from '@troupe/actors'
-import { hosted, isHosted, keyed, type Opener, type Site, sites, spawnRoot } from '@troupe/actors/hosting'
+import { findOrSpawn, hosted, isHosted, keyed, type Opener, type Site, sites, spawnRoot } from '@troupe/actors/hosting'
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { hasCheckpoint } from './passivation.ts'
 import { type CacheSpec, readCache } from './read-cache.ts'
@@ -75,7 +74,9 @@ export function sharded<I extends unknown[], S, H>(
   return hosted((system, spawned) => {
     checkSpawn(name, spawned)
     // an available behavior does its own placement and routing
-    return isAvailableBehavior ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name }) : open(system, b, settings)
+    return isAvailableBehavior
+      ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name })
+      : open(system, b, settings)
   }) as never
 }
 
@@ -116,7 +117,7 @@ async function open(system: Opener, inner: AnyBehavior, settings: GroupSettings)
 }
 
 /** Finds or spawns this node's region. It may exist already, because the coordinator has invited the node. */
-async function findOrSpawnRegion(
+function findOrSpawnRegion(
   system: Opener,
   inner: AnyBehavior,
   settings: GroupSettings,
@@ -124,13 +125,8 @@ async function findOrSpawnRegion(
 ): Promise<Ref<OpenableRegion>> {
   const kind = shardRegion(inner, settings)
   const name = regionName(node, settings)
-  for (;;) {
-    const known = await system.lookup(kind, name)
-    if (known !== undefined) return known
-    try {
-      return await spawnRoot(system, kind, undefined, { name })
-    } catch (error) {
-      if (!(error instanceof NameTaken)) throw error
-    }
-  }
+  return findOrSpawn(
+    () => system.lookup(kind, name),
+    () => spawnRoot(system, kind, undefined, { name }),
+  )
 }

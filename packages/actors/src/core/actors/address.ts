@@ -56,7 +56,7 @@ export class Address {
     return this.protocol.core as ActorThread
   }
   get id(): ActorId {
-    const { places } = this.protocol.core
+    const { threadIds: places } = this.protocol.core
     return `${this.protocol.name}#${places.text(this.home)}.${places.text(this.birth)}.${this.serial}` as ActorId
   }
 

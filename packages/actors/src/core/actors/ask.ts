@@ -5,6 +5,7 @@
 // - An Ask has a number in the thread's table only while a frame or a deferred reply may refer to it.
 // - Numbers repeat only after 2^31 asks, because a deferred reply may keep its number indefinitely.
 // - A Chain lists the waiting turns, innermost first. An entry names actor and turn, so an ended turn makes no cycle.
+import { inMessage } from './display-names.ts'
 import { Aborted, Expired, type Ran, type TroupeError } from '../errors.ts'
 import type { Address } from './address.ts'
 import { TimerNode } from '../timers.ts'
@@ -104,7 +105,7 @@ export class Ask extends TimerNode implements Asker {
   follow(signal: AbortSignal): void {
     const abort = (): void => {
       const about = { actor: this.target.id, method: this.method, ran: this.ran, cause: signal.reason }
-      this.#giveUp(new Aborted(`${this.target.id}.${this.method}: the ask's signal was aborted`, about))
+      this.#giveUp(new Aborted(`${inMessage(this.target.id, this.method)}: the ask's signal was aborted`, about))
     }
     if (signal.aborted) return abort()
     signal.addEventListener('abort', abort, { once: true })
@@ -167,9 +168,9 @@ export class Ask extends TimerNode implements Asker {
 
   fire(): void {
     const waited = Math.round(this.until - this.startedAt)
-    const senderText = this.sender === undefined ? '' : ` to ${this.sender.id}`
+    const senderText = this.sender === undefined ? '' : ` to ${inMessage(this.sender.id)}`
     const hint = this.ran === 'no' ? 'its handler had not begun, and will not run' : 'the handler may still run'
-    const text = `${this.target.id}.${this.method}: no reply${senderText} within ${waited} ms; ${hint}`
+    const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
     this.#giveUp(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
   }
   /** Fails the ask although a reply may still arrive, and keeps listening if `onLateReply` is set. */

@@ -78,7 +78,8 @@ export class DeadLetters {
     const kind = `${to} ${method} ${reason} ${givenUp?.ran} ${key}`
     const known = this.#letters.get(kind)
     if (known !== undefined) known.count++
-    else if (this.#letters.size >= MAX_DISTINCT_LETTERS) this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
+    else if (this.#letters.size >= MAX_DISTINCT_LETTERS)
+      this.#addTo(reason, { to: '' as ActorId, method: '', reason, count: 1 })
     else this.#addTo(kind, { to, ...(key !== undefined && { key }), method, reason, ...givenUp, count: 1 })
   }
 

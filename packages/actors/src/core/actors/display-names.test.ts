@@ -24,6 +24,7 @@ test.each([
   ['cart#c~my4/1.c~my4/1.52', 'ann', "cart 'ann' (from node c, thread 1)"],
   ['cart#c~my4/1.c~my4/1.52', '1.52', "cart '1.52' (from node c, thread 1)"],
   ['shard(cart)#1.0.3', undefined, 'cart #3 (shard, from thread 1)'],
+  ['cart#1.1.0', undefined, 'cart (from thread 1)'],
   ['carts/ann', 'ann', "carts 'ann'"],
   ['carts/x#1.0.1', 'x#1.0.1', "carts 'x#1.0.1'"],
   ['carts/a\nb', undefined, String.raw`carts/a\u{a}b`],
@@ -37,8 +38,9 @@ test('a call has its method, if there is one', () => {
   expect(displayCall('cart#1.0.2', '')).toBe('cart #2 (from thread 1)')
 })
 
-test("an error message keeps the id of a user's actor, and translates that of Troupe's own", () => {
+test("an error message keeps a short id, and translates one with a node or a name of Troupe's own", () => {
   expect(inMessage('cart#1.0.2', 'add')).toBe('cart#1.0.2.add')
   expect(inMessage('cart#1.0.2')).toBe('cart#1.0.2')
+  expect(inMessage('cart#c~my4/1.c~my4/0.2')).toBe('cart #2 (from node c, thread 1)')
   expect(inMessage('shard gateway#1.0.2', 'route')).toBe('shard proxy #2 (from thread 1), method route')
 })

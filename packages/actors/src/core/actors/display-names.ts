@@ -71,10 +71,12 @@ export function displayActor(id: string, key?: string): string {
   const [, node, thread, spawningNode, spawningThread, serial] = address
   const { subject, role } = splitLayers(id.slice(0, at))
   const details = [...(role === '' ? [] : [role]), `from ${displayThread(node, thread!)}`]
+  // Serial 0 belongs to no spawn. A replica runs the user's behavior under it.
+  const isNumbered = key === undefined && serial !== '0'
   // Each spawning thread counts its own serials, so without it two actors could have the same display name.
-  if (key === undefined && (spawningNode !== node || spawningThread !== '0'))
+  if (isNumbered && (spawningNode !== node || spawningThread !== '0'))
     details.push(`spawned by ${displayThread(spawningNode === node ? undefined : spawningNode, spawningThread!)}`)
-  return `${escapeControls(subject)}${keyLabel || ` #${serial}`} (${escapeControls(details.join(', '))})`
+  return `${escapeControls(subject)}${isNumbered ? ` #${serial}` : keyLabel} (${escapeControls(details.join(', '))})`
 }
 
 /** Returns the display name of an actor and one of its methods. */
@@ -83,12 +85,13 @@ export function displayCall(id: string, method: string, key?: string): string {
 }
 
 /**
- * Names an actor, or a call of it, in an error message. An actor whose id has only the user's own names keeps that id,
- * which the user knows from `ref.id`.
+ * Names an actor, or a call of it, in an error message. A short id such as `cart#1.0.2`, with no node and only the
+ * user's own names, is readable as it is.
  */
 export function inMessage(id: string, method = ''): string {
-  const name = id.slice(0, Math.max(0, id.lastIndexOf('#')))
-  if (displayBehavior(name) !== name) return displayCall(id, method)
+  const at = id.lastIndexOf('#')
+  const name = id.slice(0, at)
+  if (at >= 0 && (id.includes('~', at) || displayBehavior(name) !== name)) return displayCall(id, method)
   return method === '' ? id : `${id}.${method}`
 }
 

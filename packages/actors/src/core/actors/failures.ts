@@ -4,6 +4,7 @@
 // Invariants:
 // - An error that reaches a user names the actor, the method, and whether the handler ran.
 // - Building an error never throws.
+import { inMessage } from './display-names.ts'
 import type { Address } from './address.ts'
 import type { Chain } from './ask.ts'
 import { MAILBOX_FULL, type Undelivered } from './dead-letters.ts'
@@ -64,7 +65,7 @@ export class Failures {
     if (error instanceof ActorFault && error.actor === address.id) return error
     return this.make(
       ActorFault,
-      method === '' ? address.id : `${address.id}.${method} threw`,
+      method === '' ? inMessage(address.id) : `${inMessage(address.id, method)} threw`,
       error,
       address,
       method,
@@ -114,7 +115,7 @@ export class Failures {
   ended(address: Address, method: string, error: unknown): TroupeError {
     return this.make(
       ActorStopped,
-      `${address.id}.${method}: the actor has stopped; spawn another one, or look it up`,
+      `${inMessage(address.id, method)}: the actor has stopped; spawn another one, or look it up`,
       error,
       address,
       method,
@@ -127,14 +128,17 @@ export class Failures {
     const about = { actor: id, method, ran }
     switch (reason) {
       case 'stopped':
-        return new ActorStopped(`${id}.${method}: the actor has stopped; spawn another one, or look it up`, about)
+        return new ActorStopped(
+          `${inMessage(id, method)}: the actor has stopped; spawn another one, or look it up`,
+          about,
+        )
       case 'expired':
         return new Expired(
-          `${id}.${method}: the deadline passed before its handler began; ask again, or set a longer deadline`,
+          `${inMessage(id, method)}: the deadline passed before its handler began; ask again, or set a longer deadline`,
           about,
         )
       case 'full': {
-        const text = `${id}.${method}: ${MAILBOX_FULL}`
+        const text = `${inMessage(id, method)}: ${MAILBOX_FULL}`
         return this.#makeThrottled(() => new MailboxFull(text, about))
       }
       case 'unknown':
@@ -142,34 +146,38 @@ export class Failures {
       case 'unreadable':
         return new NotSendable('', 'something that its codec cannot decode', {
           ...about,
-          root: `${id}.${method}: arguments`,
+          root: `${inMessage(id, method)}: arguments`,
         })
       case 'doubt': {
-        const text = `${id}.${method}: it was moving to ${this.#core.places.describe(this.#core.routes.threadIdOf(to))}, which cannot be reached, so it is not known yet where the actor is; ask again later`
+        const text = `${inMessage(id, method)}: it was moving to ${this.#core.threadIds.describe(this.#core.routes.threadIdOf(to))}, which cannot be reached, so it is not known yet where the actor is; ask again later`
         return new MoveInDoubt(text, about)
       }
       case 'lost':
-        if (this.#core.closing) return new SystemClosed(`${id}.${method}: the system is closed`, about)
-        return this.#core.nodes.lossOf(this.#core.routes.lostThreadOf(to), what => `${id}.${method}: ${what}`, about)
+        if (this.#core.closing) return new SystemClosed(`${inMessage(id, method)}: the system is closed`, about)
+        return this.#core.nodes.lossOf(
+          this.#core.routes.lostThreadOf(to),
+          what => `${inMessage(id, method)}: ${what}`,
+          about,
+        )
       default:
         return assertNever(reason)
     }
   }
   /** Builds the error for a reply that cannot be decoded on this thread. */
   unreadable({ id }: Address, method: string, error: unknown): TroupeError {
-    const root = `${id}.${method}: the reply`
+    const root = `${inMessage(id, method)}: the reply`
     const about = { root, actor: id, method, ran: 'unknown' as const, cause: this.portable(error) }
     return new NotSendable('', 'something that its codec cannot decode here', about)
   }
   unknownMethod({ id, protocol }: Address, method: string): TroupeError {
     const known = [...protocol.methods.keys()].join(', ') || 'none'
-    return new UnknownMethod(`${id} has no method '${method}'; it has: ${known}`, { actor: id, method })
+    return new UnknownMethod(`${inMessage(id)} has no method '${method}'; it has: ${known}`, { actor: id, method })
   }
   /** Builds the AskCycle error for an ask whose target is already in the call chain (innermost entry first). */
   cycle(address: Address, method: string, chain: Chain): TroupeError {
-    const steps = [`${address.id}.${method}`]
+    const steps = [inMessage(address.id, method)]
     for (let entry: Chain | undefined = chain; entry !== undefined; entry = entry.outer) {
-      steps.unshift(`${entry.actor.id}.${entry.method}`)
+      steps.unshift(inMessage(entry.actor.id, entry.method))
       if (entry.actor.equals(address)) break
     }
     const text = `this ask would wait for itself: ${steps.join(' → ')}; use tell for one of these steps, or let a handler interleave`

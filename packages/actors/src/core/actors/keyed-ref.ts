@@ -187,7 +187,10 @@ export class RoutedRef extends ActorRef {
   /** True if the key's actor deduplicates calls by idempotency key. */
   get remembers(): boolean {
     const { name } = this.protocol
-    return deduplicatingNames.has(this.group.protocol.name) || deduplicatingNames.has(name.slice(0, Math.max(0, name.indexOf('('))))
+    return (
+      deduplicatingNames.has(this.group.protocol.name) ||
+      deduplicatingNames.has(name.slice(0, Math.max(0, name.indexOf('('))))
+    )
   }
   /** Asks with an idempotency key. If the call has run already, the result is its first reply. */
   askUnder(key: CallKey, name: string, args: readonly unknown[]): Promise<unknown> {

@@ -116,7 +116,8 @@ function canMoveUnnoticed(cell: Cell): boolean {
   if (started !== undefined || stopping !== undefined) return false
   if (extra === undefined) return true
   const isHosted = extra.as !== undefined || extra.leased || extra.resident || extra.merges
-  const isWaiting = (extra.concurrentTurns?.size ?? 0) > 0 || (extra.pipes?.size ?? 0) > 0 || extra.waits?.isWaiting === true
+  const isWaiting =
+    (extra.concurrentTurns?.size ?? 0) > 0 || (extra.pipes?.size ?? 0) > 0 || extra.waits?.isWaiting === true
   const isUnsettled = extra.moves !== undefined || extra.senderFence !== undefined || extra.stopping || extra.draining
   return !isHosted && !isWaiting && !isUnsettled
 }

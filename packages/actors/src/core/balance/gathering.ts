@@ -24,8 +24,11 @@ interface ConfirmedMove extends CandidateMove {
 }
 
 /** Returns each actor's preferred thread, and the confirmed candidate moves in descending order of saved traffic. */
-export function findCandidates(plan: BalancePlan, before: PreferredThreads): { wishes: PreferredThreads; confirmed: ReadonlyMap<ActorId, ConfirmedMove> } {
-  const wishes = new Map<ActorId, { to: number; rounds: number }>()
+export function findCandidates(
+  plan: BalancePlan,
+  before: PreferredThreads,
+): { preferred: PreferredThreads; confirmed: ReadonlyMap<ActorId, ConfirmedMove> } {
+  const preferred = new Map<ActorId, { to: number; rounds: number }>()
   const confirmed: [ActorId, ConfirmedMove][] = []
   for (const actor of plan.free) {
     const best = bestOf(plan, actor)
@@ -33,10 +36,11 @@ export function findCandidates(plan: BalancePlan, before: PreferredThreads): { w
     const { to, saved } = best
     const last = before.get(actor.actor)
     const rounds = last?.to === to ? last.rounds + 1 : 1
-    wishes.set(actor.actor, { to, rounds })
-    if (rounds >= CONFIRMATION_ROUNDS) confirmed.push([actor.actor, { actor, to, load: plan.loadOf(actor, to, false), saved }])
+    preferred.set(actor.actor, { to, rounds })
+    if (rounds >= CONFIRMATION_ROUNDS)
+      confirmed.push([actor.actor, { actor, to, load: plan.loadOf(actor, to, false), saved }])
   }
-  return { wishes, confirmed: new Map(confirmed.sort(([, a], [, b]) => b.saved - a.saved)) }
+  return { preferred, confirmed: new Map(confirmed.sort(([, a], [, b]) => b.saved - a.saved)) }
 }
 
 /** Returns the thread on which an actor would save most cross-thread messages, if the saving is large enough. */
@@ -71,7 +75,12 @@ export function gatherWherePossible(plan: BalancePlan, confirmed: ReadonlyMap<Ac
   })
 }
 
-function gather(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>, isAcceptable: LoadCheck, onBlocked: (candidate: CandidateMove) => void): void {
+function gather(
+  plan: BalancePlan,
+  confirmed: ReadonlyMap<ActorId, ConfirmedMove>,
+  isAcceptable: LoadCheck,
+  onBlocked: (candidate: CandidateMove) => void,
+): void {
   for (const candidate of confirmed.values()) {
     if (plan.room === 0) return
     const partner = partnerOf(plan, candidate, confirmed)
@@ -84,7 +93,11 @@ function gather(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove
  * If two actors want to move to each other, the one on the busier thread should move. Returns the partner's move if the
  * partner is that actor.
  */
-function partnerOf(plan: BalancePlan, { actor, to }: CandidateMove, confirmed: ReadonlyMap<ActorId, CandidateMove>): CandidateMove | undefined {
+function partnerOf(
+  plan: BalancePlan,
+  { actor, to }: CandidateMove,
+  confirmed: ReadonlyMap<ActorId, CandidateMove>,
+): CandidateMove | undefined {
   if (plan.busy(to) <= plan.busy(actor.thread)) return undefined
   let maxRate = 0
   let partner: CandidateMove | undefined
@@ -107,7 +120,11 @@ function trySwap(plan: BalancePlan, candidate: CandidateMove, blocked: readonly 
   if (plan.room < 2 || !isWorth(plan, candidate)) return false
   for (const other of blocked) {
     if (other.to !== candidate.actor.thread || candidate.to !== other.actor.thread) continue
-    if (!plan.supposing([candidate], () => isWorth(plan, other)) || !areAllAcceptable(plan, [candidate, other], isBearable)) continue
+    if (
+      !plan.supposing([candidate], () => isWorth(plan, other)) ||
+      !areAllAcceptable(plan, [candidate, other], isBearable)
+    )
+      continue
     plan.move(candidate)
     plan.move(other)
     return true

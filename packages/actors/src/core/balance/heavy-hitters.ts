@@ -74,7 +74,8 @@ export class HeavyHitters {
   /** Calls `predicate` with each entry and its guaranteed weight, and drops the entries for which it returns false. */
   keep(predicate: (first: Address, second: Address | undefined, weight: number) => boolean): void {
     for (let row = this.count - 1; row >= 0; row--) {
-      if (predicate(this.#firstAddresses[row]!, this.#secondAddresses[row], this.#weights[row]! - this.#excess[row]!)) continue
+      if (predicate(this.#firstAddresses[row]!, this.#secondAddresses[row], this.#weights[row]! - this.#excess[row]!))
+        continue
       this.#unchain(row)
       const last = --this.count
       if (row !== last) this.#shift(last, row)

@@ -74,7 +74,9 @@ function candidateMovesOf(plan: BalancePlan, { to, actors }: SheddingPlan): Cand
 /** Returns the amount by which the moves would lower the higher of the two threads' loads. */
 function gainOf(plan: BalancePlan, from: number, shedding: SheddingPlan): number {
   const high = plan.busy(from)
-  const after = plan.supposing(candidateMovesOf(plan, shedding), () => Math.max(plan.busy(from), plan.busy(shedding.to)))
+  const after = plan.supposing(candidateMovesOf(plan, shedding), () =>
+    Math.max(plan.busy(from), plan.busy(shedding.to)),
+  )
   return high - after
 }
 
@@ -108,8 +110,7 @@ function groupsOf(plan: BalancePlan, thread: number, to: number, limit: number):
   for (const { one, other } of ties) {
     const into = groups.get(one)!
     const from = groups.get(other)!
-    if (into === from || into.load + from.load > limit || into.actors.length + from.actors.length > plan.room)
-      continue
+    if (into === from || into.load + from.load > limit || into.actors.length + from.actors.length > plan.room) continue
     into.load += from.load
     into.actors.push(...from.actors)
     for (const { actor } of from.actors) groups.set(actor, into)

@@ -82,7 +82,10 @@ export class BalancePlan {
       crossing += this.#crossing(this.#rate(actor, there => there !== thread))
     }
     this.#busy.set(thread, busy)
-    this.#overheadFactor.set(thread, turns > 0 ? Math.max(1, Math.min((busy - crossing) / turns, MAX_OVERHEAD_FACTOR)) : 1)
+    this.#overheadFactor.set(
+      thread,
+      turns > 0 ? Math.max(1, Math.min((busy - crossing) / turns, MAX_OVERHEAD_FACTOR)) : 1,
+    )
     this.#untrackedLoad.set(thread, named === 0 ? 0 : Math.max(0, others) * (free / named))
   }
   #link(from: ActorId, to: ActorId, rate: number): void {

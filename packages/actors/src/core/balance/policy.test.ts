@@ -212,7 +212,7 @@ test('it forgets of actors what is over', () => {
     const name = `a${round >> 2}`
     const seen = view([actor(name, 1), actor(`${name}b`, 2)], [talk(name, `${name}b`, 1_000)])
     memory = policy(seen, memory, round * 1_000).memory
-    expect(memory.wishes.size).toBeLessThanOrEqual(2)
+    expect(memory.preferred.size).toBeLessThanOrEqual(2)
     expect(memory.rests.size).toBeLessThanOrEqual(10)
   }
 })

@@ -101,10 +101,10 @@ type Cooldowns = ReadonlyMap<ActorId, { readonly times: number; readonly since: 
 /** The state that `balancePolicy` carries from one round to the next. */
 export interface BalanceMemory {
   readonly strained: OverloadedRounds
-  readonly wishes: PreferredThreads
+  readonly preferred: PreferredThreads
   readonly rests: Cooldowns
 }
-const EMPTY_MEMORY: BalanceMemory = { strained: new Map(), wishes: new Map(), rests: new Map() }
+const EMPTY_MEMORY: BalanceMemory = { strained: new Map(), preferred: new Map(), rests: new Map() }
 
 const DEFAULT_MAX_MOVES = 64
 const DEFAULT_COOLDOWN_MS = 8_000
@@ -116,11 +116,14 @@ export function balancePolicy(options: BalancePolicyOptions = {}): BalancePolicy
   const { moves = DEFAULT_MAX_MOVES, rest = DEFAULT_COOLDOWN_MS } = options
   return (view, memory = EMPTY_MEMORY, now) => {
     const plan = new BalancePlan(view, moves, actor => now < (memory.rests.get(actor)?.until ?? -Infinity))
-    const { wishes, confirmed } = findCandidates(plan, memory.wishes)
+    const { preferred, confirmed } = findCandidates(plan, memory.preferred)
     gatherFreely(plan, confirmed)
     const strained = shedLoad(plan, memory.strained)
     gatherWherePossible(plan, confirmed)
-    return { moves: plan.moves, memory: { strained, wishes, rests: cooldownsAfter(memory.rests, plan.moves, rest, now) } }
+    return {
+      moves: plan.moves,
+      memory: { strained, preferred, rests: cooldownsAfter(memory.rests, plan.moves, rest, now) },
+    }
   }
 }
 

@@ -63,17 +63,25 @@ const MAX_HEAP_FRACTION = 0.85
 export function balanceSettings(call: string, option: 'off' | 'on' | BalanceOptions = 'off'): Settings | undefined {
   if (option === 'off') return undefined
   if (option !== 'on' && (typeof option !== 'object' || option === null)) {
-    throw new InvalidCall(`${call}: balance is ${describeValue(option)}; pass 'on', 'off', or { every, moves, policy, eager }`)
+    throw new InvalidCall(
+      `${call}: balance is ${describeValue(option)}; pass 'on', 'off', or { every, moves, policy, eager }`,
+    )
   }
   const options = option === 'on' ? {} : option
   checkOptionKeys(`${call}: balance`, options, ['every', 'moves', 'policy', 'eager'])
-  const { every = DEFAULT_ROUND_MS, moves = DEFAULT_MAX_MOVES, policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }) } = options
+  const {
+    every = DEFAULT_ROUND_MS,
+    moves = DEFAULT_MAX_MOVES,
+    policy = balancePolicy({ moves, rest: every * COOLDOWN_ROUNDS }),
+  } = options
   for (const [name, value] of Object.entries({ every, moves })) {
     if (typeof value === 'number' && value > 0) continue
     throw new InvalidCall(`${call}: balance.${name} is ${describeValue(value)}; it must be a number above 0`)
   }
   if (typeof policy !== 'function') {
-    throw new InvalidCall(`${call}: balance.policy is ${describeValue(policy)}; it must be a function of (view, memory, now)`)
+    throw new InvalidCall(
+      `${call}: balance.policy is ${describeValue(policy)}; it must be a function of (view, memory, now)`,
+    )
   }
   const { eager = options.policy === undefined && options.moves === undefined } = options
   if (typeof eager !== 'boolean') {

@@ -13,7 +13,8 @@ export const HEARD = '~heard'
 /** The method that delivers a turn's durable events to the actor that stores them. */
 export const STORE = '~store'
 /** True for feed messages that subscribers retry. They are not reported as dead letters. */
-export const isRetriedFeedMethod = (method: string): boolean => method === FOLLOW || method === UNFOLLOW || method === HEARD
+export const isRetriedFeedMethod = (method: string): boolean =>
+  method === FOLLOW || method === UNFOLLOW || method === HEARD
 
 /**
  * The method of a call that may be a retry. Its first two arguments are a `CallKey` and the target handler's name. Only

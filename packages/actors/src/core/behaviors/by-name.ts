@@ -51,7 +51,7 @@ function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNa
   if (url === undefined) {
     const what = inner === undefined ? 'behavior or goroutine' : 'wrapper'
     const text = `this node has no ${what} named '${from.name}': import the module that defines it in the program of this node`
-    throw new BehaviorUnavailable(core.places.self === '' ? text : `${core.places.self}: ${text}`)
+    throw new BehaviorUnavailable(core.threadIds.self === '' ? text : `${core.threadIds.self}: ${text}`)
   }
   if (inner === undefined) return { url, name: from.name }
   return { url, name: from.name, options: (from as { options: readonly unknown[] }).options, inner }

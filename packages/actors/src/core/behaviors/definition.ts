@@ -174,6 +174,10 @@ export function allSources(): [kind: 'behavior' | 'wrapper', name: string, url: 
 export function allDefined(): BehaviorValue[] {
   return [...modules.values()].flatMap(({ behaviors }) => [...behaviors.values()])
 }
+/** The names of all wrappers and hosts that modules have defined on this thread. */
+export function allWrapperNames(): string[] {
+  return [...modules.values()].flatMap(({ wrappers }) => [...wrappers.keys()])
+}
 
 /** Returns the behaviors that a module has defined on this thread. Throws if two of them have the same name. */
 export function definedIn(url: string): BehaviorValue[] {

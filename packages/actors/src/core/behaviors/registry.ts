@@ -222,7 +222,11 @@ export class Upgrades {
 }
 
 /** Rebuilds an actor's state from a snapshot of the given version, through the behavior's `restore` or `upgrade`. */
-export function stateFrom({ behavior, protocol }: LoadedBehavior, known: Pick<Protocol, 'version'>, plain: unknown): unknown {
+export function stateFrom(
+  { behavior, protocol }: LoadedBehavior,
+  known: Pick<Protocol, 'version'>,
+  plain: unknown,
+): unknown {
   if (protocol.version === known.version) return behavior.restore === undefined ? plain : behavior.restore(plain)
   const { name, version, upgrade } = behavior
   if (upgrade === undefined)

@@ -7,7 +7,10 @@
 import type { LoadedBehavior, Protocol } from './protocol.ts'
 
 /** Returns why the local behavior cannot take over an actor with the given protocol, or undefined if it can. */
-export function findIncompatibility({ behavior, protocol: found }: LoadedBehavior, known: Protocol): string | undefined {
+export function findIncompatibility(
+  { behavior, protocol: found }: LoadedBehavior,
+  known: Protocol,
+): string | undefined {
   const { name, version } = known
   if (found === known) return undefined
   const older = `the code of '${name}' is older there`

@@ -32,7 +32,9 @@ export function checkedChannel(options: ChannelOptions): Required<ChannelOptions
   checkOptionKeys('channel', options, ['capacity', 'overflow'])
   const { capacity = 0, overflow = 'wait' } = options
   if (!(Number.isInteger(capacity) && capacity >= 0)) {
-    throw new InvalidCall(`channel: capacity is ${describeValue(capacity)}; it must be a whole number of values, 0 or more`)
+    throw new InvalidCall(
+      `channel: capacity is ${describeValue(capacity)}; it must be a whole number of values, 0 or more`,
+    )
   }
   if (!OVERFLOWS.includes(overflow)) {
     throw new InvalidCall(`channel: overflow is ${describeValue(overflow)}; it must be one of ${OVERFLOWS.join(', ')}`)
@@ -225,7 +227,8 @@ export class Chan {
     // A handler may still fill the buffer, and only the home knows whether there is room.
     if (readerLeft !== undefined && (home !== undefined || isProducer(wait.owner))) return wait.abandon(readerLeft)
     if (home === undefined) return this.proxy!.enter(wait)
-    if (home.peers?.hasOwnFramesInTransit === true && wait.sends) return home.peers.afterOwnFrames(() => this.enter(wait))
+    if (home.peers?.hasOwnFramesInTransit === true && wait.sends)
+      return home.peers.afterOwnFrames(() => this.enter(wait))
     home.enter(wait, wait.sends)
   }
 

@@ -54,7 +54,7 @@ export class Channels {
   }
 
   idOf(key: ChannelKey | undefined): ActorId {
-    const { places, platform } = this.core
+    const { threadIds: places, platform } = this.core
     const name =
       key === undefined ? places.text(platform.thread) : `${places.text(frame.birthOf(key))}.${frame.serialOf(key)}`
     return `channel#${name}` as ActorId
@@ -145,7 +145,15 @@ export class Channels {
   }
 
   /** Sends a frame from a channel's home to one of its peers, which may be this thread. */
-  sendToPeer(thread: number, key: ChannelKey, op: number, ticket: number, seq: number, incarnation: number, value?: HeldValue): void {
+  sendToPeer(
+    thread: number,
+    key: ChannelKey,
+    op: number,
+    ticket: number,
+    seq: number,
+    incarnation: number,
+    value?: HeldValue,
+  ): void {
     const message = this.#message
     const { outbound, platform } = this.core
     if (thread === platform.thread) return this.#answer(op, key, ticket, seq, incarnation, value)
@@ -292,7 +300,7 @@ export class Channels {
   /** Reports that `thread` closed a channel that another thread had already closed, which it could not know. */
   closedTwice(chan: Chan, thread: number): void {
     const error = new InvalidCall(
-      `${chan.id}.close: it had been closed already when ${this.core.places.describe(thread)} did`,
+      `${chan.id}.close: it had been closed already when ${this.core.threadIds.describe(thread)} did`,
     )
     this.core.emit('unhandledRejection', { actor: undefined, thread, error: this.core.failures.portable(error) })
   }

@@ -157,7 +157,10 @@ export const endSerializer: Serializer<End> = {
   },
   pack(end, from) {
     const chan = checkedChanOf(end, from)
-    return [END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number]), ...chan.core.channels.entries.give(chan)]
+    return [
+      END_CLASSES.indexOf(end.constructor as (typeof END_CLASSES)[number]),
+      ...chan.core.channels.entries.give(chan),
+    ]
   },
   unpack(plain, to) {
     const [side, ...descriptor] = plain as [number, ...ChannelDescriptor]

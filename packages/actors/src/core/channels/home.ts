@@ -281,7 +281,8 @@ export class Home {
   #endWaiters(): void {
     for (let sender = this.#take(this.senders); sender !== undefined; sender = this.#take(this.senders)) sender.ended()
     if (this.state !== 'closed' || this.buffer.count > 0) return
-    for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers)) waiter.ended()
+    for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers))
+      waiter.ended()
   }
   /** Records that the channel has a new holder, so waiters may find a partner again. */
   joined(): void {

@@ -40,7 +40,8 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
   entry.lostWith = thread
   for (const wait of channels.waits) if (wait.chan === chan) wait.breakOff(thread, chan.broken)
   const { proxy, key, homeThread } = entry
-  if (!channels.core.peers.hasLost(homeThread)) channels.sendToPeer(homeThread, key, frame.DROP, 0, 0, proxy!.incarnation)
+  if (!channels.core.peers.hasLost(homeThread))
+    channels.sendToPeer(homeThread, key, frame.DROP, 0, 0, proxy!.incarnation)
   proxy!.quit()
 }
 
@@ -53,7 +54,8 @@ function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: 
   const all = peers!.disband()
   home.break(chan.broken)
   for (const peer of all) {
-    if (!channels.core.peers.hasLost(peer.thread)) channels.sendToPeer(peer.thread, entry.key, frame.BROKEN, 0, thread, 0)
+    if (!channels.core.peers.hasLost(peer.thread))
+      channels.sendToPeer(peer.thread, entry.key, frame.BROKEN, 0, thread, 0)
   }
   for (const peer of all) peers!.discardOutOfOrder(peer)
   channels.entries.releaseIfUnshared(home)

@@ -428,6 +428,8 @@ export class HomePlacement {
     }
     const doublings = Math.min(this.moves, MAX_DOUBLINGS)
     if (this.#receiver >= 0 && this.#receives >= RECEIVES_BEFORE_MOVE << doublings) return this.#receiver
-    return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= SENDS_BEFORE_MOVE << doublings ? this.#sender : undefined
+    return this.#receiverChanges >= MIN_RECEIVER_CHANGES && this.#sends >= SENDS_BEFORE_MOVE << doublings
+      ? this.#sender
+      : undefined
   }
 }

@@ -197,7 +197,13 @@ function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWa
 // each home that other threads may still look for on the retiring thread.
 // Invariant: the handover completes only when no channel operation of the thread is in progress, here or at a home.
 /** The current home of a channel that other threads may still look for on the retiring thread. */
-export type ForwardingRecord = [key: ChannelKey, home: number, epoch: number, capacity: number, overflow: ChannelOverflow]
+export type ForwardingRecord = [
+  key: ChannelKey,
+  home: number,
+  epoch: number,
+  capacity: number,
+  overflow: ChannelOverflow,
+]
 
 /** Hands over as many channels to thread `to` as is possible now. Resolves to true if none is left. */
 export async function leaveChannels(channels: Channels, to: number): Promise<boolean> {

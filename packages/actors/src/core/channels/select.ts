@@ -115,7 +115,8 @@ function selectWithoutChannels(cases: Cases, signal: AbortSignal | undefined): P
     const time = soonest(cases)
     if (time !== undefined) leave.push(bareClock.after(time.ms, () => end(() => resolve({ case: time.name }))))
     for (const [name, selectCase] of Object.entries(cases))
-      if (selectCase instanceof PromiseCase) leave.push(selectCase.whenSettled(() => end(() => resolve(selectCase.try(name)!))))
+      if (selectCase instanceof PromiseCase)
+        leave.push(selectCase.whenSettled(() => end(() => resolve(selectCase.try(name)!))))
     if (signal === undefined) return
     const abort = (): void => end(() => reject(aborted(signal)))
     signal.addEventListener('abort', abort, { once: true })
@@ -130,7 +131,8 @@ function selectWithoutChannels(cases: Cases, signal: AbortSignal | undefined): P
 function soonest(cases: Cases): { name: string; ms: number } | undefined {
   let found: { name: string; ms: number } | undefined
   for (const [name, selectCase] of Object.entries(cases))
-    if (selectCase instanceof TimeCase && (found === undefined || selectCase.ms < found.ms)) found = { name, ms: selectCase.ms }
+    if (selectCase instanceof TimeCase && (found === undefined || selectCase.ms < found.ms))
+      found = { name, ms: selectCase.ms }
   return found
 }
 
@@ -237,7 +239,8 @@ export class Selection implements WaitNode {
     const at = this.#claimAt
     // Threads of other nodes never write claim words.
     const alone = lost < 0 || lost >= FIRST_REMOTE_THREAD
-    const outcome = at < 0 ? 'won' : alone ? claims.choose(at, this.#claimWord) : claims.chooseAfterLoss(at, this.#claimWord, lost)
+    const outcome =
+      at < 0 ? 'won' : alone ? claims.choose(at, this.#claimWord) : claims.chooseAfterLoss(at, this.#claimWord, lost)
     if (outcome === 'won') then()
     // A home has claimed the select to pair it with another. That is decided quickly, so retry.
     else if (outcome === 'busy') void this.core.platform.yieldToEventLoop().then(() => this.#chosenBy(then, lost))
@@ -257,7 +260,7 @@ export class Selection implements WaitNode {
     if (this.#held !== wait) return
     this.#held = undefined
     this.core.claims.release(this.#claimAt, this.#claimWord)
-    for (const again of this.#postponed.splice(0)) again()
+    for (const retry of this.#postponed.splice(0)) retry()
   }
 
   /** Completes the select with the case that a channel has chosen. */
@@ -278,7 +281,11 @@ export class Selection implements WaitNode {
   }
   /** Fails the select if the lost thread had chosen or claimed it, as no other thread would complete it. */
   lostChooser(thread: number, error: Error): void {
-    if (this.#claimAt >= 0 && thread < FIRST_REMOTE_THREAD && this.core.claims.isBy(thread, this.#claimAt, this.#claimWord))
+    if (
+      this.#claimAt >= 0 &&
+      thread < FIRST_REMOTE_THREAD &&
+      this.core.claims.isBy(thread, this.#claimAt, this.#claimWord)
+    )
       this.lostHome(thread, error)
   }
   /** Fails the select because its owner's incarnation has ended. */

@@ -29,7 +29,10 @@ export interface StreamStatus {
   /** The error with which a producer died. It becomes the `failure` if a caller reads the channel. */
   readonly death?: PackedError
 }
-type StreamChange = { readonly readers: 1 | 0 | -1 } | { readonly failure: PackedError } | { readonly death: PackedError }
+type StreamChange =
+  | { readonly readers: 1 | 0 | -1 }
+  | { readonly failure: PackedError }
+  | { readonly death: PackedError }
 export type StreamNotice = { readonly change: StreamChange } | { readonly status: StreamStatus }
 
 const readerLeftErrors = new WeakSet<object>()

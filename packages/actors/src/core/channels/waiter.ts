@@ -58,7 +58,7 @@ export abstract class Waiter {
 }
 
 /** The parts of a thread that `choose` needs. */
-type Chooser = Pick<ChannelThread, 'claims' | 'places'>
+type Chooser = Pick<ChannelThread, 'claims' | 'threadIds'>
 
 /** Claims a waiter so that no other channel can choose it. After 'won', the caller must complete the waiter. */
 export function choose(waiter: Waiter, { claims }: Chooser): ClaimOutcome {
@@ -104,7 +104,7 @@ function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' 
 const isOnRemoteNode = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_REMOTE_THREAD
 
 /** True if the first select precedes the second in the global order of selects: by node, then by claim word. */
-function comesBefore(first: Waiter, second: Waiter, { places }: Chooser): boolean {
+function comesBefore(first: Waiter, second: Waiter, { threadIds: places }: Chooser): boolean {
   const [a, b] = [places.node(first.thread), places.node(second.thread)]
   return a === b ? first.claimAt < second.claimAt : a < b
 }

@@ -8,7 +8,7 @@
 // - Actors that start during the drain move too. The drain ends when only immovable actors remain, or at the deadline.
 import { source, type Source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
-import { type ActorId, MoveFailed, words } from '../errors.ts'
+import { type ActorId, MoveFailed, messageOf } from '../errors.ts'
 import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { nameOf } from '../peers/thread-ids.ts'
@@ -98,8 +98,9 @@ export class Drain {
     for (const { cell, to, error } of refused) {
       const isCodeMismatch = error instanceof MoveFailed && (error.why === 'behavior' || error.why === 'upgrade')
       if (cell.status !== 'running') continue
-      if (!isCodeMismatch) this.#staying.set(cell, words(error))
-      else this.#refusals.set(cell, new Map(this.#refusals.get(cell)).set(this.#core.places.node(to), words(error)))
+      if (!isCodeMismatch) this.#staying.set(cell, messageOf(error))
+      else
+        this.#refusals.set(cell, new Map(this.#refusals.get(cell)).set(this.#core.threadIds.node(to), messageOf(error)))
     }
   }
   /** Picks a target thread for an actor, round-robin among the nodes that can host it. */
@@ -112,7 +113,8 @@ export class Drain {
     const up = nodes.others.filter(({ state }) => state === 'up')
     if (up.length === 0) {
       // A suspect or joining node may still come up before the deadline.
-      const hopeless = nodes.others.every(({ state }) => state === 'leaving') && platform.now() > this.#startedAt + NODE_DISCOVERY_MS
+      const hopeless =
+        nodes.others.every(({ state }) => state === 'leaving') && platform.now() > this.#startedAt + NODE_DISCOVERY_MS
       if (hopeless) this.#staying.set(cell, 'no other node is up')
       return undefined
     }

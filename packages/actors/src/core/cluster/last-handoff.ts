@@ -21,7 +21,7 @@ export type LastHandoff = (rejoin: () => Promise<SystemScope>) => Promise<void>
 export async function runLastHandoffs(core: ClusterThread, startNode: () => Promise<RejoinedNode>): Promise<void> {
   let next: Promise<RejoinedNode> | undefined
   const rejoin = async (): Promise<SystemScope> => (await (next ??= startNode())).system
-  const all = Promise.allSettled([...core.farewells.values()].map(handoff => handoff(rejoin)))
+  const all = Promise.allSettled([...core.lastHandoffs.values()].map(handoff => handoff(rejoin)))
   const timeout = core.sleep(LAST_HANDOFF_TIMEOUT_MS)
   await Promise.race([all, timeout])
   // If rejoining failed, the handoff that asked for it has already received the error.

@@ -90,7 +90,11 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
       (error: unknown) => (isLoss(error) || error instanceof NodeRefused ? undefined : reject(error)),
     )
     attempts.push(attempt)
-    const replacement = await withDeadline(core, core.platform.now() + REPLACEMENT_TIMEOUT_MS, Promise.race([found, attempt]))
+    const replacement = await withDeadline(
+      core,
+      core.platform.now() + REPLACEMENT_TIMEOUT_MS,
+      Promise.race([found, attempt]),
+    )
     if (replacement !== undefined) return replacement
   }
   return await Promise.race([found, Promise.all(attempts).then(() => NOBODY)])
@@ -100,7 +104,7 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
  * Lists one thread of each node that is up, the best first. The replacement will forward messages for the actors that
  * were spawned here, so a host thread is better than a main thread, which the application may block.
  */
-function replacementCandidates({ nodes, places, names, stalls }: ClusterThread): number[] {
+function replacementCandidates({ nodes, threadIds: places, names, stalls }: ClusterThread): number[] {
   const threadOf = ({ id, release, threads }: NodeInfo): number =>
     places.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
   const rank = (thread: number): number => {

@@ -38,7 +38,7 @@ export class NameRegistry {
 
   /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
   reset(isHere: boolean): void {
-    const { nodes, places, peers } = this.#core
+    const { nodes, threadIds: places, peers } = this.#core
     this.#entries.clear()
     this.#unreported.clear()
     this.#cancelReminder?.()
@@ -46,7 +46,8 @@ export class NameRegistry {
     for (const { id, state } of nodes.all) {
       const thread = places.number(`${id}/0`)
       // Also wait for a departed node while other nodes may still host actors from there.
-      if (peers.awaitsReplacement(thread) || (state !== 'joining' && !peers.hasLost(thread))) this.#unreported.add(thread)
+      if (peers.awaitsReplacement(thread) || (state !== 'joining' && !peers.hasLost(thread)))
+        this.#unreported.add(thread)
     }
     this.#remindLater()
   }
@@ -97,7 +98,7 @@ export class NameRegistry {
    * notice.
    */
   #isDown(holder: number, claimer: number): boolean {
-    const { nodes, places } = this.#core
+    const { nodes, threadIds: places } = this.#core
     return nodes.isDown(holder) || (holder !== claimer && nameOf(places.node(holder)) === nameOf(places.node(claimer)))
   }
   release(name: string, address: Address): void {
@@ -118,7 +119,7 @@ export class NameRegistry {
   #checkComplete(): void {
     const [thread] = this.#unreported
     if (thread === undefined) return
-    const node = nameOf(this.#core.places.node(thread))
+    const node = nameOf(this.#core.threadIds.node(thread))
     throw new NodeRefused(
       `node ${node} has not reported the names of its actors yet, so the name may be taken; try again`,
     )

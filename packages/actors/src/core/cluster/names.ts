@@ -15,7 +15,7 @@ import { keyOf, NameRegistry, nameTaken } from './name-registry.ts'
 import { forgetNameAtHub, keepNameAtHub } from './names-at-hub.ts'
 import { NOT_HERE, RegistryClient, type RegistryCall } from './registry-client.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** How much longer a host thread waits than its main thread, whose timeout error is more precise. */
@@ -83,7 +83,7 @@ export class Names {
   }
   /** Releases a name. In a cluster, returns a promise that resolves when other nodes see the name as free. */
   release(name: string, address: Address): Promise<void> | undefined {
-    const { calls, places, stalls } = this.#core
+    const { calls, threadIds: places, stalls } = this.#core
     this.#claiming.delete(address.id)
     forgetNameAtHub(this.#core, address)
     if (this.#isMain) return this.#releaseLocal(name, address)
@@ -102,12 +102,14 @@ export class Names {
   /** Updates a name after its actor has moved from another node to this thread, or from here to another node. */
   moved(name: string, address: Address, to: number): void {
     const { calls, stalls, directory, routes } = this.#core
-    if (to < FIRST_FAR) keepNameAtHub(this.#core, name, address)
+    if (to < FIRST_REMOTE_THREAD) keepNameAtHub(this.#core, name, address)
     else forgetNameAtHub(this.#core, address)
     if (this.#isMain) return this.movedBy(name, address, to)
     const isHere = (): boolean => directory.at(routes.of(address)) !== undefined
     const direct = (): Promise<unknown> =>
-      to < FIRST_FAR ? this.#client.call(this.#claimCall(name, address, false, isHere)) : this.#transfer(name, address, to)
+      to < FIRST_REMOTE_THREAD
+        ? this.#client.call(this.#claimCall(name, address, false, isHere))
+        : this.#transfer(name, address, to)
     stalls.unlessMainStalls(calls.ask(0, 'nameMoved', [name, refTo(address), to]), direct).catch(ignore)
   }
 
@@ -116,7 +118,7 @@ export class Names {
     return this.findFor(nameKey(behavior.name, name))
   }
   async findFor(key: string): Promise<Address | undefined> {
-    const { places, over } = this.#core
+    const { threadIds: places, isClosed: over } = this.#core
     // A standalone process can still answer after closing: all names are free.
     if (over && places.self !== '') throw new SystemClosed('lookup: the system is closed')
     // A local name resolves even while the registry is unreachable.
@@ -136,7 +138,7 @@ export class Names {
    * limit.
    */
   #askMain(call: RegistryCall, direct: () => Promise<unknown>): Promise<unknown> {
-    const { calls, places, limits, stalls } = this.#core
+    const { calls, threadIds: places, limits, stalls } = this.#core
     if (stalls.isMainStalled) return direct()
     const asked = calls.ask(0, call.operation, call.args)
     if (places.self === '') return asked
@@ -151,7 +153,7 @@ export class Names {
   }
   /** Notifies the registry of the actor's new process, which may be lost before it has claimed the name itself. */
   #transfer(name: string, address: Address, to: number): Promise<unknown> {
-    const claimer = this.#core.places.mainOf(to)
+    const claimer = this.#core.threadIds.mainOf(to)
     const passed = Promise.withResolvers<unknown>()
     // The actor may be back, and have left again, before the registry has answered.
     const isWanted = (): boolean => this.#transfers.get(address.id) === passed.promise
@@ -188,7 +190,7 @@ export class Names {
   }
   #grant(local: LocalName): void {
     local.isGranted = true
-    if (this.#core.places.self !== '') this.#localByKey.set(keyOf(local.name, local.address), local.address)
+    if (this.#core.threadIds.self !== '') this.#localByKey.set(keyOf(local.name, local.address), local.address)
   }
   #forget(name: string, address: Address): void {
     const key = keyOf(name, address)
@@ -198,7 +200,7 @@ export class Names {
   #releaseLocal(name: string, address: Address): Promise<void> | undefined {
     this.#forget(name, address)
     this.#transfers.delete(address.id)
-    if (this.#core.places.self === '') {
+    if (this.#core.threadIds.self === '') {
       this.#registry.release(name, address)
       return undefined
     }
@@ -211,7 +213,7 @@ export class Names {
   /** Does the work of `moved` on the main thread, for any thread of this process. */
   movedBy(name: string, address: Address, to: number): void {
     this.#forget(name, address)
-    if (to >= FIRST_FAR) return void this.#transfer(name, address, to)
+    if (to >= FIRST_REMOTE_THREAD) return void this.#transfer(name, address, to)
     this.#transfers.delete(address.id)
     const local: LocalName = { name, address, isGranted: true }
     this.#local.set(address.id, local)
@@ -241,7 +243,8 @@ export class Names {
   }
   /** Reports all names again, because the registry has not received this process's confirmation. */
   reportAgain(from: number): void {
-    if (this.#isMain && from === this.#client.registryThread && this.#reporting === undefined) void this.#reportAll(from)
+    if (this.#isMain && from === this.#client.registryThread && this.#reporting === undefined)
+      void this.#reportAll(from)
   }
   async #reportAll(registryThread: number): Promise<void> {
     const reporting = (this.#reporting = { registryThread })
@@ -258,28 +261,29 @@ export class Names {
 
   /** Handles a claim from another thread. `isNew`: the actor has not had the name before. */
   claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
-    if (from < FIRST_FAR) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
-    this.#checkedRegistry.claim(name, address, isNew, this.#core.places.mainOf(from))
+    if (from < FIRST_REMOTE_THREAD) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
+    this.#checkedRegistry.claim(name, address, isNew, this.#core.threadIds.mainOf(from))
   }
   /** Records that the process of `from` has claimed all its names. */
   claimedBy(from: number): void {
     this.#checkedRegistry.reported(from)
   }
   releaseBy(name: string, address: Address, from: number): Promise<void> | false | undefined {
-    if (from < FIRST_FAR) return this.#releaseLocal(name, address)
+    if (from < FIRST_REMOTE_THREAD) return this.#releaseLocal(name, address)
     this.#registry.release(name, address)
     return this.#hostsRegistry ? undefined : NOT_HERE
   }
   passedBy(name: string, address: Address, from: number, to: number): false | undefined {
     if (!this.#hostsRegistry) return NOT_HERE
-    this.#registry.passed(name, address, this.#core.places.mainOf(from), to)
+    this.#registry.passed(name, address, this.#core.threadIds.mainOf(from), to)
     return undefined
   }
   async findBy(key: string, from: number): Promise<Address | undefined> {
-    if (from < FIRST_FAR) return this.findFor(key)
+    if (from < FIRST_REMOTE_THREAD) return this.findFor(key)
     const registry = this.#checkedRegistry
     // Do not throw SystemClosed: the caller would conclude that its own system is closed.
-    if (this.#core.over) throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
+    if (this.#core.isClosed)
+      throw new NodeRefused('the node that has kept the names of the cluster is closed; try again')
     return registry.find(key)
   }
 
@@ -289,7 +293,7 @@ export class Names {
   }
   /** The local registry. Throws NodeRefused unless this thread currently hosts the cluster's registry. */
   get #checkedRegistry(): NameRegistry {
-    if (this.#core.places.self === '' || this.#hostsRegistry) return this.#registry
+    if (this.#core.threadIds.self === '' || this.#hostsRegistry) return this.#registry
     if (!this.#client.isKnown)
       throw new NodeRefused('it is not known yet which node keeps the names of the cluster; try again')
     throw new NodeRefused('another node has taken over the names of the cluster; try again')
@@ -299,9 +303,10 @@ export class Names {
 
   /** Records the replacement of a lost thread. Named actors keep their names until it has tried to revive them. */
   onReplaced(thread: number, replacement: number): void {
-    if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, true)
+    if (thread >= FIRST_REMOTE_THREAD) return this.#registry.claimerGone(thread, true)
     for (const local of this.#local.values()) {
-      if (local.replacement === thread || this.#core.routes.placeOf(local.address) === thread) local.replacement = replacement
+      if (local.replacement === thread || this.#core.routes.threadIdOf(local.address) === thread)
+        local.replacement = replacement
     }
   }
   /**
@@ -309,7 +314,7 @@ export class Names {
    * them.
    */
   revived(replacement: number, keys: readonly string[]): void {
-    if (replacement >= FIRST_FAR) return
+    if (replacement >= FIRST_REMOTE_THREAD) return
     const revived = new Set(keys)
     for (const local of [...this.#local.values()]) {
       if (local.replacement === undefined) void this.#releaseIfEnded(local)
@@ -320,10 +325,10 @@ export class Names {
   }
   /** Frees the names of a lost thread that has no replacement. */
   lostThread(thread: number): void {
-    if (thread >= FIRST_FAR) return this.#registry.claimerGone(thread, false)
+    if (thread >= FIRST_REMOTE_THREAD) return this.#registry.claimerGone(thread, false)
     for (const local of [...this.#local.values()]) {
       const { name, address, replacement } = local
-      if (replacement === thread || this.#core.routes.placeOf(address) === thread) void this.release(name, address)
+      if (replacement === thread || this.#core.routes.threadIdOf(address) === thread) void this.release(name, address)
       else if (replacement === undefined) void this.#releaseIfEnded(local)
     }
   }

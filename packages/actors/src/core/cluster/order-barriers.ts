@@ -7,7 +7,7 @@
 // A stalled thread does not answer, so the actor goes on, and the stalled thread restores the order itself later.
 // Invariant: what a thread sends behind a barrier is taken in only after that flush, or after its sender is lost.
 import { RELEASE_9 } from '../peers/release.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
@@ -42,8 +42,8 @@ export class OrderBarriers {
    * orders.
    */
   excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
-    const { calls, nodes, places, stalls } = this.#core
-    if (targets.some(to => to === main || (to >= FIRST_FAR && nodes.releaseOf(to) < RELEASE_9))) return
+    const { calls, nodes, threadIds: places, stalls } = this.#core
+    if (targets.some(to => to === main || (to >= FIRST_REMOTE_THREAD && nodes.releaseOf(to) < RELEASE_9))) return
     stalls.requestVouch(main, { nodes: [places.node(main)] }, isAwaited, () => {
       for (const to of new Set(targets)) calls.send(to, 'sendBarrier', [new ThreadNumber(main), ticket])
       goOn()

@@ -56,7 +56,8 @@ export class RegistryClient {
     while (call.isWanted?.() !== false) {
       const { registryThread } = this
       try {
-        const value = registryThread === core.platform.thread ? call.here() : await this.#ask(registryThread, call, until)
+        const value =
+          registryThread === core.platform.thread ? call.here() : await this.#ask(registryThread, call, until)
         if (registryThread !== this.registryThread || value === MOVED) continue
         if (value !== NOT_HERE) return value
       } catch (error) {
@@ -89,7 +90,7 @@ export class RegistryClient {
     const { promise: timeout, reject } = Promise.withResolvers<never>()
     const cancel = this.#core.later(ms, () => {
       answer.then(() => call.undo?.()).catch(() => {})
-      const keeper = `${this.#core.places.describe(thread)} keeps the names of the cluster`
+      const keeper = `${this.#core.threadIds.describe(thread)} keeps the names of the cluster`
       const why = `has not answered within ${Math.round(ms)} ms; a handler may be blocking that thread`
       reject(new Expired(`${call.label}: ${keeper}, and ${why}`))
     })

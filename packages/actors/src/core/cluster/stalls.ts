@@ -9,7 +9,7 @@
 //   affected actor.
 // - `isBlocked` may be stale, so it is used only to prefer one thread over another.
 import { RELEASE_9 } from '../peers/release.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
 /** The first delay before the hub is asked, and the longest. The hub must see the thread stall between two requests. */
@@ -47,13 +47,13 @@ export class Stalls {
 
   /** True if `thread` is the main thread of another node, and its hub reports it as blocked. */
   isBlocked(thread: number): boolean {
-    const { nodes, places } = this.#core
+    const { nodes, threadIds: places } = this.#core
     return places.isMain(thread) && nodes.infoOf(thread)?.computes === true
   }
 
   /** On the main thread: notifies the hub that an actor related to the nodes of these threads arrives or leaves. */
   noteGuest(...threads: number[]): void {
-    const { platform, places, calls } = this.#core
+    const { platform, threadIds: places, calls } = this.#core
     if (platform.thread !== 0 || places.self === '') return
     for (const thread of threads) {
       const id = places.node(thread)
@@ -69,7 +69,7 @@ export class Stalls {
    */
   requestVouch(thread: number, request: VouchRequest, isAwaited: () => boolean, onVouched: OnVouched): () => void {
     const core = this.#core
-    if (core.places.self === '' || !core.places.isMain(thread)) return ignore
+    if (core.threadIds.self === '' || !core.threadIds.isMain(thread)) return ignore
     const ticket = ++this.#lastTicket
     const end = (): void => {
       this.#requests.delete(ticket)
@@ -78,7 +78,7 @@ export class Stalls {
     const retry = (delay: number): void => {
       if (!isAwaited() || core.peers.hasLost(thread) || core.closing) return end()
       const args = [ticket, request.nodes, request.areGone === true]
-      if (thread < FIRST_FAR) core.calls.tellHub('vouch', args)
+      if (thread < FIRST_REMOTE_THREAD) core.calls.tellHub('vouch', args)
       else if (core.nodes.releaseOf(thread) >= RELEASE_9) core.calls.send(thread, 'vouch', args)
       cancelTimer = core.later(delay, () => retry(Math.min(delay * RETRY_GROWTH, MAX_RETRY_MS)))
     }
@@ -118,7 +118,7 @@ export class Stalls {
   }
   /** On a host thread: the answer of the main thread of this process, or what `instead` gives if that is stalled. */
   unlessMainStalls<T>(answer: Promise<T>, instead: () => T | Promise<T>): Promise<T> {
-    if (this.#core.places.self === '') return answer
+    if (this.#core.threadIds.self === '') return answer
     const fallBack = (): T | Promise<T> => {
       this.#overdueCalls++
       answer.finally(() => this.#overdueCalls--).catch(ignore)

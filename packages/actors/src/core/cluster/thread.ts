@@ -23,13 +23,13 @@ export interface ClusterThread extends GroupThread {
     receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   }
   /** By topic: the tasks to run after the cluster has declared this node down. */
-  readonly farewells: Map<string, LastHandoff>
+  readonly lastHandoffs: Map<string, LastHandoff>
   leaving: boolean
   retired: boolean
   /** Handles the end of a thread. `reason`: the cause, if known. `inOrder`: it had moved all its actors away first. */
   lostThread(thread: number, reason?: unknown, inOrder?: boolean): void
   /** Records the replacement of a lost thread; NOBODY if it has none. */
-  heir(lost: number, replacement: number): void
+  setReplacement(lost: number, replacement: number): void
   readonly calls: GroupThread['calls'] & {
     /** Probes a named actor. Its name is claimed again if it is alive, and released otherwise. */
     named(address: Address, name: string): void
@@ -49,4 +49,12 @@ export interface ClusterThread extends GroupThread {
 type ClusterRequest = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | RegistryOperation
 /** The calls that a process sends to the name registry. */
 export type RegistryOperation = 'claim' | 'claimed' | 'find' | 'release' | 'namePassed'
-type ClusterNotice = 'release' | 'reportNames' | 'vouch' | 'sendBarrier' | 'downHeard' | 'goneBefore' | 'present' | 'allPresent'
+type ClusterNotice =
+  | 'release'
+  | 'reportNames'
+  | 'vouch'
+  | 'sendBarrier'
+  | 'downHeard'
+  | 'goneBefore'
+  | 'present'
+  | 'allPresent'

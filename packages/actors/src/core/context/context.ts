@@ -123,7 +123,7 @@ export class Context extends ActorScope {
   }
 
   /** The ms left until the asker's deadline, at most MAX_REMAINING_MS. Infinity if the message is a tell. */
-  get patience(): number {
+  get remainingMs(): number {
     const { core, turn } = this[scopeOwner]()
     const asker = (this.#turn ?? turn)?.asker
     return asker === undefined ? Infinity : Math.min(MAX_REMAINING_MS, Math.max(0, asker.until - core.platform.now()))

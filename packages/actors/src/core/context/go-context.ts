@@ -52,7 +52,10 @@ export class GoContext extends ActorScope {
     if (this.#context.isEnded) return rejectAsEnded(cell)
     if (typeof ms !== 'number' || !(ms >= 0 && ms < Infinity)) {
       const { id } = cell.address
-      throw new InvalidCall(`${id}: sleep takes a number of ms, and not ${describeValue(ms)}`, { actor: id, method: 'sleep' })
+      throw new InvalidCall(`${id}: sleep takes a number of ms, and not ${describeValue(ms)}`, {
+        actor: id,
+        method: 'sleep',
+      })
     }
     const stopped = pendingStop(cell)
     if (stopped !== undefined) return stopped

@@ -102,7 +102,13 @@ export class Spawning {
     }
     // The common case allocates no promise or closure: core/supervision/lifecycle.ts reports a failed start to the
     // parent.
-    const child = this.#spawnHere(this.#check('spawn', behavior, options, parent), init, parent.address, options, parent)
+    const child = this.#spawnHere(
+      this.#check('spawn', behavior, options, parent),
+      init,
+      parent.address,
+      options,
+      parent,
+    )
     link(parent, child)
     return child.address
   }
@@ -224,7 +230,9 @@ export class Spawning {
     const home = this.#homeOf(request, loaded)
     if (!platform.awaited(home)) return this.#spawnOn(home, loaded, request)
     const settled = replacements.settled(() => this.#homeOf(request, loaded), platform.now() + limits.askDeadline)
-    return settled.then(home => this.#spawnOn(home, this.#check(request.call, request.behavior, request.options), request))
+    return settled.then(home =>
+      this.#spawnOn(home, this.#check(request.call, request.behavior, request.options), request),
+    )
   }
 
   #spawnOn(home: number, loaded: LoadedBehavior, request: SpawnRequest): Started {
@@ -245,7 +253,15 @@ export class Spawning {
     const from = behavior[source]
     const localSource = 'inner' in from && home < FIRST_REMOTE_THREAD ? sealed(core, from) : from
     const found = home < FIRST_REMOTE_THREAD ? localSource : toRemoteBehavior(from, protocol)
-    const args: SpawnCall = [found, protocol.number, address.serial, sealedInit, parentRef, options.name, pinnedBy(options)]
+    const args: SpawnCall = [
+      found,
+      protocol.number,
+      address.serial,
+      sealedInit,
+      parentRef,
+      options.name,
+      pinnedBy(options),
+    ]
     try {
       core.nodes.spawnedOn(home)
       return { address, outcome: core.calls.begin(home, call, args, true, by?.address) }
@@ -255,7 +271,13 @@ export class Spawning {
     }
   }
 
-  #spawnHere(loaded: LoadedBehavior, init: unknown, parent: Address | undefined, options: SpawnOptions, by: Cell | undefined): Cell {
+  #spawnHere(
+    loaded: LoadedBehavior,
+    init: unknown,
+    parent: Address | undefined,
+    options: SpawnOptions,
+    by: Cell | undefined,
+  ): Cell {
     const core = this.#core
     const address = core.directory.next(loaded.protocol, core.platform.thread)
     const cell = new Cell(core, address, 'placed', undefined, parent)

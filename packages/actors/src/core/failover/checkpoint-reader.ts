@@ -9,7 +9,15 @@ import type { Address } from '../actors/address.ts'
 import { restoreRuntimeState } from '../moving/restore.ts'
 import type { Source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
-import { type SpawnExtras, HEAD_BYTES, INIT, HAS_EXTRAS, PINNED, type StateExtras, UNPINNED } from './checkpoint-record.ts'
+import {
+  type SpawnExtras,
+  HEAD_BYTES,
+  INIT,
+  HAS_EXTRAS,
+  PINNED,
+  type StateExtras,
+  UNPINNED,
+} from './checkpoint-record.ts'
 import { FLAT } from '../frames/frame.ts'
 import type { VaultRecord } from '../platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
@@ -85,10 +93,10 @@ function restore(cell: Cell, bytes: Uint8Array, protocol: Protocol): void {
   const end = HEAD_BYTES + length
   const plain = encoding === FLAT ? codec.readFlat(bytes, HEAD_BYTES) : codec.decode(bytes, HEAD_BYTES, end, cell)
   cell.state = stateFrom(cell.loaded!, protocol, plain)
-  cell.ensureExtra().lives = lives
+  cell.ensureExtra().endedIncarnations = lives
   if (end === bytes.length) return
   const { timersMade, restarts, ...things } = codec.decode(bytes, end, bytes.length, cell) as StateExtras
-  cell.ensureExtra().timersMade = timersMade
+  cell.ensureExtra().timerCount = timersMade
   cell.ensureExtra().restarts = restarts
   restoreRuntimeState(cell, things, cell.loaded!.behavior.checkpoint !== 'turn')
 }

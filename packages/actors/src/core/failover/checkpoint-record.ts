@@ -99,8 +99,8 @@ export class RecordWriter {
         : -1
     const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse)) : flat
     this.#repack(cell, packing)
-    this.#writeHeader(epochOf(cell), extra!.lives, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
-    const { things } = packing
+    this.#writeHeader(epochOf(cell), extra!.endedIncarnations, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
+    const { runtimeState: things } = packing
     if (things.length === 0) return end
     this.#reserve(end + things.length)
     this.bytes.set(things, end)
@@ -110,16 +110,17 @@ export class RecordWriter {
   #repack(cell: Cell, packing: Checkpoint): void {
     const { core } = cell
     const extra = cell.extra!
-    const calls = (extra.side?.count ?? 0) + (extra.sideAside?.count ?? 0) > 0 || extra.endNotices !== undefined
+    const calls =
+      (extra.systemQueue?.count ?? 0) + (extra.interleavedSystemQueue?.count ?? 0) > 0 || extra.endNotices !== undefined
     if (!packing.stale && !calls && !packing.calls) return
     packing.stale = false
     packing.calls = calls
-    const { timersMade, restarts, origin } = extra
-    const follows = extra.feed !== undefined || extra.hears !== undefined
+    const { timerCount: timersMade, restarts, origin } = extra
+    const follows = extra.feed !== undefined || extra.subscriptions !== undefined
     const has = timersMade > 0 || restarts.length > 0 || origin !== undefined || follows
     const any = calls || has || (extra.watching?.size ?? 0) > 0
     const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade, restarts })
-    packing.things = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
+    packing.runtimeState = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
   }
 
   /** Releases a buffer that has grown large. Call this after the record has been copied into the vault. */

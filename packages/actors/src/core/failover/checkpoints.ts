@@ -15,7 +15,7 @@ import type { Cell } from '../turns/cell.ts'
 import { Checkpoint } from '../turns/checkpoint.ts'
 import { RecordWriter } from './checkpoint-record.ts'
 import { CheckpointFailed, type TroupeError } from '../errors.ts'
-import type { Loaded } from '../behaviors/protocol.ts'
+import type { LoadedBehavior } from '../behaviors/protocol.ts'
 import type { FailoverThread } from './thread.ts'
 import { identify } from '../actors/keys.ts'
 
@@ -23,7 +23,7 @@ export class Checkpoints {
   readonly #core: FailoverThread
   readonly #writer: RecordWriter
   /** The handle of each behavior's source record. Wrapped behaviors embed their source in the spawn record instead. */
-  readonly #sources = new Map<Loaded, number>()
+  readonly #sources = new Map<LoadedBehavior, number>()
 
   constructor(core: FailoverThread) {
     this.#core = core
@@ -204,10 +204,14 @@ function canBeRevived({ parent, extra, loaded }: Cell): boolean {
 
 /** True if the actor has an unfinished turn that may change its state. */
 function isWriting({ turn, extra }: Cell): boolean {
-  return turn !== undefined || (extra?.beside?.size ?? 0) > (extra?.readers ?? 0)
+  return turn !== undefined || (extra?.concurrentTurns?.size ?? 0) > (extra?.readers ?? 0)
 }
 
 const refuse: Refuse = ({ id, core }: Address, _why, text, cause) => {
   const portableCause = cause === undefined ? undefined : core.failures.portable(cause)
-  return new CheckpointFailed(`${id}: its checkpoint cannot be made: ${text}`, { actor: id, ran: 'yes', cause: portableCause })
+  return new CheckpointFailed(`${id}: its checkpoint cannot be made: ${text}`, {
+    actor: id,
+    ran: 'yes',
+    cause: portableCause,
+  })
 }

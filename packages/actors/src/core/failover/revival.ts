@@ -26,7 +26,7 @@ import { MOVED, REVIVED } from '../frames/move-frame.ts'
 import { type HeldFrame, wordsOf } from '../frames/frame.ts'
 import * as life from '../supervision/lifecycle.ts'
 import { nameKey } from '../behaviors/protocol.ts'
-import { FIRST_FAR } from '../platform.ts'
+import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { spawnRecordsOf, type SavedActor, savedActors } from './checkpoint-reader.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
@@ -79,7 +79,7 @@ export class Revival {
    */
   onReport(from: number, noticed: readonly number[]): void {
     for (const lost of noticed) {
-      if (lost >= FIRST_FAR && this.#core.peers.isRevived(lost) && !this.#isDue(lost)) continue
+      if (lost >= FIRST_REMOTE_THREAD && this.#core.peers.isRevived(lost) && !this.#isDue(lost)) continue
       this.#noticed.set(lost, (this.#noticed.get(lost) ?? new Set<number>()).add(from))
     }
     if (this.#unreported !== undefined && this.#hasReported(from)) this.#markReported(from)
@@ -133,7 +133,7 @@ export class Revival {
 
   #awaitReports(): void {
     const { lost } = this.#tasks[0]!
-    const { nodes, places, retirements, stalls } = this.#core
+    const { nodes, threadIds: places, retirements, stalls } = this.#core
     const threads = retirements.partedFrom(lost[0]!)
     const others = nodes.everywhere.filter(thread => !lost.includes(thread) && threads?.has(thread) !== false)
     this.#others = new Set(others)
@@ -160,10 +160,10 @@ export class Revival {
     const { lost, quarantined } = this.#tasks[0]!
     this.readOtherVaults()
     const names = await this.#revive(lost, quarantined)
-    if (lost[0]! < FIRST_FAR && core.places.self !== '') await this.#awaitOtherNodes()
+    if (lost[0]! < FIRST_REMOTE_THREAD && core.threadIds.self !== '') await this.#awaitOtherNodes()
     for (const thread of lost) {
       core.platform.emptyVault(thread)
-      if (thread >= FIRST_FAR) this.#noticed.delete(thread) // a local thread may be handed to this one again
+      if (thread >= FIRST_REMOTE_THREAD) this.#noticed.delete(thread) // a local thread may be handed to this one again
     }
     this.#notifyOrigins()
     const threads = threadNumbers(lost)
@@ -220,7 +220,7 @@ export class Revival {
     if (known.cell !== undefined || (this.#elsewhere.get(address.id) ?? -1) > epoch) return true
     if (route === undefined || route.resident) return route !== undefined
     // If the route points to a lost thread, that thread's vault decides.
-    return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.place)
+    return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.threadId)
   }
 
   #place(cell: Cell, { epoch, hasState }: SavedActor): void {
@@ -230,12 +230,14 @@ export class Revival {
     const more = cell.ensureExtra()
     // The epoch must also exceed that of a move which the lost thread committed but never completed.
     more.epoch = Math.max(epoch + 1, address.route?.epoch ?? 0) + 1
-    more.reborn = !hasState
+    more.revivedFresh = !hasState
     core.directory.add(cell)
     routes.revived(cell)
     this.releaseFrames(address.id)
     // The thread table may know the replacement of the actor's origin before this thread is notified.
-    for (const thread of threadsInterestedIn(cell).add(peers.lastReplacement(address.home)).add(platform.current(address.home))) {
+    for (const thread of threadsInterestedIn(cell)
+      .add(peers.lastReplacement(address.home))
+      .add(platform.current(address.home))) {
       if (thread >= 0 && thread !== platform.thread)
         outbound.handoff(thread, address, MOVED, REVIVED, more.epoch, platform.thread)
     }
@@ -269,7 +271,7 @@ export class Revival {
   /** Reports live actors to their origin threads, which would otherwise treat them as lost when the revival ends. */
   #notifyOrigins(): void {
     for (const route of this.#core.routes.all()) {
-      const { address, origin, self, epoch, place: threadId } = route
+      const { address, origin, self, epoch, threadId } = route
       // `origin` is negative if the origin thread was lost and has no replacement.
       if (origin < 0 || origin === self || !hasMovedAway(this.#core, route)) continue
       this.#core.outbound.handoff(origin, address, MOVED, 0, epoch, threadId)
@@ -281,7 +283,7 @@ export class Revival {
  * True if the route knows that the actor has moved to a live thread. A route that points to the origin proves nothing,
  * because that is the default for unknown actors.
  */
-function hasMovedAway(core: FailoverThread, { phase, epoch, place: threadId, origin, self }: LiveRoute): boolean {
+function hasMovedAway(core: FailoverThread, { phase, epoch, threadId, origin, self }: LiveRoute): boolean {
   return phase === 'away' && epoch > 0 && threadId !== origin && threadId !== self && !core.peers.hasLost(threadId)
 }
 /** Lists the location and epoch of every moved actor that this thread knows of. */
@@ -292,7 +294,7 @@ export function* knownLocations({ core }: FailoverThread): Iterable<[address: Ad
     if (epoch > 0) yield [address, epoch, platform.thread]
   }
   for (const route of routes.all()) {
-    const { address, epoch, place: threadId, phase, self } = route
+    const { address, epoch, threadId, phase, self } = route
     // Do not report the target of an unconfirmed move: the actor may still come back here.
     if (phase === 'given' && epoch > 1) yield [address, epoch - 1, self]
     else if (hasMovedAway(core, route)) yield [address, epoch, threadId]

@@ -18,7 +18,10 @@ export type SubscriptionData = readonly [token: number, hearing: SubscriptionWir
  * Replaces the last event id once the followed actor has stopped. All events of the next actor of its key are then new.
  */
 const ENDED = '~ended'
-const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({ begin: true, after: at === '' ? 0 : at === ENDED ? MAX_RETAINED_EVENTS : at })
+const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({
+  begin: true,
+  after: at === '' ? 0 : at === ENDED ? MAX_RETAINED_EVENTS : at,
+})
 
 const selfOf = (cell: Cell): ActorRef => cell.extra!.as?.bound(cell) ?? threadOf(cell).feeds.refOf(cell)
 function sendRequest(cell: Cell, token: number, { to }: SubscriptionWire, request: FollowRequestWire): void {

@@ -120,9 +120,18 @@ export class Feed implements ActorFeed {
    * their ids.
    */
   static from(cell: Cell, [generation, last, kept, followers]: FeedData, isOld: boolean): Feed {
-    const feed = new Feed(cell, new History(isOld ? newGeneration(cell.core.platform.random()) : generation, last, kept))
+    const feed = new Feed(
+      cell,
+      new History(isOld ? newGeneration(cell.core.platform.random()) : generation, last, kept),
+    )
     for (const [ref, token, lastSent, armed, here] of followers)
-      feed.#followers.set(keyOf(ref, token), { ...newFollower(ref, token), lastSent, armed, here: new Map(here), isNew: isOld })
+      feed.#followers.set(keyOf(ref, token), {
+        ...newFollower(ref, token),
+        lastSent,
+        armed,
+        here: new Map(here),
+        isNew: isOld,
+      })
     return feed
   }
   data(): FeedData {
@@ -291,7 +300,12 @@ export class Feed implements ActorFeed {
         this.#drop(key)
         continue
       }
-      const update = { at: id, events: this.#eventsAfter(lastSent), ...(missed && { missed }), ...(changed && { changed }) }
+      const update = {
+        at: id,
+        events: this.#eventsAfter(lastSent),
+        ...(missed && { missed }),
+        ...(changed && { changed }),
+      }
       if (changed) follower.armed = false
       Object.assign(follower, { lastSent: last, isNew: false }, clearedFlags())
       sendUpdate(ref, token, testedUpTo === undefined ? update : { ...update, out, testedUpTo })

@@ -119,7 +119,12 @@ export class Feeds {
    * Creates a program's subscription to an actor, starting at `first`. The caller must call `begin`. Throws
    * SystemClosed.
    */
-  follow(to: ActorRef, first: ResumePoint, onUpdate: (update: FeedUpdate) => void, onFailure: (error: Error) => void): Following {
+  follow(
+    to: ActorRef,
+    first: ResumePoint,
+    onUpdate: (update: FeedUpdate) => void,
+    onFailure: (error: Error) => void,
+  ): Following {
     const token = ++this.#lastToken
     const following = new Following({ to, self: this.#ensureListener(), token }, first, onUpdate, onFailure)
     this.#followings.set(token, following)
@@ -208,7 +213,8 @@ export class Feeds {
     for (const following of this.#followings.values()) following.renew()
     for (const cell of this.#subscribingActors) {
       const { status, extra } = cell
-      if (status === 'moved' || status === 'stopped' || extra?.subscriptions === undefined) this.#subscribingActors.delete(cell)
+      if (status === 'moved' || status === 'stopped' || extra?.subscriptions === undefined)
+        this.#subscribingActors.delete(cell)
       else if (status === 'running') renew(cell)
     }
     if (this.#followings.size + this.#subscribingActors.size > 0) this.#renewIn(RENEW_INTERVAL_MS)

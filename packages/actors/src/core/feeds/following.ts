@@ -81,7 +81,12 @@ export class Following {
   /** Renews the subscription, which makes the actor resend any lost events. */
   renew(): void {
     if (this.history === undefined || this.#wasLost) void this.begin()
-    else this.#sendRequest({ after: this.history.id, checksum: checksumOf(this.#pages), ...(this.#isArmed && { armed: true }) })
+    else
+      this.#sendRequest({
+        after: this.history.id,
+        checksum: checksumOf(this.#pages),
+        ...(this.#isArmed && { armed: true }),
+      })
   }
   /** Requests one notice when the actor's state may next have changed. */
   arm(): void {

@@ -11,7 +11,7 @@ import type { Address } from '../actors/address.ts'
 import { Cell } from '../turns/cell.ts'
 import { CLOSE_GRACE_MS } from '../supervision/shutdown.ts'
 import { type ActorId, SpawnFailed } from '../errors.ts'
-import { nearSource } from '../behaviors/by-name.ts'
+import { findLocalSource } from '../behaviors/by-name.ts'
 import { ASK, type HeldFrame, kindIn, routedCopy, TELL, wordsOf } from '../frames/frame.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { type KeyedGroup, ROUTE, ROUTE_ONCE, STOP_KEY } from '../actors/keyed-ref.ts'
@@ -46,11 +46,11 @@ export class Group implements KeyedGroup {
   }
 
   /** Returns the actor to which messages for `key` are sent: its router if known, else the proxy. */
-  way(key: string): Address {
+  firstHop(key: string): Address {
     const { length } = this.#routers
     const router = length === 0 ? undefined : this.#routers[slotOf(key, length)]
     if (router === undefined) return this.proxy
-    if (router instanceof Group) return router.way(key)
+    if (router instanceof Group) return router.firstHop(key)
     // If the router is gone, the proxy finds its successor.
     if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.proxy
     return router
@@ -95,7 +95,7 @@ export class Group implements KeyedGroup {
    * Installs the routers that the proxy `by` publishes. Returns false if it is outdated, or still has messages queued.
    */
   route(by: Cell, routers: readonly (Router | undefined)[]): boolean {
-    if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.aside?.count) return false
+    if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.interleavedQueue?.count) return false
     const before = this.#routers
     this.#routers = routers
     for (const [slot, router] of routers.entries()) {
@@ -222,7 +222,7 @@ async function load(core: GroupThread, cell: Cell): Promise<void> {
   const { address } = cell
   const { protocol } = address
   try {
-    const loaded = await core.upgrades.load(await nearSource(core, { name: protocol.name }), protocol)
+    const loaded = await core.upgrades.load(await findLocalSource(core, { name: protocol.name }), protocol)
     if (cell.status === 'expected') core.spawning.place(cell, loaded)
   } catch (error) {
     const text = `there is no way from here to '${cell.init as string}'`

@@ -16,7 +16,7 @@ import { stateFrom } from '../behaviors/registry.ts'
 import { bareObjectsIn } from './bare-objects.ts'
 import { Cell } from '../turns/cell.ts'
 import { RecordingContext } from './recording-context.ts'
-import { LateReply } from '../actors/late-reply.ts'
+import { DeferredReply } from '../actors/deferred-reply.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
 import type { GroupThread } from './thread.ts'
 import { mix, ValueHasher } from './value-hash.ts'
@@ -100,7 +100,7 @@ export type RecordedEffect =
   /** A deferred reply of this actor. `late` is the number that the earlier turn returned as its answer. */
   | { readonly do: 'reply'; readonly late: number; readonly outcome: Answer }
   /** A deferred reply that another actor created. */
-  | { readonly do: 'resolve'; readonly reply: LateReply; readonly outcome: Answer }
+  | { readonly do: 'resolve'; readonly reply: DeferredReply; readonly outcome: Answer }
   | { readonly do: 'watch' | 'unwatch'; readonly ref: ActorRef }
   | { readonly do: 'log'; readonly level: string; readonly text: string; readonly data: unknown }
 export type Answer = { readonly value: unknown } | { readonly error: TroupeError }
@@ -268,7 +268,10 @@ export class RecordedActor {
    * Restores the actor from a snapshot, which it takes ownership of. `version`: the behavior version that made the
    * snapshot. Throws if that is newer than the current one, or if the `restore` or `upgrade` hook throws.
    */
-  restore({ state, timers, watches, made, origin, feed, bare = [], recoveredAt }: RecordedSnapshotWire, version = this.version): void {
+  restore(
+    { state, timers, watches, made, origin, feed, bare = [], recoveredAt }: RecordedSnapshotWire,
+    version = this.version,
+  ): void {
     for (const object of bare) Object.setPrototypeOf(object, null)
     this.cell.state = this.#stateFrom(state, version)
     this.timers.clear()
@@ -339,8 +342,8 @@ export class RecordedActor {
       }
       hasReturned = true
       answer =
-        value instanceof LateReply
-          ? { late: LateReply.parts(value)[1] }
+        value instanceof DeferredReply
+          ? { late: DeferredReply.parts(value)[1] }
           : { value: this.core.copyFor(value, undefined, `the reply of ${method}`) }
     } catch (error) {
       answer = { error: this.#failure(error, method) }
@@ -356,10 +359,10 @@ export class RecordedActor {
   #notifySubscribers(answer: RecordedOutcome['answer'], isReadonly: boolean): void {
     const { feed } = this.cell.extra!
     if (feed === undefined) return
-    if ('error' in answer && !(answer.error instanceof Refusal)) return feed.forget()
+    if ('error' in answer && !(answer.error instanceof Refusal)) return feed.discard()
     void feed.store(undefined)
-    feed.keep(undefined, isReadonly)
-    feed.speak()
+    feed.commit(undefined, isReadonly)
+    feed.publish()
   }
   #failure(error: unknown, method: string): TroupeError {
     const { failures } = this.core
@@ -382,7 +385,7 @@ export class RecordedActor {
   reply(thread: number, number: number, answer: Answer): void {
     const outcome = 'value' in answer ? { value: this.core.copyFor(answer.value, undefined, 'the late reply') } : answer
     if (thread < 0) this.effects.push({ do: 'reply', late: number, outcome })
-    else this.effects.push({ do: 'resolve', reply: new LateReply(this.core, thread, number, undefined), outcome })
+    else this.effects.push({ do: 'resolve', reply: new DeferredReply(this.core, thread, number, undefined), outcome })
   }
   refused(what: string, why: string): NotDeterministic {
     const { id } = this.cell.ensureExtra().as!

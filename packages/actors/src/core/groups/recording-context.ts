@@ -2,13 +2,13 @@
 //
 // Invariant: nothing here touches this thread's clock, randomness, actors or channels.
 import { ActorRef } from '../actors/ref.ts'
-import { type Identity, seen } from '../actors/caller.ts'
+import { type Identity, readCaller } from '../actors/caller.ts'
 import { hasCaller } from '../behaviors/built-in.ts'
 import type { Channel } from '../channels/ends.ts'
 import { Context } from '../context/context.ts'
 import type { RecordedActor, RecordedCall } from './recorded-actor.ts'
-import { InvalidCall, inWords } from '../errors.ts'
-import { LateReply } from '../actors/late-reply.ts'
+import { InvalidCall, describeValue } from '../errors.ts'
+import { DeferredReply } from '../actors/deferred-reply.ts'
 import type { Task } from '../context/task.ts'
 
 export class RecordingContext extends Context {
@@ -48,7 +48,7 @@ export class RecordingContext extends Context {
   }
   override get caller(): Identity | undefined {
     const { method, args } = this.#call
-    return hasCaller(method) ? seen(args[0]) : undefined
+    return hasCaller(method) ? readCaller(args[0]) : undefined
   }
   override get isReading(): boolean {
     return this.#recorded.isReadonly(this.#call.method)
@@ -85,7 +85,7 @@ export class RecordingContext extends Context {
   #timer(ms: number, period: number | undefined, then: string, args: unknown[]): { timer: number } {
     const recorded = this.#recorded
     if (!Number.isFinite(ms) || ms < 0 || period === 0)
-      throw new InvalidCall(`a timer cannot be set to ${inWords(ms)}; pass a number of ms, for every() above 0`)
+      throw new InvalidCall(`a timer cannot be set to ${describeValue(ms)}; pass a number of ms, for every() above 0`)
     recorded.checkHandler(then)
     const timer = ++recorded.made
     const copiedArgs = recorded.core.copyFor(args, recorded.cell) as unknown[]
@@ -107,9 +107,9 @@ export class RecordingContext extends Context {
   override unwatch(ref: ActorRef): void {
     if (this.#recorded.watches.delete(ref.id)) this.#recorded.effects.push({ do: 'unwatch', ref: ref.bound(undefined) })
   }
-  override later(): LateReply {
+  override later(): DeferredReply {
     const number = this.asked ? ++this.#recorded.made : 0
-    return new LateReply(this.#recorded.core, -1, number, this.#recorded.cell)
+    return new DeferredReply(this.#recorded.core, -1, number, this.#recorded.cell)
   }
 
   #refuse(call: string, why: string): never {

@@ -3,11 +3,11 @@
 // Invariants: a value and its copy have the same hash, on every thread and node and after a restart. Hashes are stored
 // on disk, so the algorithm never changes. What differs between equal runs is left out: the order of an object's keys,
 // the message and stack of an error, and the thread number in a late reply.
-import { LateReply } from '../actors/late-reply.ts'
+import { DeferredReply } from '../actors/deferred-reply.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { TroupeError } from '../errors.ts'
 import { nativeOf } from '../values/natives.ts'
-import { kindOf } from '../values/sendable.ts'
+import { serializerOf } from '../values/sendable.ts'
 
 /** Each type starts from its own seed, so that `1`, `'1'` and `[1]` differ. */
 const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJECT, CYCLE, OPAQUE] = [
@@ -84,10 +84,10 @@ export class ValueHasher {
     if (prototype === Object.prototype) return this.#properties(value)
     if (value instanceof Uint8Array) return this.#bytes(value)
     if (value instanceof ActorRef) return this.#string(OPAQUE, value.id)
-    if (value instanceof LateReply) return mix(OPAQUE, LateReply.parts(value)[1])
+    if (value instanceof DeferredReply) return mix(OPAQUE, DeferredReply.parts(value)[1])
     if (value instanceof TroupeError) return this.#items(OPAQUE, [value.code, (value as { data?: unknown }).data])
     if (value instanceof Error) return OPAQUE
-    const kind = kindOf(value)
+    const kind = serializerOf(value)
     if (kind !== undefined) {
       // Troupe's own kinds pack numbers that are valid only within one process, so only their tag is hashed.
       const packed = kind.wire === undefined ? kind.pack(value, this.#core) : undefined

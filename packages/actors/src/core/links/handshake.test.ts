@@ -5,7 +5,14 @@ import { describe, expect, test } from 'vitest'
 import { Random } from '../../testing/simulation/random.ts'
 import { REFUSALS } from './errors.ts'
 import { Handshake, type HandshakeDeps, type HandshakeStep, type HandshakeCrypto } from './handshake.ts'
-import { decodeMessage, encodeMessage, isNodeName, MESSAGE_BYTES, NONCE_BYTES, type HandshakeMessage } from './handshake-messages.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  isNodeName,
+  MESSAGE_BYTES,
+  NONCE_BYTES,
+  type HandshakeMessage,
+} from './handshake-messages.ts'
 
 const random = new Random(5)
 function seal(secret?: string): HandshakeCrypto {

@@ -8,7 +8,16 @@
 //   bytes that it was given until they are acknowledged, or until it is destroyed.
 // - At most `window` bytes are in flight, plus the rest of one block.
 import { LinkFailed } from './errors.ts'
-import { BLOCK_BYTES, copyBytes, headWord, HEADER_BYTES, LAST, MORE, MAX_PAYLOAD_BYTES, segmentSize } from './segment.ts'
+import {
+  BLOCK_BYTES,
+  copyBytes,
+  headWord,
+  HEADER_BYTES,
+  LAST,
+  MORE,
+  MAX_PAYLOAD_BYTES,
+  segmentSize,
+} from './segment.ts'
 
 /** The destination of a link's bytes. `write` returns false when the caller should wait for a drain. */
 export interface Sink {

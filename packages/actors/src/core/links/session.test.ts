@@ -217,7 +217,7 @@ describe('the end', () => {
     a.session.receive(b.out.take(Infinity))
     a.session.end()
     const back: [number, number, boolean][] = []
-    a.session.forsake((kind, bytes, start, end) => {
+    a.session.takeBackUnconfirmed((kind, bytes, start, end) => {
       back.push([kind, end - start, bytes.subarray(start, end).every(byte => byte === kind)])
     })
     expect(back).toEqual([
@@ -225,7 +225,7 @@ describe('the end', () => {
       [3, 10, true],
     ])
     a.session.send(4, filled(10, 4))
-    a.session.forsake(() => back.push([0, 0, false]))
+    a.session.takeBackUnconfirmed(() => back.push([0, 0, false]))
     expect([back.length, a.session.pending]).toEqual([2, 0])
   })
   test('tells which of them the peer cannot have: what no connection was given', () => {
@@ -240,7 +240,7 @@ describe('the end', () => {
     a.session.flush()
     for (const kind of [3, 4]) a.session.send(kind, filled(70_000, kind))
     a.session.end()
-    a.session.forsake((kind, _bytes, _start, _end, was) => written.push([kind, was]))
+    a.session.takeBackUnconfirmed((kind, _bytes, _start, _end, was) => written.push([kind, was]))
     expect(written).toEqual([
       [2, true],
       [3, false],
@@ -249,7 +249,7 @@ describe('the end', () => {
   })
   test('is needed for that', () => {
     const [a] = pair()
-    expect(() => a.session.forsake(() => {})).toThrow('after its end')
+    expect(() => a.session.takeBackUnconfirmed(() => {})).toThrow('after its end')
   })
 })
 
@@ -439,7 +439,7 @@ test('over connections that end anywhere nothing is lost, doubled or mixed up', 
       for (const which of [0, 1]) {
         expect(sides[1 - which]!.got.flatMap(parts)).toEqual(sent[which])
         sides[which]!.session.end()
-        sides[which]!.session.forsake(() => expect.unreachable('all was acknowledged'))
+        sides[which]!.session.takeBackUnconfirmed(() => expect.unreachable('all was acknowledged'))
       }
     }),
     { numRuns: 300 },

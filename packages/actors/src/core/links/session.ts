@@ -10,7 +10,7 @@
 // - Acknowledgements are not sent with every record, because two buffers cost a socket far more than one.
 import { LinkIncoming, type IncomingEvents } from './incoming.ts'
 import { LinkOutgoing, type Sink, type TakeBack } from './outgoing.ts'
-import { MOST_AT_ONCE } from '../platform.ts'
+import { MAX_REMOTE_FRAME_BYTES } from '../platform.ts'
 import { ACK, BEAT, copyBytes, headWord, HEADER_BYTES, MAX_PAYLOAD_BYTES, segmentSize } from './segment.ts'
 
 export interface SessionLimits {
@@ -26,7 +26,11 @@ const MiB = 1024 * 1024
 /**
  * A record fits the largest message with its header, even a chain of 1,000 calls. The window covers 40 ms at 100 MB/s.
  */
-export const SESSION_LIMITS: SessionLimits = { record: MOST_AT_ONCE + 64 * 1024, window: 4 * MiB, pending: 16 * MiB }
+export const SESSION_LIMITS: SessionLimits = {
+  record: MAX_REMOTE_FRAME_BYTES + 64 * 1024,
+  window: 4 * MiB,
+  pending: 16 * MiB,
+}
 
 export interface SessionEvents extends Pick<IncomingEvents, 'record' | 'beat'> {
   /** Called when a session that was full has drained to half its limit. */
@@ -74,7 +78,8 @@ export class LinkSession {
   }
   /** Queues a heartbeat of up to 65,528 bytes for the next flush. It replaces one that is still queued. */
   beat(bytes: Uint8Array): void {
-    if (bytes.length > MAX_PAYLOAD_BYTES) throw new RangeError(`a beat of ${bytes.length} bytes; at most ${MAX_PAYLOAD_BYTES}`)
+    if (bytes.length > MAX_PAYLOAD_BYTES)
+      throw new RangeError(`a beat of ${bytes.length} bytes; at most ${MAX_PAYLOAD_BYTES}`)
     if (!this.#ended) this.#beat = new Uint8Array(bytes) // slice() would give a view of a Buffer
   }
 
@@ -161,7 +166,7 @@ export class LinkSession {
     this.#incoming.shrink()
   }
   /** After `end`: passes to `take`, in order, every record that the peer may not have received, and discards them. */
-  forsake(take: TakeBack): void {
+  takeBackUnconfirmed(take: TakeBack): void {
     if (!this.#ended) throw new Error('a session gives its records back after its end')
     const outgoing = this.#outgoing
     outgoing.unacknowledged(take)

@@ -284,7 +284,10 @@ export class MembershipConsensus {
     }
     if (members.length <= this.#maxVoters || ![...this.view!.members, ...members].every(canBeLed)) return members
     const voters = members.filter(id => this.isVoter(id))
-    const candidates = [...voters.filter(id => !this.#isLeaving(id)), ...members.filter(id => this.#canReplaceVoter(id))]
+    const candidates = [
+      ...voters.filter(id => !this.#isLeaving(id)),
+      ...members.filter(id => this.#canReplaceVoter(id)),
+    ]
     const elected = chooseVoters(candidates, this.#maxVoters, id => this.#domainsOf(this.#members.get(id)!))
     return [...elected, ...voters.filter(id => this.#isLeaving(id))].slice(0, this.#maxVoters)
   }

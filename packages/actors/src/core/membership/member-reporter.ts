@@ -22,7 +22,12 @@ export class MemberReporter {
   #since: number | undefined
   readonly #times: MembershipTimes
 
-  constructor(members: Members, peers: ReadonlyMap<NodeId, MemberPeer>, consensus: MembershipConsensus, times: MembershipTimes) {
+  constructor(
+    members: Members,
+    peers: ReadonlyMap<NodeId, MemberPeer>,
+    consensus: MembershipConsensus,
+    times: MembershipTimes,
+  ) {
     this.#members = members
     this.#peers = peers
     this.#consensus = consensus

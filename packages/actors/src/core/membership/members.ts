@@ -93,7 +93,8 @@ export class Members {
     for (const id of this.#byName.get(name) ?? []) {
       const record = this.get(id)!
       if (hasEnded(record.state)) continue
-      if (first === undefined || (RANK[first.state] - RANK[record.state] || compareIds(id, first.id)) < 0) first = record
+      if (first === undefined || (RANK[first.state] - RANK[record.state] || compareIds(id, first.id)) < 0)
+        first = record
     }
     return first
   }

@@ -53,7 +53,13 @@ test('two that share nobody are never both a quorum, whatever each knows of who 
 
 type Test = (id: string) => boolean
 /** The next roster of `from` where all are to vote, or some. */
-function after(from: MembershipView, stays: Test, held: Test, newcomers: string[], elect = (ids: readonly string[]) => ids) {
+function after(
+  from: MembershipView,
+  stays: Test,
+  held: Test,
+  newcomers: string[],
+  elect = (ids: readonly string[]) => ids,
+) {
   const { members, voters } = nextView(from, { stays, held, newcomers, elect }, 'c~1')
   return members.join() === voters.join() ? members : { members, voters }
 }

@@ -79,7 +79,11 @@ export interface ViewChanges {
  * Computes the next view: the members that stay, then the newcomers. Voters are added only while the `held` ones remain
  * a quorum, so a silent newcomer cannot cost the quorum. Other newcomers that are to vote wait for a later view.
  */
-export function nextView(view: MembershipView, { stays, held, newcomers, elect }: ViewChanges, by: NodeId): MembershipView {
+export function nextView(
+  view: MembershipView,
+  { stays, held, newcomers, elect }: ViewChanges,
+  by: NodeId,
+): MembershipView {
   const staying = new Set(view.members.filter(stays))
   const all = [...staying, ...newcomers.filter(id => !staying.has(id)).toSorted(compareIds)]
   const elected = new Set(elect(all))

@@ -107,7 +107,11 @@ export class Membership {
    * out.
    */
   mayGo(now: number): boolean {
-    return now >= this.#leavesSince + VOTE_HANDOVER_TIMEOUT_MS || this.quorumUntil(now) <= now || !this.#consensus.canHandOverVote
+    return (
+      now >= this.#leavesSince + VOTE_HANDOVER_TIMEOUT_MS ||
+      this.quorumUntil(now) <= now ||
+      !this.#consensus.canHandOverVote
+    )
   }
   get roster(): MembershipView | undefined {
     return this.#consensus.view
@@ -313,7 +317,8 @@ export class Membership {
   /** Takes over the last vote of an incarnation that has ended. `successor` has found this record in its folder. */
   #takeOverVote(record: VoteRecord, successor: NodeId): void {
     const { id, roster: view } = record
-    if (this.#isExpelled || !this.#consensus.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor)) return
+    if (this.#isExpelled || !this.#consensus.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor))
+      return
     if (view !== null && view.cluster !== this.#consensus.view!.cluster) return
     // A node that still answers has not ended, so the folder must be a clone of its disk.
     const peer = this.#peers.get(id)
@@ -516,7 +521,8 @@ export class Membership {
   #changesFor(peer: MemberPeer): { facts: MemberRecordWire[]; version: number } {
     if (this.#relaysTo(peer)) {
       const { facts, version } = this.#members.since(peer.ackedVersion)
-      if (!this.#consensus.isMember(this.id)) return { facts: facts.flatMap(member => this.#vouchedFor(member)), version }
+      if (!this.#consensus.isMember(this.id))
+        return { facts: facts.flatMap(member => this.#vouchedFor(member)), version }
       return { facts: [...facts, ...this.#relayedTo(peer, facts)], version }
     }
     const areMembers = this.#consensus.isMember(this.id) && this.#consensus.isMember(peer.id)

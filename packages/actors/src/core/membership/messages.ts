@@ -159,7 +159,8 @@ function record<T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Chec
   return (value, path) => {
     if (typeof value !== 'object' || value === null) return wrong(path, 'object')
     const checked: Record<string, unknown> = {}
-    for (const { key, check, step } of checks) checked[key] = check((value as Record<string, unknown>)[key], path + step)
+    for (const { key, check, step } of checks)
+      checked[key] = check((value as Record<string, unknown>)[key], path + step)
     return checked as T
   }
 }

@@ -203,7 +203,8 @@ export class MemberPeer {
    * it.
    */
   absence(now: number): number {
-    const unanswered = this.isDistant && this.#neededSince !== undefined ? now - Math.max(this.#receivedAt, this.#neededSince) : 0
+    const unanswered =
+      this.isDistant && this.#neededSince !== undefined ? now - Math.max(this.#receivedAt, this.#neededSince) : 0
     return Math.max(this.silence(now), unanswered)
   }
   /**

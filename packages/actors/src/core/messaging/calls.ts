@@ -103,11 +103,16 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     }
     if (sent) return deadlineOrRetry === undefined ? reply : this.#awaited(ask, reply, deadlineOrRetry)
     // Only an ordered call is refused for lack of room. An unordered one fails only if the thread is lost.
-    if (ordered) throw new MailboxFull(`the way to ${core.places.describe(thread)} is full; ${operation} was not sent`)
+    if (ordered)
+      throw new MailboxFull(`the way to ${core.threadIds.describe(thread)} is full; ${operation} was not sent`)
     throw core.nodes.lossOf(thread, what => `${operation}: ${what}`, {})
   }
 
-  async #awaited(ask: Ask, reply: Promise<unknown>, deadlineOrRetry: number | (() => Promise<unknown>)): Promise<unknown> {
+  async #awaited(
+    ask: Ask,
+    reply: Promise<unknown>,
+    deadlineOrRetry: number | (() => Promise<unknown>),
+  ): Promise<unknown> {
     const { timers, platform } = this.core
     if (typeof deadlineOrRetry === 'function') this.#pending.set(ask, deadlineOrRetry)
     else if (!ask.settled) {

@@ -5,6 +5,7 @@
 // - After the forward, the asker does not wait for the forwarding turn.
 // - Forwarded messages stay in order with the forwarding actor's tells (Messaging.forward).
 // - An invalid forward throws before the message is sent, so the turn can still reply.
+import { inMessage } from '../actors/display-names.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { calledAs, hasCaller } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
@@ -25,7 +26,8 @@ export function forward(
   isHandedOver = false,
 ): void {
   if (!(ref instanceof ActorRef)) throw invalidForward(cell, 'needs a ref: forward(ref, method, ...args)')
-  if (typeof method !== 'string') throw invalidForward(cell, 'needs the name of a method: forward(ref, method, ...args)')
+  if (typeof method !== 'string')
+    throw invalidForward(cell, 'needs the name of a method: forward(ref, method, ...args)')
   if (turn === undefined || turn.ended || turn.after !== undefined) {
     throw invalidForward(cell, 'works only in a handler, before it has ended')
   }
@@ -43,10 +45,12 @@ export function forward(
 }
 
 function invalidForward({ address: { id } }: Cell, why: string): InvalidCall {
-  return new InvalidCall(`${id}: forward ${why}`, { actor: id })
+  return new InvalidCall(`${inMessage(id)}: forward ${why}`, { actor: id })
 }
 
 /** Builds the error for an attempt to answer a message that has already been forwarded. */
 export function alreadyForwarded({ address: { id } }: Cell): InvalidCall {
-  return new InvalidCall(`${id}: this message has been forwarded already, so another actor answers it`, { actor: id })
+  return new InvalidCall(`${inMessage(id)}: this message has been forwarded already, so another actor answers it`, {
+    actor: id,
+  })
 }

@@ -89,7 +89,14 @@ export abstract class Messaging implements Receiver {
     cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
   /** Queues a tell for a local actor in the outbox, until the sender's checkpoint is written. */
-  #tellLater(outbox: ActorOutbox, to: Address, cell: LiveActor, method: number, shape: number, argument: unknown): void {
+  #tellLater(
+    outbox: ActorOutbox,
+    to: Address,
+    cell: LiveActor,
+    method: number,
+    shape: number,
+    argument: unknown,
+  ): void {
     const copy = this.#copyArgument(argument, cell, shape, to, method)
     const head = (method << METHOD_SHIFT) | shape | this.#unbound
     outbox.send(to, cell, head, outbox.owner, copy, PRIMITIVE_BYTES + this.#copier.bytes)

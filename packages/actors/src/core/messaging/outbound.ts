@@ -175,7 +175,14 @@ export class Outbound {
   }
 
   /** Sends a control call for an actor along the route of its messages. */
-  callActor(to: Address, operation: number, number: number, args: unknown, ordered: boolean, holder?: FrameHolder): boolean {
+  callActor(
+    to: Address,
+    operation: number,
+    number: number,
+    args: unknown,
+    ordered: boolean,
+    holder?: FrameHolder,
+  ): boolean {
     const flags = frame.ADDRESSED | (this.#isRouted(to, holder) ? frame.ROUTED : 0)
     this.packed((frame.HEADER_WORDS + sectionWords(flags, undefined)) * 4, args)
     this.#routed(flags, this.core.platform.thread)
@@ -281,7 +288,8 @@ export class Outbound {
       return true
     }
     const threadId = route.send()
-    if (threadId < 0 || threadId === route.self) return this.#settleEnds(this.core.routes.deliverOrHold(route, threadId, this.copy(), system))
+    if (threadId < 0 || threadId === route.self)
+      return this.#settleEnds(this.core.routes.deliverOrHold(route, threadId, this.copy(), system))
     this.words[frame.STAMP] = route.stamp
     this.#addressed[threadId] = 1
     const sent = this.core.platform.post(threadId, this.bytes, this.words[0]!, system)
@@ -454,7 +462,8 @@ export class Outbound {
     if (isCommon && common.packed !== undefined && common.isRemote === this.isRemote) return common.packed
     try {
       const packed = this.isRemote ? platform.codec.packWire(value) : platform.codec.pack(value)
-      if (isCommon && !channels.entries.gave) this.#common = { args: value, isRemote: this.isRemote, packed: copyPacked(packed) }
+      if (isCommon && !channels.entries.gave)
+        this.#common = { args: value, isRemote: this.isRemote, packed: copyPacked(packed) }
       return packed
     } catch (error) {
       channels.entries.undo()

@@ -1,6 +1,7 @@
 // An ask that arrived in a frame, identified by the asking thread and the ask's number there.
 //
 // Invariant: a RemoteAsk is answered once. Because actors move, it may end up on the thread that asked.
+import { inMessage } from '../actors/display-names.ts'
 import type { Address } from '../actors/address.ts'
 import type { Asker, Chain } from '../actors/ask.ts'
 import { NodeLost, type NotSendable, type TroupeError } from '../errors.ts'
@@ -74,7 +75,11 @@ export function failOriginalAsk(core: MessagingThread, words: Int32Array, base: 
   if (asker === core.platform.thread || core.peers.hasLost(asker)) return
   const method = core.platform.methods.text(words[base + 4]! & 0xffff)
   const about = { actor: id, method, ran: 'unknown' as const }
-  core.failTo(asker, words[base + 5]!, new NodeLost(`${id}.${method}: it was under way by a node that is gone`, about))
+  core.failTo(
+    asker,
+    words[base + 5]!,
+    new NodeLost(`${inMessage(id, method)}: it was under way by a node that is gone`, about),
+  )
 }
 
 /** Reports a dead letter, and fails the original ask, for a frame that could not be encoded for another node. */
@@ -86,6 +91,6 @@ export function failForwarded(core: MessagingThread, held: HeldFrame, error: Not
   core.deadLetter(to, method, 'unreadable')
   const number = words[5]!
   if (number < 0) return
-  const failure = core.failures.unsendable(error, `${to.id}.${method}: arguments`, to.id, method, 'no')
+  const failure = core.failures.unsendable(error, `${inMessage(to.id, method)}: arguments`, to.id, method, 'no')
   core.failTo(words[frame.FIRST_SENDER]!, number, failure)
 }

@@ -3,6 +3,7 @@
 // Invariants:
 // - A copy runs no code before its commit, and is dropped if no commit arrives.
 // - The actor's mailbox arrives unchanged before the commit.
+import { inMessage } from '../actors/display-names.ts'
 import type { Address } from '../actors/address.ts'
 import { type ReceivedSnapshot, moveFailure } from './snapshot.ts'
 import type { Source } from '../behaviors/definition.ts'
@@ -57,7 +58,7 @@ export class Arrivals {
       return this.#refuse(
         route,
         arrival,
-        new SystemClosed(`${address.id}: the system is closed`, { actor: address.id }),
+        new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id }),
       )
     }
     if (refusesFrom(core, from))
@@ -89,7 +90,9 @@ export class Arrivals {
   }
   #refuse({ address }: LiveRoute, { from, ticket, epoch }: Arrival, error: TroupeError): void {
     const { outbound, failures } = this.#core
-    outbound.handoff(from, address, moveFrame.REFUSED, ticket, epoch, 0, { value: packError(failures.toTroupeError(error)) })
+    outbound.handoff(from, address, moveFrame.REFUSED, ticket, epoch, 0, {
+      value: packError(failures.toTroupeError(error)),
+    })
   }
   /** A hook for subclasses, called when the copy is ready. */
   protected installed(_route: LiveRoute): void {}

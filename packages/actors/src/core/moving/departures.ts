@@ -7,6 +7,7 @@
 // - While an offer is outstanding, the actor starts no turn and calls for it wait.
 // - A commit is undone only if the target is lost before it reads the commit.
 // - A move to the actor's own thread upgrades it, if newer code is loaded (core/behaviors/registry.ts).
+import { inMessage } from '../actors/display-names.ts'
 import { identify } from '../actors/keys.ts'
 import type { Cell } from '../turns/cell.ts'
 import {
@@ -151,7 +152,7 @@ export function isMovable({ pinned, extra }: Cell): boolean {
 function describeDelay({ core, extra }: Cell): string {
   const { senderFence, departing } = extra!
   if (senderFence !== undefined)
-    return `${core.places.describe(senderFence.from)}, where it was last, has not answered yet`
+    return `${core.threadIds.describe(senderFence.from)}, where it was last, has not answered yet`
   return departing ? 'its handler has not ended' : 'it could not begin'
 }
 
@@ -174,13 +175,13 @@ export class Departures {
 
   /** Moves an actor at a user's request, and pins it by default. Rejects like `request`. */
   async move({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
-    if (!isAlive(cell)) throw new ActorStopped(`${id} has stopped`, { actor: id, method: 'move' })
+    if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     cell.pinned ??= true
     await this.request(cell, to, until)
   }
   /** Moves an actor at the system's request. Rejects if the actor is pinned. */
   async shift({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
-    if (!isAlive(cell)) throw new ActorStopped(`${id} has stopped`, { actor: id, method: 'move' })
+    if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     if (!isMovable(cell)) throw moveFailure(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
     await this.request(cell, to, until, true)
   }
@@ -223,8 +224,8 @@ export class Departures {
     if (body in loaded!.behavior) return moveFailure(address, 'pinned', 'a goroutine stays on its thread')
     if (extra!.stopping || extra!.draining) return moveFailure(address, 'pinned', 'it is being stopped')
     if (core.closing)
-      return new SystemClosed(`${address.id}: the system is closed`, { actor: address.id, method: 'move' })
-    return core.peers.hasLost(to) ? moveFailure(address, 'gone', `${core.places.describe(to)} has ended`) : undefined
+      return new SystemClosed(`${inMessage(address.id)}: the system is closed`, { actor: address.id, method: 'move' })
+    return core.peers.hasLost(to) ? moveFailure(address, 'gone', `${core.threadIds.describe(to)} has ended`) : undefined
   }
   /**
    * True if the target is known to have loaded the actor's behavior. Otherwise asks the target to load it, so that the
@@ -259,7 +260,7 @@ export class Departures {
       // The move is committed, so it cannot be cancelled.
       if (route!.phase === 'given') return
       core.outbound.handoff(request.to, address, moveFrame.CANCEL, departure.ticket, 0, 0)
-      const late = moveFailure(address, 'late', `${core.places.describe(request.to)} did not answer in time`)
+      const late = moveFailure(address, 'late', `${core.threadIds.describe(request.to)} did not answer in time`)
       return this.#abort(route!, departure, late)
     }
     this.#finishRequest(cell, request, moveFailure(address, 'late', `the deadline has passed: ${describeDelay(cell)}`))
@@ -357,8 +358,8 @@ export class Departures {
     }
     core.emit('moved', {
       ...identify(address, cell),
-      from: core.places.place(core.platform.thread),
-      to: core.places.place(request.to),
+      from: core.threadIds.place(core.platform.thread),
+      to: core.threadIds.place(request.to),
       ms,
     })
     request.done(undefined)
@@ -403,10 +404,14 @@ export class Departures {
     if (op === moveFrame.READY) {
       this.#core.outbound.handoff(from, address, moveFrame.CANCEL, ticket, 0, 0)
       const about = { actor: address.id, method: 'move' }
-      return this.#abort(route!, departure, new SystemClosed(`${address.id}: the system is closed`, about))
+      return this.#abort(route!, departure, new SystemClosed(`${inMessage(address.id)}: the system is closed`, about))
     }
     const error = unpackError(value() as PackedError)
-    this.#abort(route!, departure, error instanceof TroupeError ? error : moveFailure(address, 'gone', messageOf(error)))
+    this.#abort(
+      route!,
+      departure,
+      error instanceof TroupeError ? error : moveFailure(address, 'gone', messageOf(error)),
+    )
   }
 
   /**
@@ -415,7 +420,8 @@ export class Departures {
   returned(address: Address, op: number, ticket: number): void {
     const route = routeOf(this.#core.routes.of(address))
     const departure = route && this.#departures.get(route)
-    if (op === moveFrame.COMMIT && departure?.ticket === ticket && route!.phase === 'given') this.#undoCommit(route!, departure)
+    if (op === moveFrame.COMMIT && departure?.ticket === ticket && route!.phase === 'given')
+      this.#undoCommit(route!, departure)
   }
   #undoCommit(route: LiveRoute, departure: Departure): void {
     const core = this.#core
@@ -438,7 +444,7 @@ export class Departures {
    * Marks the unconfirmed commits to node `id` as in doubt while it is unreachable, and resumes them when it is back.
    */
   doubt(id: string, doubted: boolean): void {
-    const { places, routes } = this.#core
+    const { threadIds: places, routes } = this.#core
     for (const [route, { request }] of [...this.#departures]) {
       if (route.phase !== 'given' || places.node(request.to) !== id) continue
       route.doubted = doubted
@@ -454,7 +460,7 @@ export class Departures {
   lost(thread: number): void {
     for (const [route, departure] of [...this.#departures]) {
       if (departure.request.to !== thread) continue
-      const gone = moveFailure(route.address, 'gone', `${this.#core.places.describe(thread)} has ended`)
+      const gone = moveFailure(route.address, 'gone', `${this.#core.threadIds.describe(thread)} has ended`)
       if (route.phase === 'leaving') this.#abort(route, departure, gone)
       else if (this.#core.nodes.isDown(thread)) this.#undoCommit(route, departure)
       else route.updateLocation(thread, route.epoch)
@@ -506,7 +512,7 @@ export class LoadableBehaviors {
 
 /** Builds the MoveFailed for a target thread that could not load the actor's behavior. */
 function notLoadable({ core, address }: Cell, to: number, error: unknown): MoveFailed {
-  const place = core.places.describe(to)
+  const place = core.threadIds.describe(to)
   if (isLoss(error)) return moveFailure(address, 'gone', `${place} has ended`, error)
   return moveFailure(address, 'behavior', `its behavior cannot be loaded on ${place}: ${messageOf(error)}`, error)
 }

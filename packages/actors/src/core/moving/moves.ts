@@ -45,7 +45,10 @@ export function readHandoff(
     if ((head & 3) === PACKED) return core.platform.codec.decode(bytes, at, end, to)
     return readPrimitives(bytes, at, (head >>> 2) & 63)
   }
-  const arrived = { state: { bytes, start: state, end: at }, rest: list as ReceivedSnapshot['rest'] } satisfies ReceivedSnapshot
+  const arrived = {
+    state: { bytes, start: state, end: at },
+    rest: list as ReceivedSnapshot['rest'],
+  } satisfies ReceivedSnapshot
   return {
     op,
     address,
@@ -126,7 +129,8 @@ export class Handoffs {
     const route = routeOf(canonical)
     const cell = this.#core.directory.at(canonical)
     if (asker === platform.thread || route?.phase === 'given') return
-    const reply = (op: number, knownEpoch: number, location: number): void => outbound.handoff(asker, canonical, op, 0, knownEpoch, location)
+    const reply = (op: number, knownEpoch: number, location: number): void =>
+      outbound.handoff(asker, canonical, op, 0, knownEpoch, location)
     if (cell !== undefined || route?.resident === true) {
       return reply(moveFrame.MOVED, route?.epoch ?? cell!.extra?.epoch ?? 0, platform.thread)
     }
@@ -137,7 +141,8 @@ export class Handoffs {
       const home = peers.lastReplacement(canonical.home)
       if (!this.#core.peers.hasLost(home)) return outbound.handoff(home, canonical, moveFrame.WHERE, 0, epoch, asker)
       // The origin is lost, so only this thread can answer: it replaces the actor's last known thread.
-      if (route === undefined && takeover.isSettled && !this.#core.retirements.isReplacement) reply(moveFrame.ENDED, 0, 0)
+      if (route === undefined && takeover.isSettled && !this.#core.retirements.isReplacement)
+        reply(moveFrame.ENDED, 0, 0)
       return
     }
     // The route points at the asker, which does not have the actor: it stopped there while its origin was lost.
@@ -169,7 +174,8 @@ export class Handoffs {
     if (location === platform.thread) return routeOf(canonical)?.outdated(epoch)
     if (takeover.hasEndedElsewhere(canonical)) return
     // Ignore the update if this thread is the origin of a stopped actor, or hosts the actor itself.
-    if ((!revived && routes.isGone(canonical)) || (canonical.route === undefined && canonical.cell !== undefined)) return
+    if ((!revived && routes.isGone(canonical)) || (canonical.route === undefined && canonical.cell !== undefined))
+      return
     const route = routes.routeTo(canonical)
     // Third parties may repeat the location of a pending commit. Only the target can confirm that its copy is live.
     if (route.phase === 'given' && route.epoch === epoch && from !== location) return

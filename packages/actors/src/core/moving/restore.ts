@@ -6,7 +6,15 @@
 // - A newer version must have every handler that the actor's timers and watches will call.
 import type { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { type ReceivedSnapshot, copyBytes, FEED, packState, type SnapshotMetadata, moveFailure, type RuntimeStateWire } from './snapshot.ts'
+import {
+  type ReceivedSnapshot,
+  copyBytes,
+  FEED,
+  packState,
+  type SnapshotMetadata,
+  moveFailure,
+  type RuntimeStateWire,
+} from './snapshot.ts'
 import type { Source } from '../behaviors/definition.ts'
 import { Cell } from '../turns/cell.ts'
 import { type ActorId, type TroupeError, messageOf } from '../errors.ts'
@@ -32,11 +40,20 @@ export function unpack(core: MovingThread, address: Address, { rest, state }: Re
   const plain = from === undefined || (isRemoteBehavior(from) && !('inner' in from[0]))
   if (loaded !== undefined && plain) return populateCell(cell, loaded, sourceProtocol, list, state)
   const stateCopy = { bytes: copyBytes(state), start: 0, end: state.end - state.start }
-  const behaviorSource = from === undefined || isRemoteBehavior(from) ? core.handoffs.arrivals.sources.get(sourceProtocol)! : from
-  return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior => populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy))
+  const behaviorSource =
+    from === undefined || isRemoteBehavior(from) ? core.handoffs.arrivals.sources.get(sourceProtocol)! : from
+  return load(core, address, behaviorSource, sourceProtocol, isRemoteBehavior(from)).then(loadedBehavior =>
+    populateCell(cell, loadedBehavior, sourceProtocol, list, stateCopy),
+  )
 }
 
-function populateCell(cell: Cell, loaded: LoadedBehavior, sourceProtocol: Protocol, rest: readonly unknown[], state: Packed): Cell {
+function populateCell(
+  cell: Cell,
+  loaded: LoadedBehavior,
+  sourceProtocol: Protocol,
+  rest: readonly unknown[],
+  state: Packed,
+): Cell {
   const [, , turns, incarnations, timersMade, pinned, init, parent, ...others] = rest as SnapshotMetadata
   const [name, restarts, watchers, children, runtimeState, as, pipes] = others
   cell.loaded = loaded
@@ -115,7 +132,9 @@ async function load(
   isFromRemoteNode: boolean,
 ): Promise<LoadedBehavior> {
   try {
-    return await (isFromRemoteNode ? core.upgrades.take(from, sourceProtocol) : core.upgrades.load(from, sourceProtocol))
+    return await (isFromRemoteNode
+      ? core.upgrades.take(from, sourceProtocol)
+      : core.upgrades.load(from, sourceProtocol))
   } catch (error) {
     throw moveFailure(
       address,
@@ -127,7 +146,11 @@ async function load(
 }
 
 /** Restores an actor's timers, watches, feed and pending self-calls. `isOld` is true if the data may be stale. */
-export function restoreRuntimeState(cell: Cell, { heard, timers, watching, calls, origin }: RuntimeStateWire, isOld = false): void {
+export function restoreRuntimeState(
+  cell: Cell,
+  { heard, timers, watching, calls, origin }: RuntimeStateWire,
+  isOld = false,
+): void {
   const more = cell.ensureExtra()
   more.origin = origin?.at
   if (heard.length > 0) more.lastSequences = new Map(heard)

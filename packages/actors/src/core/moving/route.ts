@@ -199,7 +199,8 @@ export class Route<Held = unknown> {
     if (cameBack && stamp === this.epoch) return NOWHERE
     // Routes of orphans are never forgotten. So a stay here that this route does not know was the actor's last one.
     if (this.origin < 0 && this.phase === 'away' && stamp > this.epoch) return NOWHERE
-    if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.arrivingEpoch) return this.self
+    if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.arrivingEpoch)
+      return this.self
     if (!this.resident && stamp < this.epoch) this.#notifyLocation(from)
     else if (stamp > this.epoch) this.outdated(stamp)
     const to = this.send()
@@ -428,7 +429,9 @@ export class Route<Held = unknown> {
     this.guessed = false
     this.epoch = epoch
     this.threadId = this.self
-    this.subscribers = subscribers.filter(thread => thread !== this.self && thread !== this.origin && !this.isLost(thread))
+    this.subscribers = subscribers.filter(
+      thread => thread !== this.self && thread !== this.origin && !this.isLost(thread),
+    )
     for (const to of new Set([source, this.origin, ...this.subscribers])) if (to !== this.self) this.#notifyLocation(to)
     this.#resumeAfterLoss()
     if (this.fence === 0 && this.clean && this.blockedByLossOf < 0) this.#switchTo(this.self)

@@ -85,7 +85,12 @@ export class FlushRounds<Actor> {
   /** Handles a flush request from another thread. */
   asked(thread: number, requestTicket: number): void {
     const ticket = ++this.tickets
-    const pending: PendingFlush = { threads: new Set(), barriers: 0, counted: false, to: { thread, ticket: requestTicket } }
+    const pending: PendingFlush = {
+      threads: new Set(),
+      barriers: 0,
+      counted: false,
+      to: { thread, ticket: requestTicket },
+    }
     this.pendingFlushes.set(ticket, pending)
     this.#sendBarriers(ticket, pending, false)
   }
@@ -241,10 +246,10 @@ export class SenderFences {
     this.#rounds = new FlushRounds<Address>({
       // A main thread may be blocked for ever, so it is asked only if it was sent a message since the last round.
       others: () =>
-        [...core.others(), ...core.nodes.met].filter(to => !core.places.isMain(to) || outbound.takeAddressed(to)),
+        [...core.others(), ...core.nodes.met].filter(to => !core.threadIds.isMain(to) || outbound.takeAddressed(to)),
       askFlush: (thread, ticket) => {
         outbound.handoff(thread, undefined, FLUSH, ticket, 0, 0, { ordered: true })
-        if (ticket === this.#rounds.round && core.places.isMain(thread)) this.#excuseIfStalled(thread, ticket)
+        if (ticket === this.#rounds.round && core.threadIds.isMain(thread)) this.#excuseIfStalled(thread, ticket)
       },
       answerFlush: (thread, ticket) => outbound.handoff(thread, undefined, FLUSHED, ticket, 0, 0),
       mark: (ticket, includeOwn) => {

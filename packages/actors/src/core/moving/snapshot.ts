@@ -5,6 +5,7 @@
 // - A snapshot has two parts, the state and the metadata. Most metadata is a few numbers, which need no codec.
 // - The target has already loaded the behavior's modules (departures.ts), so it knows the codecs of users' classes.
 // - The mailbox is not part of the snapshot. It follows as frames once the copy is ready.
+import { inMessage } from '../actors/display-names.ts'
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { type BehaviorValue, INNER, OWN, type Source, source, wraps } from '../behaviors/definition.ts'
@@ -165,7 +166,12 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
     heard: [...(extra?.lastSequences ?? [])],
     timers: [...(extra?.timers?.values() ?? [])].map(timer => timer.data()),
     watching: [...(extra?.watching?.values() ?? [])].map(watch => watch.data()),
-    calls: [...feedOf(extra), ...callsOf(cell, extra?.systemQueue), ...callsOf(cell, extra?.interleavedSystemQueue), ...endNoticesOf(cell)],
+    calls: [
+      ...feedOf(extra),
+      ...callsOf(cell, extra?.systemQueue),
+      ...callsOf(cell, extra?.interleavedSystemQueue),
+      ...endNoticesOf(cell),
+    ],
     origin: extra?.origin === undefined ? undefined : new Moment(extra.origin),
   }
 }
@@ -218,7 +224,11 @@ export function plainState<T>(cell: Cell, refuse: Refuse, use: (plain: unknown, 
 export function moveFailure(address: Address, why: MoveFailed['why'], text: string, cause?: unknown): MoveFailed {
   const { id, core } = address
   const portableCause = cause === undefined ? undefined : core.failures.portable(cause)
-  return new MoveFailed(why, `${id} stays where it is: ${text}`, { actor: id, method: 'move', cause: portableCause })
+  return new MoveFailed(why, `${inMessage(id)} stays where it is: ${text}`, {
+    actor: id,
+    method: 'move',
+    cause: portableCause,
+  })
 }
 
 /** Lists the pending self-calls in a queue, and leaves the queue unchanged. */

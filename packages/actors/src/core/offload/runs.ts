@@ -202,7 +202,8 @@ export class Offloads {
   }
 }
 
-const closedError = (name: string): TroupeError => new SystemClosed(`run '${name}': the system is closed`, { method: name })
+const closedError = (name: string): TroupeError =>
+  new SystemClosed(`run '${name}': the system is closed`, { method: name })
 const ownerEndedError = (name: string, { address: { id } }: Cell): TroupeError =>
   new ActorStopped(`run '${name}': ${id} has stopped or restarted`, { actor: id, method: name, ran: 'unknown' })
 const cancelledError = (): TroupeError => new Aborted('run: the caller no longer waits for it')

@@ -54,7 +54,7 @@ export interface TcpReach {
   /** The port of the first thread; the other threads use the following ones. 0: any free port. */
   readonly port: number
   /** The host that is advertised to other nodes. */
-  readonly told: string
+  readonly advertisedHost: string
 }
 
 export interface NodeSettings {

@@ -9,7 +9,9 @@ const SELF = 0
 test('what is for a lost thread waits until its heir is known, and follows from heir to heir', () => {
   const peers = new Peers(SELF)
   const seen = () =>
-    [1, 2, 3].map(one => (peers.awaitsReplacement(one) ? 'open' : peers.hasNoReplacement(one) ? 'over' : peers.lastReplacement(one)))
+    [1, 2, 3].map(one =>
+      peers.awaitsReplacement(one) ? 'open' : peers.hasNoReplacement(one) ? 'over' : peers.lastReplacement(one),
+    )
   expect(seen()).toEqual([1, 2, 3])
   expect(peers.lose(1, false)).toBe(true)
   expect(peers.lose(1, false)).toBe(false)
@@ -66,7 +68,10 @@ test('news of ends and heirs may come in any order', () => {
         expect(peers.hasLost(one)).toBe(isLost)
         expect(peers.awaitsReplacement(one)).toBe(isLost && !hasHeir)
         const last = threads.find(next => next >= one && !order.includes(`inherit ${next}`)) ?? 5
-        expect([peers.lastReplacement(one), peers.hasNoReplacement(one)]).toEqual([last, last === 5 && order.includes('inherit 5')])
+        expect([peers.lastReplacement(one), peers.hasNoReplacement(one)]).toEqual([
+          last,
+          last === 5 && order.includes('inherit 5'),
+        ])
       }
     }),
   )

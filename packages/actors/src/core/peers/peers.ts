@@ -87,7 +87,8 @@ export class Peers {
     if (this.#all.size === 0) return thread
     if (this.answersFor(thread)) return this.#self
     let last = thread
-    for (let next = this.replacementOf(last); next !== undefined && next !== NOBODY; next = this.replacementOf(last)) last = next
+    for (let next = this.replacementOf(last); next !== undefined && next !== NOBODY; next = this.replacementOf(last))
+      last = next
     return last
   }
   /** Returns the current replacement of a thread that ended gracefully; otherwise the thread itself. */
@@ -134,7 +135,10 @@ export class Peers {
   }
   /** The threads that `thread` replaces, directly or indirectly, as far as is known yet. */
   replacedBy(thread: number): number[] {
-    return this.#filter(({ replacement }) => replacement === thread).flatMap(other => [other, ...this.replacedBy(other)])
+    return this.#filter(({ replacement }) => replacement === thread).flatMap(other => [
+      other,
+      ...this.replacedBy(other),
+    ])
   }
   /** The lost threads whose actors another thread may still revive. */
   get reviving(): number[] {

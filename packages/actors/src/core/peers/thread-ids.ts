@@ -6,14 +6,14 @@
 // Invariants:
 // - Within a process, texts and numbers correspond one to one, for ever.
 // - Each run of a node has its own incarnation, so a message for an earlier run is never mistaken for one for this run.
-import { InvalidCall, inWords, NodeLost, SystemClosed } from '../errors.ts'
-import { FIRST_FAR, type NodeIdentity } from '../platform.ts'
+import { InvalidCall, describeValue, NodeLost, SystemClosed } from '../errors.ts'
+import { FIRST_REMOTE_THREAD, type NodeIdentity } from '../platform.ts'
 import type { PeersThread } from './thread.ts'
 
 /** The number of remote threads that a process can identify in its lifetime. A frame has no room for larger numbers. */
-export const MAX_REMOTE_THREADS = 65_536 - FIRST_FAR
+export const MAX_REMOTE_THREADS = 65_536 - FIRST_REMOTE_THREAD
 /** The pseudo thread id of the hub, which connects a process to other nodes. It hosts no actors. */
-export const HUB = FIRST_FAR - 1
+export const HUB = FIRST_REMOTE_THREAD - 1
 
 /** The pseudo thread id that means "no replacement". */
 export const NOBODY = -1
@@ -45,8 +45,8 @@ export class ThreadIds {
     const known = this.#texts.get(thread)
     if (known !== undefined) return known
     const text =
-      thread >= FIRST_FAR
-        ? this.#self!.places.text(thread - FIRST_FAR)
+      thread >= FIRST_REMOTE_THREAD
+        ? this.#self!.places.text(thread - FIRST_REMOTE_THREAD)
         : this.#self
           ? `${this.self}/${thread}`
           : `${thread}`
@@ -58,7 +58,7 @@ export class ThreadIds {
     const at = text.lastIndexOf('/')
     if (text.slice(0, at) === this.self) return Number(text.slice(at + 1))
     const index = this.#intern(text)
-    if (index < MAX_REMOTE_THREADS) return FIRST_FAR + index
+    if (index < MAX_REMOTE_THREADS) return FIRST_REMOTE_THREAD + index
     throw new InvalidCall(
       `this node has met ${MAX_REMOTE_THREADS} threads of other nodes, and can tell no more apart: restart it`,
     )
@@ -72,14 +72,14 @@ export class ThreadIds {
   }
   /** Returns the id of a thread's node. */
   node(thread: number): string {
-    return thread < FIRST_FAR ? this.self : this.text(thread).slice(0, this.text(thread).lastIndexOf('/'))
+    return thread < FIRST_REMOTE_THREAD ? this.self : this.text(thread).slice(0, this.text(thread).lastIndexOf('/'))
   }
   /** Returns the main thread of a thread's node. */
   mainOf(thread: number): number {
-    return thread < FIRST_FAR ? 0 : this.number(`${this.node(thread)}/0`)
+    return thread < FIRST_REMOTE_THREAD ? 0 : this.number(`${this.node(thread)}/0`)
   }
   isMain(thread: number): boolean {
-    return thread < FIRST_FAR ? thread === 0 : this.text(thread).endsWith('/0')
+    return thread < FIRST_REMOTE_THREAD ? thread === 0 : this.text(thread).endsWith('/0')
   }
   /** Lists the threads of another node that have ids in this process. */
   of(id: string): readonly number[] {
@@ -88,14 +88,14 @@ export class ThreadIds {
       const text = places.text(this.#indexed)
       const node = text.slice(0, text.lastIndexOf('/'))
       const threads = this.#nodes.get(node)
-      if (threads === undefined) this.#nodes.set(node, [FIRST_FAR + this.#indexed])
-      else threads.push(FIRST_FAR + this.#indexed)
+      if (threads === undefined) this.#nodes.set(node, [FIRST_REMOTE_THREAD + this.#indexed])
+      else threads.push(FIRST_REMOTE_THREAD + this.#indexed)
     }
     return this.#nodes.get(id) ?? []
   }
   /** Converts a thread id to the form that users see: a thread number, and a node name if it is remote. */
   place(thread: number): { thread: number; node?: string } {
-    if (thread < FIRST_FAR) return { thread }
+    if (thread < FIRST_REMOTE_THREAD) return { thread }
     return { node: nameOf(this.node(thread)), thread: Number(this.text(thread).slice(this.node(thread).length + 1)) }
   }
   /** Describes a thread for an error message. */
@@ -123,16 +123,18 @@ export function isOnNode(place: Place): boolean {
 /** Resolves a place to its current thread id. Throws InvalidCall, which names `call`, if there is no such place. */
 export function threadOf(core: PeersThread, place: Place, call: string): number {
   if (typeof place !== 'object' || place === null || !('thread' in place || 'node' in place)) {
-    throw new InvalidCall(`${call}: ${inWords(place)} is not a place; pass thread(n) or node(name)`)
+    throw new InvalidCall(`${call}: ${describeValue(place)} is not a place; pass thread(n) or node(name)`)
   }
   const { thread } = place
   const name = 'node' in place ? place.node : undefined
-  if (name !== undefined && name !== nameOf(core.places.self)) return core.nodes.threadOf(name, thread, call)
-  if (name !== undefined && thread === undefined) return core.platform.place()
+  if (name !== undefined && name !== nameOf(core.threadIds.self)) return core.nodes.threadOf(name, thread, call)
+  if (name !== undefined && thread === undefined) return core.platform.chooseThread()
   const { threads } = core.platform
   const current = Number.isInteger(thread) ? core.platform.current(thread!) : -1
   if (current >= 0) return current
-  throw new InvalidCall(`${call}: there is no thread ${inWords(thread)}; this system has threads 0 to ${threads - 1}`)
+  throw new InvalidCall(
+    `${call}: there is no thread ${describeValue(thread)}; this system has threads 0 to ${threads - 1}`,
+  )
 }
 
 // ── admission of new actors ──────────────────────────────────────────────────────────────────────────────────
@@ -143,9 +145,9 @@ export function threadOf(core: PeersThread, place: Place, call: string): number 
 export function checkOpen(core: PeersThread, call: string, by: number = core.platform.thread): void {
   if (core.closing) throw new SystemClosed(`${call}: the system is closed`)
   if (core.retired && by === core.platform.thread) throw new SystemClosed(`${call}: this node has left the cluster`)
-  if (refusesFrom(core, by)) throw new NodeLost(`${call}: node ${nameOf(core.places.self)} leaves the cluster`)
+  if (refusesFrom(core, by)) throw new NodeLost(`${call}: node ${nameOf(core.threadIds.self)} leaves the cluster`)
 }
 /** True if spawns and moves from `thread` are refused, because it is remote and this node is leaving. */
 export function refusesFrom(core: PeersThread, thread: number): boolean {
-  return core.leaving && thread >= FIRST_FAR
+  return core.leaving && thread >= FIRST_REMOTE_THREAD
 }

@@ -7,7 +7,7 @@ import type { ValueThread } from '../values/thread.ts'
 
 export interface PeersThread extends ValueThread {
   readonly timers: Timers
-  readonly places: ThreadIds
+  readonly threadIds: ThreadIds
   readonly peers: Peers
   readonly nodes: {
     /** The other nodes that have neither left nor been declared down. */

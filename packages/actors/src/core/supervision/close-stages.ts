@@ -7,6 +7,7 @@
 // - After `begin`, a `stopping` hook has no time limit of its own. Only `cutOff` ends it, and reports its actor.
 // - `#hooked` holds each local actor whose hook has not ended. Other threads can read its size even if this one is
 //   blocked.
+import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
 import { HookMessages } from './hook-messages.ts'
@@ -184,7 +185,7 @@ export class CloseStages {
     for (const cell of cells) this.#skipped.add(cell)
     for (const cell of running) {
       const { after } = cell.turn!
-      revoke(cell, () => new SystemClosed(`${cell.address.id}: the system was closed`))
+      revoke(cell, () => new SystemClosed(`${inMessage(cell.address.id)}: the system was closed`))
       after!(undefined, undefined)
     }
     this.isActive = false

@@ -55,7 +55,10 @@ export function recheckRelatives(cell: Cell, isFromRemoteNode: boolean): void {
 /**
  * Rechecks the dependents of a lost thread that has no replacement. Watchers are notified, and orphaned children stop.
  */
-export function notifyDependents(core: SupervisionThread, { watches, otherWatches, parentless, children }: Dependents): void {
+export function notifyDependents(
+  core: SupervisionThread,
+  { watches, otherWatches, parentless, children }: Dependents,
+): void {
   for (const [cell, address] of [...watches, ...otherWatches]) core.calls.watch(address, cell.address)
   for (const [cell, child] of children) askForChild(cell, child)
   for (const cell of parentless) askForParent(cell, cell.parent!)

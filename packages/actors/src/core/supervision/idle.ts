@@ -35,10 +35,14 @@ function hasOwnWork(cell: Cell, asking: Turn | undefined): boolean {
     return true
   if (threadOf(cell).offloads.has(cell)) return true
   if (extra === undefined) return false
-  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || extra.waits?.isWaiting) return true
+  if (extra.run !== undefined || extra.interleavedQueue?.count || extra.pipes?.size || extra.waits?.isWaiting)
+    return true
   if (extra.feed?.hasListeners === true) return true
   const isResult = (argument: unknown): boolean => !(argument instanceof UserTimer)
-  return extra.endNotices !== undefined || [extra.systemQueue, extra.interleavedSystemQueue].some(queue => queue?.some(isResult))
+  return (
+    extra.endNotices !== undefined ||
+    [extra.systemQueue, extra.interleavedSystemQueue].some(queue => queue?.some(isResult))
+  )
 }
 
 /**

@@ -8,6 +8,7 @@
 // - An incarnation's turns are revoked, its timers and watches cancelled, and its children stopped before the next
 //   starts.
 // - `stopped` is reached once. Watchers, and callers that wait for a start, a stop or room, are notified by then.
+import { inMessage } from '../actors/display-names.ts'
 import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
@@ -156,7 +157,7 @@ function startFailed(cell: Cell, why: Started, error: unknown): void {
   if (why !== 'spawned') return decide(cell, error, 'started', true)
   const core = threadOf(cell)
   const { address } = cell
-  const text = `${address.id} could not start`
+  const text = `${inMessage(address.id)} could not start`
   const failure =
     error instanceof NameTaken ? error : core.failures.make(SpawnFailed, text, error, address, 'started', 'no')
   const isReportedElsewhere = cell.onStart !== undefined || cell.extra?.run !== undefined
@@ -183,7 +184,7 @@ function turnExpiredError(cell: Cell, { method: { name, limit } }: Turn): Troupe
   const about = { actor: cell.address.id, method: name, ran: 'unknown' as const }
   const ms = limit ?? cell.core.limits.turnLimit
   return new TurnExpired(
-    `${cell.address.id}.${name}: its turn took longer than ${ms} ms; let the handler do less, or give it a longer deadline`,
+    `${inMessage(cell.address.id, name)}: its turn took longer than ${ms} ms; let the handler do less, or give it a longer deadline`,
     about,
   )
 }
@@ -195,7 +196,13 @@ function decide(cell: Cell, error: unknown, method: string, ended: boolean): voi
   const keyed = key === undefined ? undefined : { key }
   if (status === 'stopping' || status === 'stopped' || status === 'waiting') {
     const pendingDecision = status === 'waiting' ? 'restart' : 'stop'
-    return core.emit('fault', { actor, ...keyed, method, error: core.failures.portable(error), decision: pendingDecision })
+    return core.emit('fault', {
+      actor,
+      ...keyed,
+      method,
+      error: core.failures.portable(error),
+      decision: pendingDecision,
+    })
   }
   const more = cell.ensureExtra()
   const now = core.platform.now()
@@ -337,7 +344,7 @@ function hasRoom(mailbox: Mailbox | undefined, limits: { capacity: number; bytes
 /** Resolves when an actor's mailbox has room again; rejects with ActorStopped. */
 export function waitForRoom({ id }: Address, cell: Cell | undefined): Promise<void> {
   return new Promise((done, failed) => {
-    if (!isAlive(cell)) return failed(new ActorStopped(`${id} has stopped`, { actor: id }))
+    if (!isAlive(cell)) return failed(new ActorStopped(`${inMessage(id)} has stopped`, { actor: id }))
     if (hasRoom(cell.mailbox, cell.loaded ?? cell.core.limits)) return done()
     const more = cell.ensureExtra()
     more.onRoom ??= []
@@ -498,5 +505,5 @@ function confirmStop(cell: Cell, callbacks: readonly (() => void)[], freed: Prom
 }
 
 function stoppedError({ address: { id } }: Cell, ran: Ran): TroupeError {
-  return new ActorStopped(`${id} has stopped`, { actor: id, ran })
+  return new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, ran })
 }

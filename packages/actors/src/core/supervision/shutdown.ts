@@ -6,6 +6,7 @@
 // - A turn that outlasts the grace period is revoked, so a close always ends.
 // - When another thread is lost, asks that it may have started fail with ThreadLost. Messages that waited here for a
 //   spawn from it are reported as undeliverable.
+import { inMessage } from '../actors/display-names.ts'
 import type { Ask } from '../actors/ask.ts'
 import { loseThread as loseChannels } from '../channels/loss.ts'
 import { SystemClosed } from '../errors.ts'
@@ -52,7 +53,8 @@ function endHopelessWaits(core: SupervisionThread, residents: WaitingResidents, 
   for (const cell of [...core.directory]) {
     const isRouting = routesMessages(cell)
     if (isRouting && cell.status !== 'stopping') {
-      for (const turn of [cell.turn, ...(cell.extra!.concurrentTurns ?? [])]) if (turn !== undefined) reportUnrouted(cell, turn)
+      for (const turn of [cell.turn, ...(cell.extra!.concurrentTurns ?? [])])
+        if (turn !== undefined) reportUnrouted(cell, turn)
     }
     if (isRouting || (isLate && !residents.has(cell))) beginStopping(cell, 'stopped', undefined)
   }
@@ -64,7 +66,9 @@ function endHopelessWaits(core: SupervisionThread, residents: WaitingResidents, 
 
 function failClosed(ask: Ask): void {
   const { target, method, ran } = ask
-  ask.fail(new SystemClosed(`${target.id}.${method}: the system was closed`, { actor: target.id, method, ran }))
+  ask.fail(
+    new SystemClosed(`${inMessage(target.id, method)}: the system was closed`, { actor: target.id, method, ran }),
+  )
 }
 
 /** Rejects all remaining asks, moves and channel waits after the last actor has stopped. */
@@ -73,7 +77,7 @@ export function rejectAsks(core: SupervisionThread): void {
   core.replacements.changed()
   for (const { address, extra } of core.handoffs.departures.leaving) {
     const about = { actor: address.id, method: 'move', ran: 'unknown' as const }
-    const error = new SystemClosed(`${address.id}: the system was closed before its move was over`, about)
+    const error = new SystemClosed(`${inMessage(address.id)}: the system was closed before its move was over`, about)
     for (const { done } of extra?.moves ?? []) done(error)
   }
   for (const ask of [...core.asks]) failClosed(ask)
@@ -84,7 +88,7 @@ export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: 
   for (const ask of asks) {
     if (core.takeover.isUnread(ask.number)) continue
     const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' as const, cause }
-    ask.fail(core.nodes.lossOf(thread, what => `${ask.target.id}.${ask.method}: ${what}`, about))
+    ask.fail(core.nodes.lossOf(thread, what => `${inMessage(ask.target.id, ask.method)}: ${what}`, about))
   }
 }
 

@@ -41,7 +41,8 @@ export function supervise(
     case 'restart': {
       const within = rules.within ?? DEFAULT_WINDOW_MS
       const recent = restarts.filter(at => now - at < within)
-      if (recent.length >= (rules.max ?? DEFAULT_MAX_RESTARTS)) return { decision: { kind: 'escalate' }, restarts: recent }
+      if (recent.length >= (rules.max ?? DEFAULT_MAX_RESTARTS))
+        return { decision: { kind: 'escalate' }, restarts: recent }
       const { first, longest } = rules.backoff ?? DEFAULT_BACKOFF
       const delay = Math.min(longest, first * 2 ** recent.length)
       return { decision: { kind: 'restart', delay, times: recent.length + 1 }, restarts: [...recent, now] }

@@ -58,9 +58,13 @@ export class WaitingResidents {
   #watchedBy({ address: ownAddress, extra }: Cell): Address[] {
     const { directory, routes } = this.#core
     const isChild = (address: Address): boolean =>
-      extra!.remoteChildren?.has(address.id) === true || directory.at(routes.of(address))?.parent?.equals(ownAddress) === true
+      extra!.remoteChildren?.has(address.id) === true ||
+      directory.at(routes.of(address))?.parent?.equals(ownAddress) === true
     return [...(extra!.watching?.values() ?? [])]
-      .filter(({ address, how }) => how === undefined && routes.threadIdOf(address) < FIRST_REMOTE_THREAD && !isChild(address))
+      .filter(
+        ({ address, how }) =>
+          how === undefined && routes.threadIdOf(address) < FIRST_REMOTE_THREAD && !isChild(address),
+      )
       .map(({ address }) => address)
   }
 }

@@ -75,7 +75,8 @@ const calls = {
   /** Reattaches a child after its parent's thread was lost. The child stops unless the parent kept its state. */
   orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
-    if (isAlive(cell) && cell.extra?.revivedFresh !== true) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
+    if (isAlive(cell) && cell.extra?.revivedFresh !== true)
+      (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),
   /** Checks that a named actor is still running, and confirms or releases its name. */
@@ -102,8 +103,10 @@ const calls = {
     },
   ),
   /** Delivers a numbered message, unless it is a duplicate. */
-  once: byAll(['ref', 'text', 'whole', 'text', list('any')], (core, [ref, ...message]: [ActorRef, ...NumberedMessage]) =>
-    receiveNumbered(core, ref.address, cellOf(core, ref), message),
+  once: byAll(
+    ['ref', 'text', 'whole', 'text', list('any')],
+    (core, [ref, ...message]: [ActorRef, ...NumberedMessage]) =>
+      receiveNumbered(core, ref.address, cellOf(core, ref), message),
   ),
   pipeFailed: byAll(
     ['ref', 'whole', 'whole', 'error'],
@@ -119,8 +122,10 @@ const calls = {
    */
   path: byAll([], (core, _, from) => core.platform.path?.(from)),
   /** A thread's answer to the coordinator of a roll call. `allPresent` is the result (core/cluster/roll-call.ts). */
-  present: byAll(['text', 'text', list('thread')], (core, [id, sum, notified]: [string, string, ThreadNumber[]], from) =>
-    core.nodes.losses.rollCalls.answered(id, from, sum, numbersOf(notified)),
+  present: byAll(
+    ['text', 'text', list('thread')],
+    (core, [id, sum, notified]: [string, string, ThreadNumber[]], from) =>
+      core.nodes.losses.rollCalls.answered(id, from, sum, numbersOf(notified)),
   ),
   allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
     core.nodes.losses.allPresent(id, numbersOf(tellers), from),
@@ -268,7 +273,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const retry = (): Promise<void> => this.stop(address, drain)
     // Send the stop behind earlier tells. If the queue is full, send it ahead of them.
     await this.askActor(address, 'stop', args, true, retry).catch((error: unknown) => {
-      if (error instanceof MailboxFull) return this.askActor(address, 'stop', args, false, retry).catch(rethrowUnlessLost)
+      if (error instanceof MailboxFull)
+        return this.askActor(address, 'stop', args, false, retry).catch(rethrowUnlessLost)
       return rethrowUnlessLost(error)
     })
   }

@@ -99,7 +99,13 @@ export const snapshotSchema: Schema = {
   items: [
     ...[behaviorSchema, 'none' as const, 'whole' as const, 'whole' as const, 'whole' as const],
     ...[optional('flag'), 'any' as const, optional('ref'), optional('text')],
-    ...[optional(list('moment')), optional(list('ref')), optional(list('ref')), optional(runtimeState), optional('routed')],
+    ...[
+      optional(list('moment')),
+      optional(list('ref')),
+      optional(list('ref')),
+      optional(runtimeState),
+      optional('routed'),
+    ],
     optional(list(items('whole', 'thread', 'text'))),
   ],
   least: 5,

@@ -76,7 +76,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly inbound = new Inbound(this)
   readonly outbound = new Outbound(this)
   readonly calls = new ActorCalls(this)
-  readonly places: ThreadIds
+  readonly threadIds: ThreadIds
   readonly peers: Peers
   readonly nodes = new Nodes(this)
   readonly takeover = new Takeover(this)
@@ -100,7 +100,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly failures = new Failures(this)
   readonly behaviors = new Behaviors(this)
   readonly upgrades = new Upgrades(this)
-  readonly farewells = new Map<string, LastHandoff>()
+  readonly lastHandoffs = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
   readonly #systems = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []
@@ -125,14 +125,14 @@ export class Core extends Messaging implements BalanceThread {
   constructor(platform: ThreadPlatform, limits: Limits) {
     super()
     this.platform = platform
-    this.places = new ThreadIds(platform.node)
+    this.threadIds = new ThreadIds(platform.node)
     this.peers = new Peers(platform.thread)
     this.limits = limits
     this.deadLetters = new DeadLetters(platform)
     this.scheduler = new Scheduler(platform, () => this.deadLetters.publish())
     this.timers = new Timers(platform)
     this.directory = new Directory(this)
-    this.claims = new Claims(platform.claims, platform.thread, platform.seat)
+    this.claims = new Claims(platform.claims, platform.thread, platform.slot)
     this.routes = this.makeRoutes()
     this.handoffs = this.makeHandoffs()
   }

@@ -15,5 +15,5 @@ export interface ThreadPlatform extends Platform, Loader {
  */
 export type ServedThread = Pick<
   Core,
-  'inbound' | 'takeover' | 'nodes' | 'scheduler' | 'timers' | 'asks' | 'channels' | 'calls' | 'places'
+  'inbound' | 'takeover' | 'nodes' | 'scheduler' | 'timers' | 'asks' | 'channels' | 'calls' | 'threadIds'
 >

@@ -12,7 +12,13 @@ import type { CloseRequest } from '../supervision/close-stages.ts'
 import { Drain } from '../cluster/drain.ts'
 import { Evacuation, type EvacuationLimits, leave } from '../upgrade/evacuation.ts'
 import { rejectAsks } from '../supervision/shutdown.ts'
-import { type RemoteBehavior, isRemoteBehavior, findLocalSource, protocolOf, findSourceOnMain } from '../behaviors/by-name.ts'
+import {
+  type RemoteBehavior,
+  isRemoteBehavior,
+  findLocalSource,
+  protocolOf,
+  findSourceOnMain,
+} from '../behaviors/by-name.ts'
 import type { NodeInfo } from '../peers/node-settings.ts'
 import type { Job } from '../offload/job.ts'
 import { endChildren } from '../supervision/dependents.ts'

@@ -97,7 +97,9 @@ export class Cell implements LiveActor {
   get isLeaving(): boolean {
     const { status, extra } = this
     if (status === 'stopped' || status === 'moved') return true
-    return (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.concurrentTurns?.size
+    return (
+      (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.concurrentTurns?.size
+    )
   }
   /** Returns the actor's turn with this serial, if it is still open. */
   openTurn(serial: number): Turn | undefined {
@@ -158,7 +160,9 @@ export class Cell implements LiveActor {
     if (this.status === 'stopped' || this.status === 'stopping') return
     const extra = this.ensureExtra()
     const interleaves = this.loaded!.methods[head >> METHOD_SHIFT]?.interleave === true
-    const queue = interleaves ? (extra.interleavedSystemQueue ??= this.core.newMailbox()) : (extra.systemQueue ??= this.core.newMailbox())
+    const queue = interleaves
+      ? (extra.interleavedSystemQueue ??= this.core.newMailbox())
+      : (extra.systemQueue ??= this.core.newMailbox())
     queue.push(head, undefined, argument, 0)
     this.core.scheduler.enqueue(this)
   }

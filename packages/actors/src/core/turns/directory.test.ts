@@ -18,7 +18,10 @@ function open(thread = 0) {
   } as unknown as TurnThread
   return { world, core, directory: new Directory(core) }
 }
-const protocol = { name: 'it', core: { platform: { thread: 0 }, places: new ThreadIds(undefined) } } as unknown as Protocol
+const protocol = {
+  name: 'it',
+  core: { platform: { thread: 0 }, places: new ThreadIds(undefined) },
+} as unknown as Protocol
 
 test('addresses are numbered by the thread they are for; one that was not used is given again', () => {
   const { directory } = open()

@@ -87,7 +87,8 @@ export class EndNotices {
     const { turn, extra } = this.#cell
     this.#releaseFrom(this.#exclusive, false)
     // An actor that is about to move takes nothing from its mailbox while any turn is open.
-    const isHeldUp = turn !== undefined || extra!.readers > 0 || (extra!.departing && Boolean(extra!.concurrentTurns?.size))
+    const isHeldUp =
+      turn !== undefined || extra!.readers > 0 || (extra!.departing && Boolean(extra!.concurrentTurns?.size))
     this.#releaseFrom(this.#interleaving, isHeldUp)
     if (this.#exclusive.first === undefined && this.#interleaving.first === undefined) extra!.endNotices = undefined
   }

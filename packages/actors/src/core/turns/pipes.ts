@@ -2,6 +2,7 @@
 //
 // Invariant: each pipe ends once, with its promise's outcome, or with a fault if the promise's thread is lost first. So
 // no actor waits forever for a lost promise.
+import { inMessage } from '../actors/display-names.ts'
 import type { Cell } from './cell.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 
@@ -39,7 +40,7 @@ export function endLost(cell: Cell): void {
   for (const [number, { thread, method }] of [...extra.pipes]) {
     if (!core.peers.hasLost(thread) || end(cell, number) === undefined) continue
     const text = (what: string): string =>
-      `${address.id}: the promise that was piped to '${method}' is lost, as ${what}`
+      `${inMessage(address.id)}: the promise that was piped to '${method}' is lost, as ${what}`
     cell.fault(core.nodes.lossOf(thread, text, { actor: address.id, method }), method, undefined)
   }
 }

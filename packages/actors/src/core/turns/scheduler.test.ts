@@ -54,7 +54,12 @@ test('one with much to do lets the others have their turn after a batch', () => 
   world.scheduler.enqueue(busy.cell)
   world.scheduler.enqueue(other.cell)
   expect(world.scheduler.run(Infinity)).toBe(false)
-  expect(world.log).toEqual([`busy ${MAX_BATCH_TURNS}`, 'other 1', `busy ${MAX_BATCH_TURNS}`, `busy ${MAX_BATCH_TURNS}`])
+  expect(world.log).toEqual([
+    `busy ${MAX_BATCH_TURNS}`,
+    'other 1',
+    `busy ${MAX_BATCH_TURNS}`,
+    `busy ${MAX_BATCH_TURNS}`,
+  ])
 })
 
 test('an actor is queued once; the platform is woken for the first one, and not while it runs', () => {

@@ -126,7 +126,9 @@ function begin(cell: Cell, turn: Turn): void {
   if (cell.extra !== undefined) cell.extra.last = cell.extra.chosen
   open(cell, turn, method)
   const isConcurrent = method.interleave || method.readonly
-  const ctx = isConcurrent ? (turn.context = core.contextOf(cell, turn)) : (cell.context ??= core.contextOf(cell, undefined))
+  const ctx = isConcurrent
+    ? (turn.context = core.contextOf(cell, turn))
+    : (cell.context ??= core.contextOf(cell, undefined))
   const startedAt = method.limit === undefined ? 0 : core.platform.now()
   let result: unknown
   try {

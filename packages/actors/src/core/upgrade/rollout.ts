@@ -104,7 +104,10 @@ async function rollOut(
     return { until: now + options.deadline, goroutinesUntil: now + options.goroutines }
   }
   let actors = 0
-  for (const logicalThread of logicalThreads.lines) actors += await attributeFailureTo(logicalThread, () => replaceThread(core, logicalThread, logicalThreads, upgrades, limits))
+  for (const logicalThread of logicalThreads.lines)
+    actors += await attributeFailureTo(logicalThread, () =>
+      replaceThread(core, logicalThread, logicalThreads, upgrades, limits),
+    )
   await core.upgrades.begin(upgrades)
   actors += await attributeFailureTo(0, () => new Evacuation(core, limits()).run())
   return { behaviors: upgraded, actors }

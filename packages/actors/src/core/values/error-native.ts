@@ -41,7 +41,9 @@ const NAMED: readonly ErrorClass[] = [
   ...(typeof SuppressedError === 'function' ? [suppressed(SuppressedError)] : []),
   ...(typeof DOMException === 'function' ? [platform(DOMException)] : []),
 ]
-const byPrototype = new Map<unknown, ErrorClass>([...NUMBERED, ...NAMED].map(errorClass => [errorClass.prototype, errorClass]))
+const byPrototype = new Map<unknown, ErrorClass>(
+  [...NUMBERED, ...NAMED].map(errorClass => [errorClass.prototype, errorClass]),
+)
 const localPrototypeOf = createPrototypeMapper([...byPrototype.values()].map(({ prototype }) => prototype))
 
 function classOf(error: object): ErrorClass {

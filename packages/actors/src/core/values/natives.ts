@@ -208,7 +208,11 @@ if (typeof Buffer === 'function') byPrototype.set(Buffer.prototype, nodeBuffer)
 const byTag = new Map<string, Native>([...byPrototype.values(), error, troupeError].map(native => [native.tag, native]))
 
 /** Maps a prototype of any realm to this realm's prototype of a plain object, an array or a supported built-in type. */
-export const localPrototypeOf = createPrototypeMapper([Object.prototype, Array.prototype, ...(byPrototype.keys() as Iterable<object>)])
+export const localPrototypeOf = createPrototypeMapper([
+  Object.prototype,
+  Array.prototype,
+  ...(byPrototype.keys() as Iterable<object>),
+])
 
 /** True for an error of any realm. Node.js 22 lacks Error.isError, so the fallback uses the object's tag. */
 const isError: (value: object) => boolean =

@@ -47,13 +47,26 @@ const numbers = [
   5e-324,
   1.797e308,
 ]
-const strings = ['', 'a', 'deposit', '__proto__', 'x'.repeat(31), 'x'.repeat(32), 'x'.repeat(MAX_SHORT_STRING_LENGTH), '\0', '\x7f']
+const strings = [
+  '',
+  'a',
+  'deposit',
+  '__proto__',
+  'x'.repeat(31),
+  'x'.repeat(32),
+  'x'.repeat(MAX_SHORT_STRING_LENGTH),
+  '\0',
+  '\x7f',
+]
 const anyPrimitive = fc.oneof(
   fc.constantFrom<unknown>(...numbers, ...strings, true, false, null, undefined),
   fc.integer(),
   fc.double(),
   fc.maxSafeInteger(),
-  fc.string({ unit: fc.integer({ min: 0, max: 127 }).map(n => String.fromCharCode(n)), maxLength: MAX_SHORT_STRING_LENGTH }),
+  fc.string({
+    unit: fc.integer({ min: 0, max: 127 }).map(n => String.fromCharCode(n)),
+    maxLength: MAX_SHORT_STRING_LENGTH,
+  }),
 )
 
 function written(value: unknown): Uint8Array {

@@ -166,7 +166,9 @@ const unitsOf = Array.from({ length: MAX_SHORT_STRING_LENGTH + 1 }, (_, length) 
 
 function readString(bytes: Uint8Array, at: number, length: number): string | typeof NOT_PRIMITIVE {
   if (length === 0) return ''
-  const slot = (length * 31 + bytes[at]! * 7 + bytes[at + length - 1]! * 13 + bytes[at + (length >> 1)]!) & (STRING_CACHE_SLOTS - 1)
+  const slot =
+    (length * 31 + bytes[at]! * 7 + bytes[at + length - 1]! * 13 + bytes[at + (length >> 1)]!) &
+    (STRING_CACHE_SLOTS - 1)
   const known = stringCache[slot]!
   if (known.length === length) {
     let i = 0

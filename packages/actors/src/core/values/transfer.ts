@@ -72,7 +72,10 @@ export class MovedBytes {
   takeBare(): BareBytes {
     this.check()
     const { tag } = this.#native
-    return { tag, buffer: this.fillsBuffer ? transferred(this.buffer) : bufferOf(this.#native.copy(this.bytes) as Bytes) }
+    return {
+      tag,
+      buffer: this.fillsBuffer ? transferred(this.buffer) : bufferOf(this.#native.copy(this.bytes) as Bytes),
+    }
   }
 
   /** True if the bytes have already been transferred. */

@@ -11,7 +11,7 @@
 import { NOT_PRIMITIVE, MAX_PRIMITIVE_BYTES, readPrimitive, writePrimitive } from '../../core/values/primitives.ts'
 import type { Packed } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
-import type { WireNames } from '../../core/values/wire-form.ts'
+import type { WireNames } from '../../core/values/wire-schema.ts'
 import { Decoder } from './decoder.ts'
 import { FlatRecords } from './flat-records.ts'
 import { findLoss } from './losses.ts'

@@ -1,6 +1,6 @@
 // Rebuilds a value from a decoded plain tree with marks (marks.ts). It works in place, because the tree has no other
 // owner. Binary data always lies inside a mark, and is a view of the frame until it is copied here. With `names`, the
-// tree is in the wire dialect, where the system's kinds use strings for ids (core/values/wire-form.ts).
+// tree is in the wire dialect, where the system's kinds use strings for ids (core/values/wire-schema.ts).
 //
 // Invariants:
 // - Objects are numbered as in encode-tree.ts, each before its contents, so a back-reference always finds its target.
@@ -12,7 +12,7 @@ import { define, isName } from '../../core/values/names.ts'
 import { type Native, nativeTagged } from '../../core/values/natives.ts'
 import { sealedSerializer } from '../../core/values/sealed.ts'
 import { codecNamed, type Serializer } from '../../core/values/sendable.ts'
-import { fromWire, type WireNames } from '../../core/values/wire-form.ts'
+import { fromWire, type WireNames } from '../../core/values/wire-schema.ts'
 import {
   BACK_REFERENCE,
   BIG,

@@ -53,7 +53,8 @@ class LossSearch {
     if (prototype === Object.prototype) return this.#properties(value)
     if (Array.isArray(value)) return this.#array(value)
     const native = nativeOf(value, prototype)
-    if (native === undefined) return localPrototypeOf(prototype) === Object.prototype ? this.#properties(value) : describe(value)
+    if (native === undefined)
+      return localPrototypeOf(prototype) === Object.prototype ? this.#properties(value) : describe(value)
     if (native.deep) for (const part of native.parts(value)) this.#add(part)
     if (native === errorNative) return keepsClass(value) ? undefined : describe(value)
     if (types.isRegExp(value)) return value.lastIndex === 0 ? undefined : 'a RegExp with a lastIndex'

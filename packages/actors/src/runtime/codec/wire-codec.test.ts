@@ -32,7 +32,12 @@ const mixedTravel: Serializer<Mixed> = {
   },
 }
 Object.defineProperty(Mixed.prototype, serializerKey, { value: mixedTravel })
-const kinds = [mixedTravel, threadNumberSerializer, momentSerializer, sealedSerializer] as unknown as Serializer<unknown>[]
+const kinds = [
+  mixedTravel,
+  threadNumberSerializer,
+  momentSerializer,
+  sealedSerializer,
+] as unknown as Serializer<unknown>[]
 
 const table = (): SharedTable => SharedTable.create({ entries: 1024, units: 1 << 16 })
 function node(id: string, now: number) {

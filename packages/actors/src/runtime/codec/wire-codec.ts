@@ -1,6 +1,6 @@
 // Encodes values for other processes, in the wire dialect: the byte 0xc1, which msgpack never uses, then the encoded
 // tree (marks.ts) as plain msgpack. It has no records and no extension but undefined, and process-local ids are written
-// as strings (core/values/wire-form.ts). So a value is self-contained, and any node may store or forward it.
+// as strings (core/values/wire-schema.ts). So a value is self-contained, and any node may store or forward it.
 //
 // Invariants:
 // - A packed value passes the receiver's scan (wire-scan.ts). A value that would fail it is refused here.
@@ -9,7 +9,7 @@ import { NotSendable } from '../../core/errors.ts'
 import type { Packed } from '../../core/platform.ts'
 import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
-import { toWire, type WireNames } from '../../core/values/wire-form.ts'
+import { toWire, type WireNames } from '../../core/values/wire-schema.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { TreeEncoder } from './encode-tree.ts'
 import { isMark, KIND } from './marks.ts'

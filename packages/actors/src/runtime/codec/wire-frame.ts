@@ -7,7 +7,7 @@
 // - Any other frame throws BadFrame, which closes the link. A refused frame may be partly translated.
 // - Accepting a message or a reply allocates nothing.
 import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
-import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-forms.ts'
+import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import * as channel from '../../core/frames/channel-frame.ts'
 import * as frame from '../../core/frames/frame.ts'
 import * as handoff from '../../core/frames/move-frame.ts'

@@ -128,7 +128,8 @@ export abstract class WireMarks extends WireBytes {
 
   #backReference(): void {
     const number = this.integer(0, Number.MAX_SAFE_INTEGER)
-    if (number >= this.objectCount || this.#isPending(number)) throw this.bad(`a reference to object ${number}, not there yet`)
+    if (number >= this.objectCount || this.#isPending(number))
+      throw this.bad(`a reference to object ${number}, not there yet`)
   }
   #isPending(number: number): boolean {
     let low = 0
@@ -227,7 +228,8 @@ export abstract class WireMarks extends WireBytes {
       }
     }
     this.heap += count * SLOT_BYTES
-    if (this.#bigKeys > MAX_BIGINT_KEYS) throw this.bad(`more than ${MAX_BIGINT_KEYS} large bigints as keys, or in Sets`)
+    if (this.#bigKeys > MAX_BIGINT_KEYS)
+      throw this.bad(`more than ${MAX_BIGINT_KEYS} large bigints as keys, or in Sets`)
   }
 
   /** Reads a Uint8Array. Returns the offset of its bytes, and leaves `at` at their end. */
@@ -255,7 +257,9 @@ export abstract class WireMarks extends WireBytes {
     this.#pattern += source.length
     this.#classes += source.match(/\\p/gi)?.length ?? 0
     if (this.#pattern > MAX_PATTERN_BYTES || this.#classes > MAX_PROPERTY_CLASSES) {
-      throw this.bad(`patterns of more than ${MAX_PATTERN_BYTES} bytes, or of more than ${MAX_PROPERTY_CLASSES} property classes`)
+      throw this.bad(
+        `patterns of more than ${MAX_PATTERN_BYTES} bytes, or of more than ${MAX_PROPERTY_CLASSES} property classes`,
+      )
     }
     try {
       void new RegExp(source, flags)

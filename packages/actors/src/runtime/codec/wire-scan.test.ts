@@ -2,7 +2,7 @@
 // cost. That what is written passes is proved in test/values.conformance.test.ts; chance is in
 // test/nodes/wire-fuzz.test.ts.
 import { describe, expect, test } from 'vitest'
-import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { type Admission, WireScan } from './wire-scan.ts'
 

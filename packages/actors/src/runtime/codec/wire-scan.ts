@@ -5,13 +5,13 @@
 // - The scan takes one step for each value, and one for each byte of a string.
 // - The value's estimated memory is at most 4 MiB plus 32 times its bytes. Empty maps would take 64 times their bytes.
 // - The value is nested no deeper than a local value may be.
-// - A system kind has exactly the items of its wire schema (core/values/wire-form.ts), and only admitted names.
+// - A system kind has exactly the items of its wire schema (core/values/wire-schema.ts), and only admitted names.
 import { MAX_SHORT_STRING_LENGTH } from '../../core/values/primitives.ts'
 import { assertNever } from '../../core/platform.ts'
 import { MAX_SEALED_DEPTH } from '../../core/values/sealed.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { MAX_DEPTH } from '../../core/values/walk.ts'
-import { isList, itemsOf, type WireField } from '../../core/values/wire-form.ts'
+import { isList, itemsOf, type WireField } from '../../core/values/wire-schema.ts'
 import { SLOT_BYTES } from './wire-bytes.ts'
 import { type BodyShape, WireMarks } from './wire-marks.ts'
 

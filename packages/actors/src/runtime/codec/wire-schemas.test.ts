@@ -1,11 +1,11 @@
 // The arguments of calls between nodes, as they are and as they should not be.
 import { describe, expect, test } from 'vitest'
 import { callSchemas, callNames } from '../../core/thread/actor-calls.ts'
-import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-forms.ts'
+import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import { packError, TroupeError } from '../../core/errors.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { Moment, ThreadNumber } from '../../core/values/local-numbers.ts'
-import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'

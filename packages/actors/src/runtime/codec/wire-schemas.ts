@@ -1,12 +1,12 @@
 // Validates the arguments of a frame from another process against the schema that the core assumes
-// (core/thread/call-forms.ts). It checks the encoded tree, and creates no instances. Protocols are admitted as in refs.
+// (core/thread/call-schemas.ts). It checks the encoded tree, and creates no instances. Protocols are admitted as in refs.
 //
 // Invariants:
 // - Only bodies that passed the scan get here, so decoding is bounded.
 // - Any mismatch throws BadFrame.
 // - A core builds its arguments afresh each time, so no part with a schema is a back-reference (marks.ts).
 import { Unpackr } from 'msgpackr/pack'
-import type { Schema } from '../../core/thread/call-forms.ts'
+import type { Schema } from '../../core/thread/call-schemas.ts'
 import { assertNever } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { BadFrame } from './wire-bytes.ts'
@@ -51,7 +51,9 @@ export class SchemaValidator {
       }
       return last
     }
-    return 'fields' in schema ? this.#findFieldMismatch(schema.fields, node, path) : this.#findItemMismatch(schema, node, path)
+    return 'fields' in schema
+      ? this.#findFieldMismatch(schema.fields, node, path)
+      : this.#findItemMismatch(schema, node, path)
   }
   #findItemMismatch(
     schema: Extract<Schema, { list: Schema } | { items: unknown }>,

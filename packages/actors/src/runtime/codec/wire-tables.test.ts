@@ -40,7 +40,9 @@ describe('tables of a peer', () => {
     expect(own.places.text(peer.thread(FIRST_REMOTE_THREAD))).toBe('c~1/4')
     expect(peer.thread(FIRST_REMOTE_THREAD + 1)).toBe(2)
     expect(own.places.text(peer.thread(7))).toBe('a~1/7')
-    expect([peer.method(methods.length), peer.protocolNumber(1), peer.thread(FIRST_REMOTE_THREAD + 2)]).toEqual([-1, -1, -1])
+    expect([peer.method(methods.length), peer.protocolNumber(1), peer.thread(FIRST_REMOTE_THREAD + 2)]).toEqual([
+      -1, -1, -1,
+    ])
     expect(peer.thread(4095)).toBe(-1)
   })
 
@@ -120,6 +122,10 @@ describe('tables of a peer', () => {
     methods.intern('one more')
     const { peer } = receiver()
     for (const one of told.newRecords()) peer.take(one)
-    expect([told.full, peer.method(MAX_NAMES.methods - 1) >= 0, peer.method(MAX_NAMES.methods)]).toEqual([true, true, -1])
+    expect([told.full, peer.method(MAX_NAMES.methods - 1) >= 0, peer.method(MAX_NAMES.methods)]).toEqual([
+      true,
+      true,
+      -1,
+    ])
   })
 })

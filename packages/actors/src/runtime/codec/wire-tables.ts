@@ -14,7 +14,7 @@ import { parseProtocol } from '../../core/behaviors/protocol.ts'
 import { BadFrame } from './wire-bytes.ts'
 import type { Admission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'
-import type { WireNames } from '../../core/values/wire-form.ts'
+import type { WireNames } from '../../core/values/wire-schema.ts'
 
 /** How many names of each kind a peer may register or be sent. For threads, that is a process's whole capacity. */
 export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, methods: 16_384 } as const
@@ -38,7 +38,11 @@ export interface LocalTables {
 
 /** The names that a peer has registered, each mapped to its local id. */
 export type RegisteredNames = Readonly<Record<Kind, Map<string, number>>>
-export const noRegisteredNames = (): RegisteredNames => ({ places: new Map(), protocols: new Map(), methods: new Map() })
+export const noRegisteredNames = (): RegisteredNames => ({
+  places: new Map(),
+  protocols: new Map(),
+  methods: new Map(),
+})
 
 export class PeerTables implements Admission {
   readonly #local: LocalTables
@@ -102,7 +106,8 @@ export class PeerTables implements Admission {
     const registered = this.#registered[kind]
     const known = registered.get(text)
     if (known !== undefined) return known
-    if (registered.size >= MAX_NAMES[kind] || text.length > MAX_NAME_LENGTH[kind] || !this.#isValid(kind, text)) return undefined
+    if (registered.size >= MAX_NAMES[kind] || text.length > MAX_NAME_LENGTH[kind] || !this.#isValid(kind, text))
+      return undefined
     try {
       const { places, [kind]: table } = this.#local
       const number = kind === 'places' ? places.number(text) : (table as Symbols).intern(text)
@@ -165,7 +170,9 @@ export class SentTables {
     const records = this.newRecords()
     if (this.#used === undefined) return records
     eachThread(words, base, this.#see)
-    return this.#new.length === 0 ? records : [...records, ...this.#new.splice(0).map(at => this.#record('places', at, 1))]
+    return this.#new.length === 0
+      ? records
+      : [...records, ...this.#new.splice(0).map(at => this.#record('places', at, 1))]
   }
   readonly #see = (thread: number): void => {
     if (thread < FIRST_REMOTE_THREAD || this.#used!.has(thread)) return

@@ -8,16 +8,24 @@
 // - All frames from a node precede the notice that it, or one of its threads, is gone.
 // - Frames that a lost node may not have received are returned to their senders.
 import type { NodeInfo, Unconfirmed } from '../../core/peers/node-settings.ts'
-import { callForms, type CallName } from '../../core/thread/actor-calls.ts'
+import { callSchemas, type CallName } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { FENCE, OFFER } from '../../core/frames/move-frame.ts'
 import { HUB, type ThreadIds } from '../../core/peers/thread-ids.ts'
-import { FIRST_FAR, type Symbols } from '../../core/platform.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { FIRST_REMOTE_THREAD, type Symbols } from '../../core/platform.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { threadNumbers } from '../../core/values/local-numbers.ts'
 import { BadFrame } from '../codec/wire-bytes.ts'
 import type { Codec } from '../codec/codec.ts'
-import { DOUBT_BIT, isBarrier, NUMBER_BITS, BARRIER_BYTES, NUMBERED_BIT, RETURNED_BIT, SYSTEM_BIT } from '../lanes/remote-lanes.ts'
+import {
+  DOUBT_BIT,
+  isBarrier,
+  NUMBER_BITS,
+  BARRIER_BYTES,
+  NUMBERED_BIT,
+  RETURNED_BIT,
+  SYSTEM_BIT,
+} from '../lanes/remote-lanes.ts'
 import { LastSequenceNumbers } from '../paths/numbers.ts'
 import type { RemoteFlags } from '../paths/remote-flags.ts'
 import type { PathMemory } from '../paths/memory.ts'
@@ -83,7 +91,7 @@ export class Hub {
   /** Watches the main thread like `#mainBlocked`, but with a much shorter timeout. */
   readonly #stall: StallDetector
   readonly #stallAnswers: StallAnswers
-  readonly #gate = new FrameValidator(travelKinds, callForms)
+  readonly #gate = new FrameValidator(systemSerializers, callSchemas)
   readonly #stops: Int32Array
   readonly #peers = new Map<string, HubPeer>()
   /** By remote thread id, counted from the first one: the thread's node, and its number on that node. */
@@ -112,7 +120,10 @@ export class Hub {
     this.#sender = new HubSender(deps.lanes, deps.codec)
     const { lanes, places, now, blockedAfterMs = BLOCKED_AFTER_MS } = deps
     const say = (as: number, operation: CallName, args: unknown): void => this.#broadcastAs(as, operation, args)
-    this.#lossAcks = new LossAckProxy({ lanes, places, now, say, came: id => this.#hasActorArrived(id) }, Math.min(blockedAfterMs, STALLED_AFTER_MS))
+    this.#lossAcks = new LossAckProxy(
+      { lanes, places, now, say, came: id => this.#hasActorArrived(id) },
+      Math.min(blockedAfterMs, STALLED_AFTER_MS),
+    )
     this.#mainBlocked = new StallDetector(blockedAfterMs, () => lanes.unread(0))
     this.#claims = new Claims(this.#mainBlocked, {
       now,
@@ -146,8 +157,8 @@ export class Hub {
     if (peer === undefined) {
       const { places, tables } = this.#deps
       const localTables = { ...tables, places, lives: () => this.#lanes.lives }
-      const told = new SentTables(tables.places, tables.protocols, tables.methods)
-      peer = new HubPeer(id, new PeerTables(localTables, id), told, this.#stops)
+      const sentTables = new SentTables(tables.places, tables.protocols, tables.methods)
+      peer = new HubPeer(id, new PeerTables(localTables, id), sentTables, this.#stops)
       this.#peers.set(id, peer)
       const why = this.#endedBeforeJoin.get(id)
       if (why !== undefined) this.end(id, why)
@@ -166,7 +177,7 @@ export class Hub {
     const last = words[at]!
     const to = last & NUMBER_BITS
     if (to === HUB) return this.#stallAnswers.fromThread(bytes, words, start, length, from)
-    const { peer, life: incarnation } = this.#routes[to - FIRST_FAR] ?? this.#routeTo(to)
+    const { peer, life: incarnation } = this.#routes[to - FIRST_REMOTE_THREAD] ?? this.#routeTo(to)
     // A thread has learned that the node departed before this one joined. Membership will never report that, so end it
     // here.
     if ((last & RETURNED_BIT) !== 0 && peer.link === undefined) this.end(peer.id, 'it was gone before this node came')
@@ -189,7 +200,7 @@ export class Hub {
     const { places } = this.#deps
     const peer = this.peer(places.node(to))
     peer.meet(to)
-    return (this.#routes[to - FIRST_FAR] = { peer, life: places.place(to).thread })
+    return (this.#routes[to - FIRST_REMOTE_THREAD] = { peer, life: places.place(to).thread })
   }
   #touch(peer: HubPeer): void {
     if (peer.touched) return
@@ -252,7 +263,8 @@ export class Hub {
     const now = this.#deps.now()
     for (let at = start; at < end;) {
       const length = words[at >> 2]!
-      if (length < BARRIER_BYTES || (length & 3) !== 0 || at + length > end) throw new BadFrame('its length is invalid', 0)
+      if (length < BARRIER_BYTES || (length & 3) !== 0 || at + length > end)
+        throw new BadFrame('its length is invalid', 0)
       const last = words[(at + length - 4) >> 2]!
       const bodyLength = (last & NUMBERED_BIT) === 0 ? length - 4 : length - 8
       if (bodyLength < MIN_FRAME_BYTES - 4 && length !== BARRIER_BYTES) throw new BadFrame('its length is invalid', 0)
@@ -265,7 +277,8 @@ export class Hub {
       const kind = isEmpty ? -1 : this.#gate.enter(bytes, words, at >> 2, bodyLength, peer.tables, now)
       if (kind === frame.HANDOFF && (words[(at >> 2) + 4]! & 0xffff) === OFFER)
         this.#lossAcks.offered(thread, frame.homeOf(words[(at >> 2) + 2]!))
-      if (kind === frame.CALL && incarnation === 0) this.#stallAnswers.toMainThread(bytes, words, at, bodyLength, thread)
+      if (kind === frame.CALL && incarnation === 0)
+        this.#stallAnswers.toMainThread(bytes, words, at, bodyLength, thread)
       this.#deliver(incarnation, thread | (last & (SYSTEM_BIT | NUMBERED_BIT)), kind, bytes, words, at, length)
       at += (length + 7) & ~7
     }
@@ -313,7 +326,8 @@ export class Hub {
     for (const [thread, inOrder, replacement] of gone) {
       const number = peer.tables.thread(thread)
       this.tellAll('farLost', [number, inOrder])
-      if (replacement !== 0) this.tellAll('farHeir', [number, replacement < 0 ? replacement : peer.tables.thread(replacement)])
+      if (replacement !== 0)
+        this.tellAll('farHeir', [number, replacement < 0 ? replacement : peer.tables.thread(replacement)])
     }
   }
 
@@ -393,7 +407,11 @@ export class Hub {
     this.#lanes.reclaim(thread, (bytes, words, start, length) => {
       const last = words[(start + length - 4) >> 2]!
       const base = start >> 2
-      if ((last & RETURNED_BIT) !== 0 || length === BARRIER_BYTES || !isForActor(frame.kindIn(words[base + 1]!), words, base))
+      if (
+        (last & RETURNED_BIT) !== 0 ||
+        length === BARRIER_BYTES ||
+        !isForActor(frame.kindIn(words[base + 1]!), words, base)
+      )
         return
       if (this.#hasTaken(thread, last, words, start, length)) return
       const size = (last & NUMBERED_BIT) === 0 ? length : length - 4
@@ -481,7 +499,9 @@ export class Hub {
   }
   /** True while the hub must keep polling for blocked threads. */
   get isWaiting(): boolean {
-    return this.#lossAcks.isWaiting || this.#claims.isWaiting || this.#mainBlocked.hasUnread || this.#mainBlocked.isStalled
+    return (
+      this.#lossAcks.isWaiting || this.#claims.isWaiting || this.#mainBlocked.hasUnread || this.#mainBlocked.isStalled
+    )
   }
   /** True if the main thread of this process is blocked. */
   get isMainBlocked(): boolean {
@@ -492,7 +512,7 @@ export class Hub {
     const here = Array.from({ length: this.#lanes.lives }, (_, thread) => thread)
     const there = [...this.#peers.values()].flatMap(({ id, isEnded }) => (isEnded ? [] : [...places.of(id)]))
     for (const thread of [...here, ...there]) {
-      if (thread !== as && !(thread < FIRST_FAR && this.#lanes.gone(thread)))
+      if (thread !== as && !(thread < FIRST_REMOTE_THREAD && this.#lanes.gone(thread)))
         this.#sender.tellAs(as, thread, operation, args, this.receive)
     }
   }

@@ -3,7 +3,14 @@ import { expect, test } from 'vitest'
 import type { Member } from '../../core/membership/events.ts'
 import { nodeIdOf } from '../../core/membership/membership-view.ts'
 import { CutDetector } from './cut-detector.ts'
-import { type NodeMetadataWire, HubMembers, type HubMembersDeps, encodeMetadata, placesOf, seniorOf } from './members.ts'
+import {
+  type NodeMetadataWire,
+  HubMembers,
+  type HubMembersDeps,
+  encodeMetadata,
+  placesOf,
+  seniorOf,
+} from './members.ts'
 
 test.each([
   { addresses: ['tcp://db1.example:4000'], machine: undefined, on: 'db1.example' },

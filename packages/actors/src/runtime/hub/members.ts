@@ -23,7 +23,7 @@ import { RELEASE_9 } from '../../core/peers/release.ts'
 import type { MemberNotification } from '../../core/peers/node-settings.ts'
 import type { NodeInfo } from '../../core/peers/node-settings.ts'
 import { assertNever } from '../../core/platform.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Codec } from '../codec/codec.ts'
 import { CutDetector } from './cut-detector.ts'
 import type { KnownNodes } from './known-nodes.ts'
@@ -76,7 +76,7 @@ const MAX_REPORTED_THREADS = 1_024
 export class HubMembers {
   readonly #deps: HubMembersDeps
   readonly #membership: Membership
-  readonly #scan = new WireScan(travelKinds)
+  readonly #scan = new WireScan(systemSerializers)
   readonly #cuts = new CutDetector()
   /** By node id: the info that was last sent to the local threads, and the inputs from which it was built. */
   readonly #reported = new Map<string, ReportedNode>()
@@ -134,7 +134,10 @@ export class HubMembers {
       if (peer.isEnded || !peer.waits) continue
       peer.since ??= now()
       if (this.#isEarlierIncarnation(peer.id)) hub.end(peer.id, 'it was an earlier life of this node')
-      else if (now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS && !this.#membership.members().some(({ id }) => id === peer.id))
+      else if (
+        now() - peer.since >= UNKNOWN_NODE_TIMEOUT_MS &&
+        !this.#membership.members().some(({ id }) => id === peer.id)
+      )
         hub.end(peer.id, 'it is not a member of this cluster')
     }
   }
@@ -238,7 +241,8 @@ export class HubMembers {
     const asked = { ...(id !== undefined && { id }), ...(address !== undefined && { address }) }
     if (next === undefined) return this.step({ kind: 'failed', ...asked, ...whyFailed(failures) })
     const done = (dialed: Dialed): void => {
-      if (dialed.kind === 'failed') return this.#connect(id, address, addresses, [...failures, this.#classifyFailure(dialed)])
+      if (dialed.kind === 'failed')
+        return this.#connect(id, address, addresses, [...failures, this.#classifyFailure(dialed)])
       this.step({
         kind: 'connected',
         id: dialed.link.id as unknown as NodeId,

@@ -37,12 +37,12 @@ export class SeedAddresses {
   readonly #names = new Map<string, Name>()
 
   /** `own`: the addresses that this node advertises. */
-  constructor(join: readonly string[], own: readonly string[], resolve: Resolve = resolveBySystem) {
+  constructor(join: readonly string[], ownAddresses: readonly string[], resolve: Resolve = resolveBySystem) {
     this.#join = join
     this.#resolve = resolve
     for (const address of join) {
       const host = /^tcp:\/\/([\w.-]+):\d+$/.exec(address)?.[1]
-      if (host === undefined || isIP(host) !== 0 || own.includes(address)) continue
+      if (host === undefined || isIP(host) !== 0 || ownAddresses.includes(address)) continue
       this.#names.set(address, { host, ips: [], isShared: false, pending: undefined })
     }
   }

@@ -7,7 +7,7 @@
 import { type CallName, callNames } from '../../core/thread/actor-calls.ts'
 import * as frame from '../../core/frames/frame.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
-import { FIRST_FAR, type Packed } from '../../core/platform.ts'
+import { FIRST_REMOTE_THREAD, type Packed } from '../../core/platform.ts'
 import type { Codec } from '../codec/codec.ts'
 import { SYSTEM_BIT } from '../lanes/remote-lanes.ts'
 import type { Receive } from '../lanes/lane.ts'
@@ -57,7 +57,7 @@ export class HubSender {
    * remote.
    */
   tellAs(as: number, thread: number, operation: CallName, args: unknown, send: Receive, ask = -1): void {
-    if (thread < FIRST_FAR) return this.tell(thread, operation, args, as)
+    if (thread < FIRST_REMOTE_THREAD) return this.tell(thread, operation, args, as)
     const length = this.#write(operation, this.#codec.packWire(args), thread | SYSTEM_BIT)
     this.#words[5] = ask
     send(this.#bytes, this.#words, 0, length, as)

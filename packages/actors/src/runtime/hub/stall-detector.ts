@@ -29,7 +29,8 @@ export class StallDetector {
   poll(now: number): void {
     const at = this.#unread()
     const isStill = at !== undefined && at === this.#at
-    this.#contradictedMs = isStill === this.isStalled ? 0 : this.#contradictedMs + Math.min(MAX_INTERVAL_MS, now - this.#polledAt)
+    this.#contradictedMs =
+      isStill === this.isStalled ? 0 : this.#contradictedMs + Math.min(MAX_INTERVAL_MS, now - this.#polledAt)
     this.#at = at
     this.#polledAt = now
     if (this.#contradictedMs < this.#timeout) return

@@ -66,7 +66,9 @@ export class HubThread {
   joined(within: number, left: number): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const giveUp = (): void =>
-        this.#settleJoin?.(new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`))
+        this.#settleJoin?.(
+          new NodeRefused(`this node could not join the cluster within ${within} ms: ${this.#obstacle}`),
+        )
       // A longer timeout would overflow, and fire at once.
       const timeout = left < 2 ** 31 ? setTimeout(giveUp, left) : undefined
       const until = performance.now() + left

@@ -9,7 +9,7 @@ import type { BigIntStats } from 'node:fs'
 import { mkdir, open, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { words } from '../../core/errors.ts'
+import { messageOf } from '../../core/errors.ts'
 import { voteRecords, wireRecord } from '../../core/membership/messages.ts'
 import { nameOf, type NodeId } from '../../core/membership/membership-view.ts'
 import { type VoteRecord, withRecord } from '../../core/membership/vote-records.ts'
@@ -110,7 +110,10 @@ export class VoteFile {
 
 const NO_PROOF = 'If most nodes end at once, the others may have to restart, too'
 function warn(error: unknown, effect: string): void {
-  process.emitWarning(`this node cannot store its votes in its dataDir (${words(error)}). ${effect}`, 'TroupeWarning')
+  process.emitWarning(
+    `this node cannot store its votes in its dataDir (${messageOf(error)}). ${effect}`,
+    'TroupeWarning',
+  )
 }
 
 /** Locks the file at `path`, and returns a function that unlocks it; undefined if locking fails. */

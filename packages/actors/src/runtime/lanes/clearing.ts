@@ -35,7 +35,8 @@ export function clearLane(
   const claim = Atomics.load(header, CLAIM)
   const claimer = (claim & CLAIMER_MASK) - 1
   if (claim >>> CLAIMER_BITS === incarnation && claimer !== self && !threadTable.gone(claimer)) return undefined
-  if (Atomics.compareExchange(header, CLAIM, claim, (incarnation << CLAIMER_BITS) | (self + 1)) !== claim) return undefined
+  if (Atomics.compareExchange(header, CLAIM, claim, (incarnation << CLAIMER_BITS) | (self + 1)) !== claim)
+    return undefined
   const reader = new LaneReader(memory, from, gone)
   while (!reader.read(report, EVERYTHING));
   Atomics.store(header, CLEARED, incarnation)

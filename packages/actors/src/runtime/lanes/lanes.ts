@@ -193,7 +193,9 @@ export class Lanes {
     const writer = this.#writers[gone]
     this.#writers[gone] = undefined
     writer?.publish()
-    const broken = this.#occupiesSlot(gone) ? (clearLane(this.memory, this.self, this.self, gone, report)?.broken ?? 0) : 0
+    const broken = this.#occupiesSlot(gone)
+      ? (clearLane(this.memory, this.self, this.self, gone, report)?.broken ?? 0)
+      : 0
     writer?.abandon(report)
     return broken
   }

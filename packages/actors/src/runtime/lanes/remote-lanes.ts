@@ -86,7 +86,10 @@ export class RemoteLanes {
     if (trace >= 0 && !this.readsTraceTail(to)) size = this.#dropTraceTail(trace, size)
     if (size + 8 > SESSION_LIMITS.record) {
       this.#resize(SCRATCH_BYTES)
-      throw new NotSendable('', `too much for another node to take: ${size} bytes at once; at most ${MAX_REMOTE_FRAME_BYTES}`)
+      throw new NotSendable(
+        '',
+        `too much for another node to take: ${size} bytes at once; at most ${MAX_REMOTE_FRAME_BYTES}`,
+      )
     }
     this.#words[size >> 2] = system ? to | SYSTEM_BIT : to
     this.#words[0] = size + 4
@@ -115,7 +118,8 @@ export class RemoteLanes {
   }
   #wait(to: number, known: Backlog | undefined, length: number, mustDeliver: boolean): boolean {
     const waiting = known ?? new Backlog()
-    if (!mustDeliver && (waiting.messages >= MAX_WAITING_MESSAGES || waiting.bytes + length > MAX_WAITING_BYTES)) return false
+    if (!mustDeliver && (waiting.messages >= MAX_WAITING_MESSAGES || waiting.bytes + length > MAX_WAITING_BYTES))
+      return false
     this.#waiting.set(to, waiting)
     waiting.push(this.#words, this.#bytes, length)
     return true

@@ -39,7 +39,9 @@ test('every pair of threads has memory of its own, the same from either side', (
   }
   expect(places.size).toBe(20)
   for (const [index, at] of [...places].entries()) {
-    expect(new Uint8Array(memory.buffers.rings, at, memory.buffers.laneBytes).every(byte => byte === index + 1)).toBe(true)
+    expect(new Uint8Array(memory.buffers.rings, at, memory.buffers.laneBytes).every(byte => byte === index + 1)).toBe(
+      true,
+    )
     const header = new Int32Array(memory.buffers.rings, index * LANE_HEADER_BYTES, LANE_HEADER_BYTES / 4)
     expect(header.every(word => word === index + 1)).toBe(true)
   }

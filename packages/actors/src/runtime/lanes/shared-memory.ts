@@ -119,7 +119,8 @@ export class SharedMemory {
     const { threadTable } = this
     const others = [...Array(this.slots).keys()].filter(other => other !== slot)
     const isCleared = (other: number): boolean =>
-      threadTable.stateIn(other) === 'empty' || Atomics.load(this.#header(other, slot), CLEARED) === threadTable.incarnationIn(slot) + 1
+      threadTable.stateIn(other) === 'empty' ||
+      Atomics.load(this.#header(other, slot), CLEARED) === threadTable.incarnationIn(slot) + 1
     if (!others.every(isCleared)) return false
     // Discard the frames that the thread wrote after its loss was noticed.
     for (const other of others) {

@@ -15,7 +15,8 @@ export function adviceOn(error: unknown, otherwise: string): string {
     case 'ERR_MODULE_NOT_FOUND':
     case 'ERR_PACKAGE_IMPORT_NOT_DEFINED':
     case 'ERR_UNSUPPORTED_DIR_IMPORT': {
-      const intended = typeof url === 'string' && url.startsWith('file:') ? findIntendedFile(fileURLToPath(url)) : undefined
+      const intended =
+        typeof url === 'string' && url.startsWith('file:') ? findIntendedFile(fileURLToPath(url)) : undefined
       if (intended !== undefined)
         return `Write the import with the name of the file, '…/${intended}': Node.js adds no extension.`
       const name = /^(?:Cannot find package '|Package import specifier ")(.+?)['"]/.exec(message)?.[1]

@@ -146,7 +146,7 @@ export class Link {
   }
   /** Passes to `take`, in order, every record that the peer may not have received, and forgets it. Only after `end`. */
   reclaim(take: TakeBack): void {
-    this.#session.forsake(take)
+    this.#session.takeBackUnconfirmed(take)
   }
 
   /**

@@ -182,7 +182,9 @@ export class Links {
       admit: (peer: LinkPeer) => this.#admit(peer, role),
       standing: (peer: NodeIdentity) => this.#standing(peer),
     }
-    const pending = new PendingConnection(deps, this.#owner, open, onTimeout => this.#after(this.#limits.handshake, onTimeout))
+    const pending = new PendingConnection(deps, this.#owner, open, onTimeout =>
+      this.#after(this.#limits.handshake, onTimeout),
+    )
     this.#pending.set(pending, done)
     return pending
   }

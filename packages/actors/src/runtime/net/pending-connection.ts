@@ -50,7 +50,12 @@ export class PendingConnection implements ConnectionEvents {
   #hasSentAgreement = false
 
   /** `open` creates the connection; a dialed one reports `opened` later. `after` schedules the handshake timeout. */
-  constructor(deps: PendingConnectionDeps, owner: PendingConnectionOwner, open: (events: ConnectionEvents) => Connection, after: ScheduleTimeout) {
+  constructor(
+    deps: PendingConnectionDeps,
+    owner: PendingConnectionOwner,
+    open: (events: ConnectionEvents) => Connection,
+    after: ScheduleTimeout,
+  ) {
     this.role = deps.role
     this.#deps = deps
     this.#owner = owner

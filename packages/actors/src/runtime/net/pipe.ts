@@ -145,7 +145,9 @@ function writeMarker({ path, name }: Pipe): void {
 function listenError(path: string, cause: unknown): InvalidCall {
   if (cause instanceof InvalidCall) return cause
   if ((cause as NodeJS.ErrnoException).code === 'EADDRINUSE') return inUse(path)
-  return new InvalidCall(`${path} cannot be created (${messageOf(cause)}): give node: { listen } another path`, { cause })
+  return new InvalidCall(`${path} cannot be created (${messageOf(cause)}): give node: { listen } another path`, {
+    cause,
+  })
 }
 function inUse(path: string): InvalidCall {
   return new InvalidCall(`${path} is in use: another process listens there; close it, or give this node another path`)

@@ -73,13 +73,17 @@ export class TcpTransport implements Transport {
     const to = { host: ip, port, highWaterMark: SOCKET_BUFFER_BYTES }
     if (this.#tls === undefined) {
       const socket = connect({ ...to, noDelay: true })
-      const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) => whyEnded(error, hasReceived, false))
+      const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) =>
+        whyEnded(error, hasReceived, false),
+      )
       socket.once('connect', () => connection.events.opened())
       return connection
     }
     const socket = tls.connect({ ...to, ...contextOf(this.#tls), ...nameOf(this.#tls, host) })
     socket.setNoDelay(true)
-    const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) => whyEnded(error, hasReceived, true))
+    const connection = new SocketConnection(socket, events, ANONYMOUS, (error, hasReceived) =>
+      whyEnded(error, hasReceived, true),
+    )
     socket.once('secureConnect', () => {
       connection.credentials = credentialsOf(socket)
       connection.events.opened()
@@ -143,20 +147,28 @@ function credentialsOf(socket: tls.TLSSocket): Credentials {
 }
 
 /** Creates a TLS server that accepts only clients that present a valid certificate in time. */
-function createSecureServer(certificates: Certificates, accept: Accept, limits: ListenLimits, refuse?: Refuse): tls.Server {
+function createSecureServer(
+  certificates: Certificates,
+  accept: Accept,
+  limits: ListenLimits,
+  refuse?: Refuse,
+): tls.Server {
   const unauthenticated = new Map<string, Socket>()
   const keyOf = (socket: Socket) => `${socket.remoteAddress} ${socket.remotePort}`
   // With `rejectUnauthorized`, Node.js would close a rejected client without giving it a reason.
   const options = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: limits.handshake, noDelay: true }
-  const server = tls.createServer({ ...contextOf(certificates), ...options, highWaterMark: SOCKET_BUFFER_BYTES }, socket => {
-    unauthenticated.delete(keyOf(socket))
-    // A client without a certificate counts as authorized if it resumes a session.
-    const shown = socket.getPeerX509Certificate() !== undefined
-    if (shown && socket.authorized) return accept(new SocketConnection(socket, NO_EVENTS, credentialsOf(socket)))
-    const connection = new SocketConnection(socket, NO_EVENTS, ANONYMOUS)
-    if (refuse === undefined) connection.destroy()
-    else refuse(connection, whyNotTaken(String(socket.authorizationError), shown))
-  })
+  const server = tls.createServer(
+    { ...contextOf(certificates), ...options, highWaterMark: SOCKET_BUFFER_BYTES },
+    socket => {
+      unauthenticated.delete(keyOf(socket))
+      // A client without a certificate counts as authorized if it resumes a session.
+      const shown = socket.getPeerX509Certificate() !== undefined
+      if (shown && socket.authorized) return accept(new SocketConnection(socket, NO_EVENTS, credentialsOf(socket)))
+      const connection = new SocketConnection(socket, NO_EVENTS, ANONYMOUS)
+      if (refuse === undefined) connection.destroy()
+      else refuse(connection, whyNotTaken(String(socket.authorizationError), shown))
+    },
+  )
   server.on('connection', (socket: Socket) => {
     const key = keyOf(socket)
     if (unauthenticated.size >= limits.unknown) return void socket.destroy()

@@ -7,7 +7,15 @@
 //   reported to the first thread and do not end this thread.
 import { parentPort, workerData } from 'node:worker_threads'
 import { definedOffload } from '../../core/offload/offload.ts'
-import { buffersOf, failed, type Job, type JobOutcome, packedError, perform, type StrayRejection } from '../../core/offload/job.ts'
+import {
+  buffersOf,
+  failed,
+  type Job,
+  type JobOutcome,
+  packedError,
+  perform,
+  type StrayRejection,
+} from '../../core/offload/job.ts'
 import { Codec } from '../codec/codec.ts'
 import { ModuleLoader } from '../modules/module-loader.ts'
 import { SharedTable } from '../codec/shared-table.ts'

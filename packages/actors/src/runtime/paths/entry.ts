@@ -5,7 +5,7 @@
 import { callSchemas } from '../../core/thread/actor-calls.ts'
 import { HANDOFF, homeOf } from '../../core/frames/frame.ts'
 import { OFFER } from '../../core/frames/move-frame.ts'
-import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { FrameValidator } from '../codec/wire-frame.ts'
 import type { RemoteFlags } from './remote-flags.ts'
 import type { PathReaderDeps } from './reader.ts'

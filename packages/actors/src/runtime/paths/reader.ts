@@ -121,7 +121,8 @@ export class PathReader {
     if (this.closed || this.#end - start < TABLE_HEADER) return false
     const length = this.#words[start >> 2]!
     if (length < 0) return this.#table(start, -length)
-    if (length < MIN_FRAME_BYTES || (length & 3) !== 0 || length > MAX_BUFFER_BYTES) throw new BadFrame('its length is invalid', 0)
+    if (length < MIN_FRAME_BYTES || (length & 3) !== 0 || length > MAX_BUFFER_BYTES)
+      throw new BadFrame('its length is invalid', 0)
     const size = (length + 7) & ~7
     if (this.#end - start < size) return false
     const words = this.#words

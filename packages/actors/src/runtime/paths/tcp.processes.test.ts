@@ -7,7 +7,7 @@ import { Authority } from '../../../test/nodes/link-certificates.ts'
 import type { Connection } from '../net/transport.ts'
 import { TcpPaths } from './tcp.ts'
 
-const HERE = { host: '127.0.0.1', port: 0, told: '127.0.0.1' }
+const HERE = { host: '127.0.0.1', port: 0, advertisedHost: '127.0.0.1' }
 const open: { close(): void }[] = []
 const accepted: Connection[] = []
 afterEach(() => {
@@ -15,8 +15,8 @@ afterEach(() => {
   for (const connection of accepted.splice(0)) connection.destroy()
   vi.restoreAllMocks()
 })
-async function listen(reach = HERE, seat = 0): Promise<string> {
-  const paths = new TcpPaths(reach, seat)
+async function listen(reach = HERE, slot = 0): Promise<string> {
+  const paths = new TcpPaths(reach, slot)
   open.push(paths)
   const address = await paths.listen(connection => {
     accepted.push(connection)
@@ -77,11 +77,11 @@ test('a certificate is no good in place of the secret, whoever has signed it', a
   }
 })
 
-test('each thread has the port of its seat, or any if that is taken', async () => {
+test('each thread has the port of its slot, or any if that is taken', async () => {
   const first = createServer()
   await new Promise<void>(done => first.listen(0, '127.0.0.1', done))
   const { port } = first.address() as { port: number }
-  const taken = await listen({ ...HERE, port: port - 1, told: 'db1.example' }, 1)
+  const taken = await listen({ ...HERE, port: port - 1, advertisedHost: 'db1.example' }, 1)
   expect(taken).toMatch(/^tcp:\/\/db1\.example:\d+#[\da-f]{64}$/)
   expect(portOf(taken)).not.toBe(port)
   await new Promise(done => first.close(done))

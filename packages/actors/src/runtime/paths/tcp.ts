@@ -35,7 +35,7 @@ export class TcpPaths {
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {
     if (this.#reach === undefined) return undefined
-    const { host, port, told } = this.#reach
+    const { host, port, advertisedHost: told } = this.#reach
     const secret = randomBytes(SECRET_BYTES)
     const server = serverWithKey(secret, { handshakeTimeout: HANDSHAKE_TIMEOUT_MS, noDelay: true }, socket => {
       accept(new SocketConnection(socket, NO_EVENTS, MEMBER).unref())

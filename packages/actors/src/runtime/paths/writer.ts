@@ -199,7 +199,9 @@ export class PathWriter implements RemotePath {
   #writeTrailer(words: Int32Array, base: number, length: number, system: boolean): void {
     const last = base + (length >> 2) - 1
     words[base] = length
-    words[last - 1] = system ? (this.#systemSequence = (this.#systemSequence + 1) | 0) : (this.#userSequence = (this.#userSequence + 1) | 0)
+    words[last - 1] = system
+      ? (this.#systemSequence = (this.#systemSequence + 1) | 0)
+      : (this.#userSequence = (this.#userSequence + 1) | 0)
     const isTimed = length !== BARRIER_BYTES && hasDeadline(words, base)
     // Without a deadline, one clock reading per flush suffices: the reader uses the fastest frame (delay.ts).
     if (isTimed || this.#now === undefined) this.#now = this.#deps.now()
@@ -264,7 +266,8 @@ export class PathWriter implements RemotePath {
     ring.publish()
     if (this.#deps.fenced(this.to)) return true
     const connection = this.#connection!
-    if (this.#tableRecords.length > 0) for (const record of this.#tableRecords.splice(0)) connection.write(tableMessage(record))
+    if (this.#tableRecords.length > 0)
+      for (const record of this.#tableRecords.splice(0)) connection.write(tableMessage(record))
     for (const bytes of ring.from(this.#written)) connection.write(bytes)
     this.#written = ring.tail
     return true

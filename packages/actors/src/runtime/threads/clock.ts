@@ -54,7 +54,11 @@ export class Clock {
     const localNow = performance.now()
     if (STOPS_DURING_SLEEP) {
       const wallOffset = Date.now() - localNow
-      if (Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS || Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS) this.#checkForSleep(wallOffset)
+      if (
+        Math.abs(wallOffset - this.#wallOffset) > UPTIME_RESOLUTION_MS ||
+        Math.abs(localNow - this.#checkedAt) > UPTIME_CHECK_INTERVAL_MS
+      )
+        this.#checkForSleep(wallOffset)
     }
     return localNow + this.#offset + this.#slept[0]!
   }
@@ -64,7 +68,10 @@ export class Clock {
     const slept = this.#slept[0]!
     const uncounted = up - this.#slept[1]! - (this.#checkedAt + this.#offset + slept)
     // The wall clock gives the length of the sleep to the millisecond, unless it was set meanwhile.
-    const jump = Math.min(uncounted + UPTIME_RESOLUTION_MS, Math.max(uncounted - UPTIME_RESOLUTION_MS, wallOffset - this.#wallOffset))
+    const jump = Math.min(
+      uncounted + UPTIME_RESOLUTION_MS,
+      Math.max(uncounted - UPTIME_RESOLUTION_MS, wallOffset - this.#wallOffset),
+    )
     if (uncounted > UPTIME_RESOLUTION_MS) this.#slept[0] = slept + jump
     this.#wallOffset = wallOffset
   }

@@ -213,7 +213,10 @@ describe('several threads', () => {
     const { threadTable: board } = memory
     const beats = new ThreadHeartbeat(board, 0)
     let seldom = 0
-    const [a, b] = [player(memory, 0, { heartbeat: new ThreadHeartbeat(board, 0), housekeeping: () => seldom++ }), player(memory, 1)]
+    const [a, b] = [
+      player(memory, 0, { heartbeat: new ThreadHeartbeat(board, 0), housekeeping: () => seldom++ }),
+      player(memory, 1),
+    ]
     for (let i = 0; i < 100; i++) {
       await until(() => a.state() === 'asleep')
       const before = [beats.beats, seldom]

@@ -109,7 +109,8 @@ export class HostThreads implements LogicalThreads {
     for (const logicalThread of this.#logicalThreads) {
       const { incarnation, entered, next } = logicalThread
       if (incarnation !== undefined && !entered) this.#confirmIfEntered(logicalThread, incarnation)
-      if (next !== undefined && threadTable.entered(next.thread) && !threadTable.gone(next.thread)) next.started(next.thread)
+      if (next !== undefined && threadTable.entered(next.thread) && !threadTable.gone(next.thread))
+        next.started(next.thread)
     }
   }
 
@@ -140,7 +141,12 @@ export class HostThreads implements LogicalThreads {
     logicalThread.incarnation = thread
     logicalThread.entered = false
     logicalThread.withVault = logicalThread.withVault.filter(lost => this.#hasVault(lost))
-    this.#run(logicalThread, thread, [...new Set([...logicalThread.withVault, ...logicalThread.unreplaced])], logicalThread.upgrades)
+    this.#run(
+      logicalThread,
+      thread,
+      [...new Set([...logicalThread.withVault, ...logicalThread.unreplaced])],
+      logicalThread.upgrades,
+    )
   }
   #run(logicalThread: LogicalThread, thread: number, replaces: readonly number[], upgrades: readonly Upgrade[]): void {
     this.#living.set(thread, logicalThread)
@@ -193,7 +199,11 @@ export class HostThreads implements LogicalThreads {
   #declareLost(thread: number, error: unknown): void {
     const { memory, events } = this.#deps
     memory.threadTable.declareLost(thread)
-    events.lost(thread, error, readPublishedTurn(new ThreadHeartbeat(memory.threadTable, memory.threadTable.slotOf(thread)).turnWords, 0))
+    events.lost(
+      thread,
+      error,
+      readPublishedTurn(new ThreadHeartbeat(memory.threadTable, memory.threadTable.slotOf(thread)).turnWords, 0),
+    )
     void this.#end(thread)
   }
 
@@ -212,7 +222,8 @@ export class HostThreads implements LogicalThreads {
 
   #replace(logicalThread: LogicalThread): void {
     if (this.#closing || !this.#deps.rules.replaceThreads) return this.#giveUpReplacing(logicalThread, undefined)
-    const delay = logicalThread.failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (logicalThread.failures - 1))
+    const delay =
+      logicalThread.failures === 0 ? 0 : Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (logicalThread.failures - 1))
     logicalThread.failures++
     if (delay === 0) this.#startReplacement(logicalThread)
     else logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), delay)
@@ -227,7 +238,8 @@ export class HostThreads implements LogicalThreads {
       )
     }
     const slot = this.#findSlot()
-    if (slot === undefined) return void (logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), SLOT_RETRY_DELAY_MS))
+    if (slot === undefined)
+      return void (logicalThread.timeout = setTimeout(() => this.#startReplacement(logicalThread), SLOT_RETRY_DELAY_MS))
     const thread = threadTable.assignSlot(slot)!
     this.#reports.reset(slot)
     for (const lost of logicalThread.unreplaced) threadTable.setReplacement(lost, thread)
@@ -243,7 +255,8 @@ export class HostThreads implements LogicalThreads {
       memory.threadTable.setReplacement(lost, NO_REPLACEMENT)
       if (why !== undefined) events.notReplaced(lost, why)
     }
-    for (const lost of logicalThread.withVault.splice(0)) emptyVault(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
+    for (const lost of logicalThread.withVault.splice(0))
+      emptyVault(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
   }
 
   // --- Upgrade: a new incarnation starts beside the old ─▶ entered ─▶ adopted ─▶ the old one retires, then ends

@@ -8,7 +8,9 @@ test('no thread of another node is about to be replaced here, whatever number it
   const parts = createSharedSystem(2, 2, undefined, { id: 'a~1', dataDir: undefined, zone: '' })
   const platform = new NodePlatform(parts, 0, () => {})
   const awaited = (): number[] =>
-    Array.from({ length: 65_536 - FIRST_REMOTE_THREAD }, (_, at) => FIRST_REMOTE_THREAD + at).filter(one => platform.awaited(one))
+    Array.from({ length: 65_536 - FIRST_REMOTE_THREAD }, (_, at) => FIRST_REMOTE_THREAD + at).filter(one =>
+      platform.awaited(one),
+    )
   expect(awaited()).toEqual([])
 })
 

@@ -11,7 +11,7 @@ import type { ThreadStatus } from '../../core/balance/thread.ts'
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
-import { systemSerializers } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { FIRST_REMOTE_THREAD, type NodeIdentity, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
 import './bare-clock.ts'
 import { Clock } from './clock.ts'
@@ -56,7 +56,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly methods: SharedTable
   readonly protocols: SharedTable
   readonly claims: Int32Array
-  readonly seat: number
+  readonly slot: number
   readonly node: NodeIdentity | undefined
   readonly #sharedNode: SharedNode | undefined
   #paths: Paths | undefined
@@ -112,10 +112,10 @@ export class NodePlatform implements ThreadPlatform {
     this.protocols = new SharedTable(shared.protocols)
     this.#shapes = new SharedTable(shared.shapes)
     this.lanes = shared.memory && new Lanes(new SharedMemory(shared.memory), thread)
-    this.seat = this.lanes?.slot ?? 0
+    this.slot = this.lanes?.slot ?? 0
     if (this.lanes !== undefined) {
       const { threadTable } = this.lanes.memory
-      this.#heartbeat = new ThreadHeartbeat(threadTable, this.seat)
+      this.#heartbeat = new ThreadHeartbeat(threadTable, this.slot)
       this.#heartbeat.setIds(threadId, nativeId())
       this.#placement = new Placement(threadTable, shared.threads - 1)
     }
@@ -128,7 +128,7 @@ export class NodePlatform implements ThreadPlatform {
     this.isReplaced = replaced && (() => Atomics.load(replaced, 0) === 1)
     this.claims = new Int32Array(shared.claims)
     this.#vaults = shared.vaults
-    const vault = shared.vaults[this.seat]
+    const vault = shared.vaults[this.slot]
     this.vault = vault && new VaultWriter(vault, thread)
     this.#clock = new Clock(shared.origin)
     this.#emit = emit
@@ -140,11 +140,12 @@ export class NodePlatform implements ThreadPlatform {
   /** Starts the event loop that drives `core`. This thread wakes other threads through `ports`. */
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
-    const names = this.node && wireNames(core.places, this.protocols, () => this.now())
+    const names = this.node && wireNames(core.threadIds, this.protocols, () => this.now())
     this.codec = new Codec(this.#shapes, systemSerializers, core, names)
     if (this.#sharedNode !== undefined) {
       const { lanes } = this
-      const post: PostToHub = (bytes, length, system, mustDeliver) => lanes!.post(HUB, bytes, length, system, mustDeliver)
+      const post: PostToHub = (bytes, length, system, mustDeliver) =>
+        lanes!.post(HUB, bytes, length, system, mustDeliver)
       this.#remoteLanes = new RemoteLanes(post, this.codec, this.#sharedNode.stops)
       this.#paths = this.#openPaths?.(this, this.#sharedNode, core)
       this.#remoteLanes.paths = this.#paths
@@ -182,7 +183,7 @@ export class NodePlatform implements ThreadPlatform {
       receive,
       // A host thread's work comes in bursts. The first thread expects a frame only while an ask or a channel waits.
       expecting: () => this.thread !== 0 || core.asks.size > 0 || core.channels.waiting > 0,
-      turned: () => core.scheduler.settled(),
+      turned: () => core.scheduler.clearSuspect(),
       heartbeat: this.#heartbeat,
       housekeeping: lanes && (() => this.#housekeeping()),
     })
@@ -267,7 +268,7 @@ export class NodePlatform implements ThreadPlatform {
     return this.lanes?.stalled === true || this.#remoteLanes?.stalled === true || this.#paths?.stalled === true
   }
 
-  place(): number {
+  chooseThread(): number {
     return this.#placement?.next() ?? 0
   }
   taken(thread: number): void {
@@ -279,16 +280,21 @@ export class NodePlatform implements ThreadPlatform {
   flush(): void {
     this.lanes?.flush()
   }
-  get lives(): number {
+  get threadIdCount(): number {
     return this.lanes?.memory.threadTable.incarnations ?? 1
   }
   current(thread: number): number {
-    if (!(thread >= 0 && thread < this.lives)) return NO_REPLACEMENT
+    if (!(thread >= 0 && thread < this.threadIdCount)) return NO_REPLACEMENT
     return this.lanes?.memory.threadTable.current(thread) ?? thread
   }
   awaited(thread: number): boolean {
     const threadTable = this.lanes?.memory.threadTable
-    return threadTable !== undefined && thread < threadTable.incarnations && threadTable.gone(thread) && threadTable.replacementOf(thread) !== NO_REPLACEMENT
+    return (
+      threadTable !== undefined &&
+      thread < threadTable.incarnations &&
+      threadTable.gone(thread) &&
+      threadTable.replacementOf(thread) !== NO_REPLACEMENT
+    )
   }
   hosts(change: number): void {
     if (this.#heartbeat === undefined) return
@@ -308,7 +314,8 @@ export class NodePlatform implements ThreadPlatform {
     const { used, limit } = heapUse()
     this.#heartbeat!.setHeap(used, limit)
     const heap = used / limit
-    if (heap > FULL_HEAP_RATIO && !this.#full && this.thread !== 0) this.emit('threadFull', { thread: this.thread, heap })
+    if (heap > FULL_HEAP_RATIO && !this.#full && this.thread !== 0)
+      this.emit('threadFull', { thread: this.thread, heap })
     this.#full = heap > (this.#full ? RECOVERED_HEAP_RATIO : FULL_HEAP_RATIO)
   }
 
@@ -321,7 +328,7 @@ export class NodePlatform implements ThreadPlatform {
   }
 
   /** Yields to the event loop. All callers resume together and share MAX_BLOCKING_MS for each turn of the loop. */
-  rest(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     return (this.#pendingYield ??= new Promise(done => {
       setImmediate(() => {
         this.#pendingYield = undefined
@@ -343,7 +350,9 @@ export class NodePlatform implements ThreadPlatform {
   }
   #vaultOf(thread: number): SharedArrayBuffer | undefined {
     // A remote thread's vault is lost with its process.
-    return thread < FIRST_REMOTE_THREAD ? this.lanes && this.#vaults[this.lanes.memory.threadTable.slotOf(thread)] : undefined
+    return thread < FIRST_REMOTE_THREAD
+      ? this.lanes && this.#vaults[this.lanes.memory.threadTable.slotOf(thread)]
+      : undefined
   }
   emptyVault(thread: number): void {
     const vault = this.#vaultOf(thread)
@@ -359,11 +368,13 @@ export class NodePlatform implements ThreadPlatform {
     this.#remoteLanes?.flush()
     this.#loop?.wake()
   }
-  forsake(thread: number): void {
+  abandonThread(thread: number): void {
     this.#paths?.abandon(thread, this.#core.nodes.isDown(thread), (bytes, words, how) =>
       this.#core.takeover.returned(bytes, words, 0, thread, how),
     )
-    this.#remoteLanes?.reclaim(thread, (bytes, words) => this.#core.takeover.returned(bytes, words, 0, thread, 'unsent'))
+    this.#remoteLanes?.reclaim(thread, (bytes, words) =>
+      this.#core.takeover.returned(bytes, words, 0, thread, 'unsent'),
+    )
   }
   bounce(thread: number, ticket: number): void {
     this.#remoteLanes?.bounce(thread, ticket)

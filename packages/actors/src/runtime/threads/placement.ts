@@ -57,7 +57,9 @@ export class Placement {
     for (let i = 0; i < this.#count; i++) {
       // Start after the last choice, so that equally loaded threads are chosen round-robin.
       const logicalThread = 1 + ((this.#last + i) % this.#count)
-      const incarnation = (this.#incarnations[logicalThread] = this.#threadTable.current(this.#incarnations[logicalThread]!))
+      const incarnation = (this.#incarnations[logicalThread] = this.#threadTable.current(
+        this.#incarnations[logicalThread]!,
+      ))
       const rank = this.#rank(incarnation, logicalThread)
       const actors = this.#heartbeatOf(incarnation).actors + this.#placed[logicalThread]!
       if (rank === NEVER || rank > lowest || (rank === lowest && actors >= fewest)) continue
@@ -95,7 +97,8 @@ export class Placement {
 
   #rank(incarnation: number, logicalThread: number): number {
     const threadTable = this.#threadTable
-    if (threadTable.gone(incarnation)) return threadTable.replacementOf(incarnation) === NO_REPLACEMENT ? NEVER : AWAITED
+    if (threadTable.gone(incarnation))
+      return threadTable.replacementOf(incarnation) === NO_REPLACEMENT ? NEVER : AWAITED
     // The threads that start with the system rank alike, whether or not they are running yet.
     if (incarnation !== logicalThread && !threadTable.entered(incarnation)) return STARTING
     return this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO ? FULL : FREE

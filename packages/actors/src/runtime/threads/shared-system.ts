@@ -56,12 +56,18 @@ export interface SharedNode {
   /** Where remote threads can connect to this node's threads. If undefined, all frames go through the hubs. */
   readonly reach: Reach | undefined
 }
-type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'cluster' | 'over'> & Partial<Pick<SharedNode, 'reach'>>
+type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'cluster' | 'over'> &
+  Partial<Pick<SharedNode, 'reach'>>
 
 /**
  * Reserves a spare slot for each thread, so that a replacement can start while a lost thread is stuck or not cleared.
  */
-export function createSharedSystem(threads: number, cores: number, vault = defaultLimits.vault, node?: NodeDescription): SharedSystem {
+export function createSharedSystem(
+  threads: number,
+  cores: number,
+  vault = defaultLimits.vault,
+  node?: NodeDescription,
+): SharedSystem {
   const hub = node !== undefined
   const memory = threads === 1 && !hub ? undefined : SharedMemory.create(threads, { cores, spare: threads, hub })
   const slots = memory?.slots ?? 1

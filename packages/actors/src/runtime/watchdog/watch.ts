@@ -61,7 +61,10 @@ export class Watch {
     this.#threadTable = threadTable
     this.#limits = limits
     this.#runQueueMs = runQueueMs
-    this.#watched = Array.from({ length: threadTable.slots }, (_, slot) => new WatchedThread(new ThreadHeartbeat(threadTable, slot)))
+    this.#watched = Array.from(
+      { length: threadTable.slots },
+      (_, slot) => new WatchedThread(new ThreadHeartbeat(threadTable, slot)),
+    )
     const first = Math.min(limits.blockedAfter, limits.endBlockedAfter)
     this.intervalMs = Math.max(MIN_CHECK_INTERVAL_MS, Math.min(MAX_CHECK_INTERVAL_MS, first / CHECKS_PER_LIMIT))
   }
@@ -80,7 +83,8 @@ export class Watch {
     if (incarnation === HUB) return
     if (!(state === 'running' || state === 'spinning' || state === 'asleep')) return void (watched.incarnation = -1)
     const { beats } = watched.heartbeat
-    if (watched.incarnation !== incarnation || watched.beats !== beats) return this.#recordProgress(watched, incarnation, beats)
+    if (watched.incarnation !== incarnation || watched.beats !== beats)
+      return this.#recordProgress(watched, incarnation, beats)
     if (state === 'asleep' && !watched.probed) {
       watched.asleepMs += elapsed // Also under a debugger: a probe makes the first thread refresh `inspected`.
       if (watched.asleepMs < PROBE_AFTER_MS) return

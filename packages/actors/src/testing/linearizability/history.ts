@@ -61,7 +61,8 @@ const isTime = (value: unknown): value is number =>
 /** Validates the fields and times of an operation. Throws HistoryError. */
 export function checkOperation(value: unknown, where: string, line?: number): Operation {
   const wrong = (code: HistoryErrorCode, what: string) => new HistoryError(code, `${where} ${what}`, line)
-  if (typeof value !== 'object' || value === null) throw wrong('bad-operation', `is not an operation: ${formatValue(value)}`)
+  if (typeof value !== 'object' || value === null)
+    throw wrong('bad-operation', `is not an operation: ${formatValue(value)}`)
   const { client, call, return: end, op, key, status } = value as { [field in keyof Operation]?: unknown }
   if (typeof client !== 'number' && typeof client !== 'string')
     throw wrong('bad-operation', `has the client ${formatValue(client)}: it must be a number or a string`)

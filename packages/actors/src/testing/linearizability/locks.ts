@@ -161,7 +161,11 @@ function roomSince(held: readonly Grant[], permits: number): number {
 /**
  * Applies a renewal or a release to its grant. Returns undefined if the operation's output is impossible in this state.
  */
-function applyToGrant(state: LockState, op: Operation, change: (held: Grant) => Grant | undefined): LockState | undefined {
+function applyToGrant(
+  state: LockState,
+  op: Operation,
+  change: (held: Grant) => Grant | undefined,
+): LockState | undefined {
   const { token } = inputOf(op)
   const grant = token === undefined ? undefined : state.held.find(each => each.token === token)
   const without = ({ held }: LockState): readonly Grant[] => held.filter(each => each.token !== token)

@@ -28,7 +28,9 @@ export function explain<State>(
   ]
   if (order.length > MAX_LISTED_OPERATIONS) lines.push(`  … ${order.length - MAX_LISTED_OPERATIONS} before these`)
   lines.push(...table(order.slice(-MAX_LISTED_OPERATIONS)))
-  lines.push(`then the state is ${model.show?.(state) ?? formatValue(state)}, and one of these would have to come next:`)
+  lines.push(
+    `then the state is ${model.show?.(state) ?? formatValue(state)}, and one of these would have to come next:`,
+  )
   lines.push(...table(stuck.slice(0, MAX_LISTED_OPERATIONS)))
   if (stuck.length > MAX_LISTED_OPERATIONS) lines.push(`  … and ${stuck.length - MAX_LISTED_OPERATIONS} more`)
   return lines.join('\n')

@@ -23,7 +23,11 @@ export interface SearchResult<State> {
 /**
  * Searches the operations of one key, which must not include failed ones, in at most `maxSteps` steps and comparisons.
  */
-export function search<State>(ops: readonly Operation[], model: SequentialModel<State>, maxSteps: number): SearchResult<State> {
+export function search<State>(
+  ops: readonly Operation[],
+  model: SequentialModel<State>,
+  maxSteps: number,
+): SearchResult<State> {
   return new Search(ops, model, maxSteps).run()
 }
 

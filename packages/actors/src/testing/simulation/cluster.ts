@@ -19,7 +19,10 @@ import { SimulationFailed } from './simulation.ts'
 import type { WorldOptions } from './world.ts'
 
 export interface SimClusterOptions
-  extends Omit<WorldOptions, 'emit' | 'node' | 'count'>, Omit<SimSchedulerOptions, 'hasListeners'>, Pick<LinkLimits, 'room'> {
+  extends
+    Omit<WorldOptions, 'emit' | 'node' | 'count'>,
+    Omit<SimSchedulerOptions, 'hasListeners'>,
+    Pick<LinkLimits, 'room'> {
   /** The number of threads of each node, including thread 0. */
   readonly counts: readonly number[]
   /**
@@ -107,7 +110,10 @@ export class SimCluster {
   // ── membership ────────────────────────────────────────────────────────────────────────────────────────────────
 
   async #afterDelay(longest: number, run: () => void): Promise<void> {
-    await this.scheduler.after(this.scheduler.random.delay(longest) + this.scheduler.random.unit() * 0.1 * longest, undefined)
+    await this.scheduler.after(
+      this.scheduler.random.delay(longest) + this.scheduler.random.unit() * 0.1 * longest,
+      undefined,
+    )
     run()
   }
   #updateView(node: SimNode, other: SimNode, reachability: 'up' | 'suspect'): void {
@@ -185,7 +191,8 @@ export class SimCluster {
     ] as const) {
       node.links.get(other.id)?.mend()
       void this.#afterDelay(MAX_SUSPICION_DELAY_MS, () => {
-        if (!this.isCut(one, two) && one.status !== 'expelled' && two.status !== 'expelled') this.#updateView(node, other, 'up')
+        if (!this.isCut(one, two) && one.status !== 'expelled' && two.status !== 'expelled')
+          this.#updateView(node, other, 'up')
       })
     }
   }
@@ -196,7 +203,8 @@ export class SimCluster {
     node.stop()
     this.#assignRegistry()
     if (known) return
-    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was killed'))
+    for (const other of this.#others(node))
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it was killed'))
   }
   /**
    * Makes the other nodes declare a running node down. It learns of that later, and closes. Resolves when it has ended.
@@ -214,7 +222,7 @@ export class SimCluster {
     if (node.status !== 'expelled') return
     node.hub.hub.expelled()
     const { core } = node.world.threads[0]!
-    if (core.farewells.size > 0) await runLastHandoffs(core, () => this.#rejoin(node))
+    if (core.lastHandoffs.size > 0) await runLastHandoffs(core, () => this.#rejoin(node))
     await node.system.close()
     node.stop()
   }
@@ -229,7 +237,8 @@ export class SimCluster {
   /** Drains a node and removes it from the cluster, like `system.leave()`. */
   async leave(node: SimNode, within = DRAIN_TIMEOUT_MS): Promise<Drained> {
     node.status = 'leaving'
-    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
+    for (const other of this.#others(node))
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#updateView(other, node, 'up'))
     const { threads } = node.world
     const [{ core }] = threads as [SimThread]
     const others = threads.flatMap(({ thread, gone }) => (gone || thread === 0 ? [] : [thread]))
@@ -240,7 +249,8 @@ export class SimCluster {
     if (node.status !== 'leaving') return drained
     node.status = 'expelled'
     this.#assignRegistry()
-    for (const other of this.#others(node)) void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
+    for (const other of this.#others(node))
+      void this.#afterDelay(MAX_GOSSIP_DELAY_MS, () => this.#markDown(other, node, 'it has left', true))
     await node.system.close()
     node.stop()
     return drained

@@ -13,7 +13,7 @@ import { wireNames } from '../../runtime/codec/wire-tables.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import type { Stepper } from './scheduler.ts'
 import type { SimLane } from './lane.ts'
 import { SimNotices } from './notices.ts'
@@ -60,7 +60,7 @@ export class SimHub implements HubLanes, Stepper {
     const places = new ThreadIds({ id: node!.id, places: texts })
     const now = (): number => world.threads[0]!.now()
     const names = wireNames(places, protocols, now)
-    const codec = new Codec(new SharedTable(shapes.memory), travelKinds, undefined, names)
+    const codec = new Codec(new SharedTable(shapes.memory), systemSerializers, undefined, names)
     this.hub = new Hub({
       lanes: this,
       places,
@@ -163,7 +163,8 @@ export class SimHub implements HubLanes, Stepper {
       if (lane.next <= now) due.push(() => this.#read(lane, from))
     })
     for (const thread of this.#notices.gone(now)) due.push(() => this.#notice(thread))
-    for (const { lost, replacement } of this.#notices.replacements(now)) due.push(() => this.#noticeReplacement(lost, replacement))
+    for (const { lost, replacement } of this.#notices.replacements(now))
+      due.push(() => this.#noticeReplacement(lost, replacement))
     if (this.#nextPollAt <= now) due.push(() => this.#poll())
     return due
   }

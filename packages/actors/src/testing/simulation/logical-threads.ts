@@ -8,13 +8,13 @@
 // - In an upgrade the replacement already runs, and notices the old thread's end at once. A real one also does so
 //   before it reads frames from threads that know of it.
 import { SystemClosed } from '../../core/errors.ts'
-import type { Lines } from '../../core/upgrade/rollout.ts'
+import type { LogicalThreads } from '../../core/upgrade/rollout.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
 import type { ThreadRules } from '../../system/options.ts'
 import type { SimThread } from './thread.ts'
 import type { World } from './world.ts'
 
-export class SimLogicalThreads implements Lines {
+export class SimLogicalThreads implements LogicalThreads {
   /** The replacement that has taken over from each lost thread, or -1 if there will be none. */
   readonly replacements = new Map<number, number>()
   readonly #world: World
@@ -73,14 +73,17 @@ export class SimLogicalThreads implements Lines {
     const { thread: number } = thread
     const event = { thread: number, ms: blockedAfter, actor: undefined, method: undefined }
     void this.#afterDelay(blockedAfter, () => thread.gone || this.#world.emit('threadBlocked', event))
-    void this.#afterDelay(endBlockedAfter, () => this.lose(thread, new Error(`it did nothing else for ${endBlockedAfter} ms`)))
+    void this.#afterDelay(endBlockedAfter, () =>
+      this.lose(thread, new Error(`it did nothing else for ${endBlockedAfter} ms`)),
+    )
   }
 
   /** Stops replacing threads. Replacements that have already started continue. */
   close(): void {
     this.#closing = true
     for (const { thread, state } of this.#world.threads) {
-      if (state === 'lost' && !this.#successors.has(thread) && !this.replacements.has(thread)) this.#announceReplacement(thread, -1)
+      if (state === 'lost' && !this.#successors.has(thread) && !this.replacements.has(thread))
+        this.#announceReplacement(thread, -1)
     }
   }
 
@@ -90,7 +93,7 @@ export class SimLogicalThreads implements Lines {
     let successor: SimThread | undefined
     await this.#afterDelay(random.delay(latency), () => {
       if (this.#closing) return
-      successor = this.#world.addThread(lost.seat, 'starting')
+      successor = this.#world.addThread(lost.slot, 'starting')
       this.#successors.set(lost.thread, successor.thread)
       this.#upgrades.set(successor.thread, this.#upgrades.get(lost.thread) ?? [])
     })
@@ -134,10 +137,10 @@ export class SimLogicalThreads implements Lines {
    * once.
    */
   #freeSlot(): number {
-    const taken = new Set(this.#world.threads.filter(({ gone }) => !gone).map(({ seat }) => seat))
-    let seat = 1
-    while (taken.has(seat)) seat++
-    return seat
+    const taken = new Set(this.#world.threads.filter(({ gone }) => !gone).map(({ slot }) => slot))
+    let slot = 1
+    while (taken.has(slot)) slot++
+    return slot
   }
   /** Waits until the logical thread has a running incarnation, and returns it. */
   async #waitUntilRunning(logicalThread: number): Promise<SimThread> {

@@ -4,7 +4,7 @@
 // - Each node has its own system, its own threads, and its own clock offset.
 // - An unreachable node becomes suspect after a delay, and up again once it is reachable.
 // - A node is down only when the test kills or expels it.
-import { InvalidCall, inWords } from '../../core/errors.ts'
+import { InvalidCall, describeValue } from '../../core/errors.ts'
 import type { Drained } from '../../core/cluster/leave.ts'
 import { isNodeName } from '../../core/links/handshake-messages.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
@@ -58,7 +58,10 @@ export async function simulateNodes<T>(
     throw new InvalidCall(`simulateNodes: nodes is ${String(nodes)}; it must be a whole number from 1 to 26`)
   const { count, ...parts } = checkSimulationOptions('simulateNodes', { threads, ...options })
   const counts = Array.from({ length: nodes }, () => count)
-  return await runCluster({ seed, counts, room: LINK_WINDOW_BYTES, ...parts }, async cluster => await run(toPublicApi(cluster, count)))
+  return await runCluster(
+    { seed, counts, room: LINK_WINDOW_BYTES, ...parts },
+    async cluster => await run(toPublicApi(cluster, count)),
+  )
 }
 
 /**
@@ -81,7 +84,8 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
     kill: name => cluster.kill(of(name)),
     block(name, thread = 0) {
       const blocked = of(name).world.threads[thread]
-      if (blocked === undefined) throw new InvalidCall(`simulated node '${name}' has no thread ${inWords(thread)}`)
+      if (blocked === undefined)
+        throw new InvalidCall(`simulated node '${name}' has no thread ${describeValue(thread)}`)
       blocked.hangs = true
       return () => void (blocked.hangs = false)
     },

@@ -51,7 +51,8 @@ export class SimNotices {
   }
   replacements(now: number): ReplacementNotice[] {
     const due: ReplacementNotice[] = []
-    for (const [lost, { replacement, at }] of this.#replacements) if (at <= now && !this.#gone.has(lost)) due.push({ lost, replacement })
+    for (const [lost, { replacement, at }] of this.#replacements)
+      if (at <= now && !this.#gone.has(lost)) due.push({ lost, replacement })
     return due
   }
 }

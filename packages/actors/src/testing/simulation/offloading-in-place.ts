@@ -5,7 +5,7 @@
 // - A function takes no virtual time. `pause` delays its call, and then its result.
 // - A job that is cancelled before its call never runs. A later cancellation only discards its result.
 // - The number of concurrent jobs and their order do not depend on the machine.
-import type { Job, Outcome } from '../../core/offload/job.ts'
+import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
@@ -21,7 +21,7 @@ export class OffloadingInPlace implements Offloading {
     this.#pause = pause
   }
 
-  async run(job: Job, signal: AbortSignal): Promise<Outcome> {
+  async run(job: Job, signal: AbortSignal): Promise<JobOutcome> {
     await this.#pause()
     signal.throwIfAborted()
     // The function is always defined here, because the caller runs in this same process.

@@ -117,7 +117,9 @@ export class SimPipes {
     const address = `sim:${thread.world.node!.id}/${thread.thread}`
     return {
       listen: async accept => {
-        const wrongAddresses = this.#advertisesWrongAddresses ? ['sim:nowhere', ...this.#listeners.keys()].slice(0, 2) : []
+        const wrongAddresses = this.#advertisesWrongAddresses
+          ? ['sim:nowhere', ...this.#listeners.keys()].slice(0, 2)
+          : []
         this.#listeners.set(address, { thread, accept })
         return [...wrongAddresses, address]
       },

@@ -23,7 +23,7 @@ const MAX_PACE = 8
 export abstract class SimPlatform {
   readonly world: World
   readonly thread: number
-  readonly seat: number
+  readonly slot: number
   codec!: Codec
   core!: SimCore
   actors = 0
@@ -32,10 +32,10 @@ export abstract class SimPlatform {
   /** The vault that outlives this thread. Thread 0 has none. */
   readonly vault: SimVault | undefined
 
-  constructor(world: World, thread: number, seat: number, vault: number) {
+  constructor(world: World, thread: number, slot: number, vault: number) {
     this.world = world
     this.thread = thread
-    this.seat = seat
+    this.slot = slot
     this.vault = thread === 0 ? undefined : new SimVault(vault)
   }
   /** Attaches this thread's core and codec. */
@@ -68,7 +68,7 @@ export abstract class SimPlatform {
   get threads(): number {
     return this.world.count
   }
-  get lives(): number {
+  get threadIdCount(): number {
     return this.world.threads.length
   }
   get methods(): Symbols {
@@ -96,7 +96,7 @@ export abstract class SimPlatform {
   overdue(): boolean {
     return this.world.random.below(2) === 0
   }
-  rest(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     return this.world.after(this.world.random.delay(MAX_STEP_MS), this.self)
   }
   /** Does nothing, because garbage collection is not deterministic. */
@@ -120,7 +120,7 @@ export abstract class SimPlatform {
   }
 
   readonly module = (url: string): Promise<BehaviorValue[]> => this.world.module(url)
-  place(): number {
+  chooseThread(): number {
     return this.world.logicalThreads.place()
   }
   current(thread: number): number {

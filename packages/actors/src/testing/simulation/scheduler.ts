@@ -145,7 +145,7 @@ export class SimScheduler {
   async #until(settled: () => boolean): Promise<void> {
     for (;;) {
       await this.#runUntilBlocked()
-      this.#last.core.scheduler.settled()
+      this.#last.core.scheduler.clearSuspect()
       if (settled()) return
       if (this.#failed !== undefined) throw this.#failed.reason
       this.#step()

@@ -7,12 +7,12 @@
 // - The system is closed when the callback has finished, and closing is simulated too.
 import { EventEmitter } from 'eventemitter3'
 import { balanceSettings, startBalancing } from '../../core/balance/rounds.ts'
-import { checkParts } from '../../core/behaviors/definition.ts'
+import { checkOptionKeys } from '../../core/behaviors/definition.ts'
 import type { Core } from '../../core/thread/core.ts'
 import { checkCloseOptions, type CloseOptions, stopActors } from '../../core/supervision/close.ts'
 import { rejectAsks } from '../../core/supervision/shutdown.ts'
 import { InvalidCall } from '../../core/errors.ts'
-import { host, SystemScope } from '../../core/context/scope.ts'
+import { scopeOwner, SystemScope } from '../../core/context/scope.ts'
 import { Rollout, type Upgraded, type UpgradeOptions } from '../../core/upgrade/rollout.ts'
 import type { Events } from '../../api/events.ts'
 import {
@@ -176,7 +176,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   remote(): never {
     throw new InvalidCall('remote: a simulated system has no other clusters; pass a ref to an actor that stands in')
   }
-  [host](): Core {
+  [scopeOwner](): Core {
     return this.#core
   }
   on<E extends keyof Events>(event: E, listener: (event: Events[E]) => void): this {
@@ -236,7 +236,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     await Promise.race([Promise.all(ended), core.sleep(THREAD_EXIT_TIMEOUT_MS)])
     for (const other of others) other.end('ended')
     core.deadLetters.publish()
-    core.over = true
+    core.isClosed = true
     if (incomplete !== undefined) throw incomplete
   }
 
@@ -288,7 +288,7 @@ const OPTIONS = [
 
 /** Validates a simulation's options and fills in their defaults. `call` names the calling function in errors. */
 export function checkSimulationOptions(call: string, options: SimulationOptions): Omit<SimProcessOptions, 'seed'> {
-  checkParts(call, options, OPTIONS)
+  checkOptionKeys(call, options, OPTIONS)
   const { threads = 2 } = options
   if (!Number.isInteger(threads) || threads < 0 || threads > 63) {
     throw new InvalidCall(`${call}: threads is ${threads}; it must be a whole number from 0 to 63`)

@@ -7,7 +7,7 @@
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
 import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
 import type { Limits } from '../../core/platform.ts'
-import { travelKinds } from '../../core/thread/travel-kinds.ts'
+import { systemSerializers } from '../../core/thread/serializers.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
 import { wireNames } from '../../runtime/codec/wire-tables.ts'
@@ -99,17 +99,17 @@ export class World {
   }
 
   /** Adds a thread with the next free number, in the given slot of the shared memory. */
-  addThread(seat: number, state: 'starting' | 'running'): SimThread {
+  addThread(slot: number, state: 'starting' | 'running'): SimThread {
     const { limits } = this.#options
-    const thread = new SimThread(this, this.threads.length, seat, state, limits.vault)
+    const thread = new SimThread(this, this.threads.length, slot, state, limits.vault)
     for (const other of [...this.threads, thread]) {
       thread.lanes.push(this.lane())
       if (other !== thread) other.lanes.push(this.lane())
     }
     this.threads.push(thread)
     const core = new SimCore(thread, limits)
-    const names = this.node && wireNames(core.places, this.protocols, () => thread.now())
-    thread.start(core, new Codec(new SharedTable(this.shapes.memory), travelKinds, core, names))
+    const names = this.node && wireNames(core.threadIds, this.protocols, () => thread.now())
+    thread.start(core, new Codec(new SharedTable(this.shapes.memory), systemSerializers, core, names))
     this.hub?.connect(thread)
     core.onEnd = () => this.logicalThreads.ended(thread)
     return thread

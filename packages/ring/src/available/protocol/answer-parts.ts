@@ -30,7 +30,11 @@ export function* inSizedParts(
   yield { ...content, answer, at, of: at + 1, news }
 }
 
-function* fragmentsOf(news: KeyStateWire, maxBytes: number, sizeOf: SizeOf): Generator<readonly [KeyStateWire, bytes: number]> {
+function* fragmentsOf(
+  news: KeyStateWire,
+  maxBytes: number,
+  sizeOf: SizeOf,
+): Generator<readonly [KeyStateWire, bytes: number]> {
   const size = sizeOf(news)
   const fields = Object.entries(news.fields)
   if (size <= maxBytes || fields.length === 0) return yield [news, size]

@@ -45,7 +45,19 @@ export function updatePeer(
 ): PeerReplica | undefined {
   if (life !== undefined && before?.life === life && !covers(seen, before.seen)) return undefined
   const { asOf = -Infinity, answered = -Infinity, lack } = before ?? {}
-  const peer: PeerReplica = { names, seen, tidied, at, life, heardAt: here.now, answered, asOf, isFull, isBack: false, lack }
+  const peer: PeerReplica = {
+    names,
+    seen,
+    tidied,
+    at,
+    life,
+    heardAt: here.now,
+    answered,
+    asOf,
+    isFull,
+    isBack: false,
+    lack,
+  }
   const isHere = covers(here.seen, seen)
   // an echo from an earlier incarnation of this replica refers to another clock
   if (echo !== undefined && of === here.life) {

@@ -5,7 +5,17 @@
 //
 // The invariants stand above the class.
 import { fullStateOf, type DeltaWire, mergeInto } from '../../mergeable/mergeable.ts'
-import { common, copyOf, covers, type Event, hasSeen, see, seeAll, type VersionVector, without } from '../../mergeable/version-vector.ts'
+import {
+  common,
+  copyOf,
+  covers,
+  type Event,
+  hasSeen,
+  see,
+  seeAll,
+  type VersionVector,
+  without,
+} from '../../mergeable/version-vector.ts'
 import type { Refused } from '../../mergeable/values.ts'
 import { reassemble } from './answer-parts.ts'
 import { CatchUp } from './catch-up.ts'
@@ -75,7 +85,9 @@ export class Replica<S extends object> {
   #replies = new Set<string>()
   /** Catch-up requests to answer after the next save, since an answer may contain only what is on disk. */
   #catchUpRequests: { readonly to: string; readonly round: string; readonly seen: VersionVector }[] = []
-  #saving: { readonly seen: VersionVector; readonly replies: ReadonlySet<string>; readonly answers: (() => void)[] } | undefined
+  #saving:
+    | { readonly seen: VersionVector; readonly replies: ReadonlySet<string>; readonly answers: (() => void)[] }
+    | undefined
   #saves = 0
   #rounds = 0
   readonly #incomingHandoffs = new IncomingHandoffs()
@@ -303,8 +315,16 @@ export class Replica<S extends object> {
     const whole = !covers(theirs, this.#gcHorizon)
     const keys = whole ? this.#log.whole() : this.#log.since(this.#seen, theirs)
     if (whole) for (const key of this.keys) if (!keys.has(key)) keys.set(key, new Map())
-    const news = [...keys].map(([key, last]): KeyStateWire => ({ key, last, fields: fullStateOf(this.state(key)).fields }))
-    const [seen, over, gone] = [this.#seen, this.#superseded, this.#gcHorizon].map(copyOf) as [VersionVector, VersionVector, VersionVector]
+    const news = [...keys].map(([key, last]): KeyStateWire => ({
+      key,
+      last,
+      fields: fullStateOf(this.state(key)).fields,
+    }))
+    const [seen, over, gone] = [this.#seen, this.#superseded, this.#gcHorizon].map(copyOf) as [
+      VersionVector,
+      VersionVector,
+      VersionVector,
+    ]
     return { seen, over, gone, whole, news }
   }
   #receiveAnswerPart(from: string, message: Extract<Message, { is: 'news' }>): void {
@@ -322,7 +342,13 @@ export class Replica<S extends object> {
     this.#deps.effects.merged?.(news.map(({ key }) => key))
     this.#entries.push({ is: 'news', ...all })
   }
-  #mergeAnswer({ seen, over = new Map(), gone, whole, news }: AnswerHeaderWire & { readonly news: readonly KeyStateWire[] }): void {
+  #mergeAnswer({
+    seen,
+    over = new Map(),
+    gone,
+    whole,
+    news,
+  }: AnswerHeaderWire & { readonly news: readonly KeyStateWire[] }): void {
     const listedKeys = new Set<string>()
     for (const { key, fields, last } of news) {
       listedKeys.add(key)
@@ -429,7 +455,10 @@ export class Replica<S extends object> {
   }
   /** The reachable nodes that accept changes, which excludes full ones. */
   get #acceptingNodes(): Reach {
-    return { ...this.#reportedReach, nodes: this.#reportedReach.nodes.filter(node => this.#peers.get(node)?.isFull !== true) }
+    return {
+      ...this.#reportedReach,
+      nodes: this.#reportedReach.nodes.filter(node => this.#peers.get(node)?.isFull !== true),
+    }
   }
   /** Asks all reachable peers to report their status at once, for a waiting call. Returns the time of the request. */
   requestStatuses(): number {

@@ -58,7 +58,9 @@ export class SummarySender {
   next(to: string, at: number, heard: SummaryReceiver | undefined): Summary {
     const after = this.#lastSent.get(to) ?? 0
     this.#lastSent.set(to, this.#number)
-    const words = new Map([...this.#statuses].flatMap(([shard, { word, since }]) => (since > after ? [[shard, word]] : [])))
+    const words = new Map(
+      [...this.#statuses].flatMap(([shard, { word, since }]) => (since > after ? [[shard, word]] : [])),
+    )
     return { life: this.#incarnation, at, echo: heard?.at, of: heard?.life, after, number: this.#number, words }
   }
   /** Makes the next summary to this node a complete one. */

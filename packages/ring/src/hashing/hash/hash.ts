@@ -111,5 +111,8 @@ const hashes: ReadonlyMap<string, Hash> = new Map([murmur, xxh64, md5, fnv1a64].
 export function hashNamed(name: string): Hash {
   const hash = hashes.get(name)
   if (hash) return hash
-  throw new RingError('bad-option', `there is no hash ${formatValue(name)}: use one of ${[...hashes.keys()].join(', ')}`)
+  throw new RingError(
+    'bad-option',
+    `there is no hash ${formatValue(name)}: use one of ${[...hashes.keys()].join(', ')}`,
+  )
 }

@@ -21,7 +21,10 @@ export class PointList {
   constructor(count: number) {
     if (count > MAX_POINTS) {
       const advice = 'a node has its weight times virtualNodes of them, so lower virtualNodes'
-      throw new RingError('bad-option', `the nodes' weights ask for ${count} points, more than ${MAX_POINTS}: ${advice}`)
+      throw new RingError(
+        'bad-option',
+        `the nodes' weights ask for ${count} points, more than ${MAX_POINTS}: ${advice}`,
+      )
     }
     this.#positions = new Uint32Array(count)
     this.#nodes = new Uint16Array(count)
