@@ -13,7 +13,7 @@ test('what it has told is kept until the other group has decided it', async () =
   await using system = await createSystem({ threads: 0 })
   const ref = await system.spawn(replicated(account, { durable: false }), 5)
   const outgoing: Outgoing[] = []
-  const machine = { logged: [], outgoing, late: new Map(), watched: [], watching: 0, due: Infinity }
+  const machine = { logged: [], outgoing, deferredReplies: new Map(), watched: [], watchVersion: 0, due: Infinity }
   const said: Command[] = []
   const ctx = { pipe: (work: Promise<number>) => void work.then(upTo => effects.arrived(upTo)) }
   const effects = new SideEffects(

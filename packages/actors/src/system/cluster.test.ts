@@ -30,7 +30,7 @@ test.each<[string, (events: Parameters<StartHub>[0]) => void, object]>([
 
 test('its health says whether it is a member, has a majority, and is leaving', async () => {
   let leased = true
-  const core = { over: false, places: { self: 'a~1' }, platform: { leased: () => leased } } as unknown as Core
+  const core = { isClosed: false, threadIds: { self: 'a~1' }, platform: { leased: () => leased } } as unknown as Core
   const cluster = new Cluster(
     core,
     () => {},

@@ -27,7 +27,7 @@ async function emptied(others: Record<string, string>, takes: string): Promise<u
     platform: { now: () => 0 },
     others: () => [],
     peers: { hasLost: () => false },
-    places: { node: (name: string) => `${name}~1` },
+    threadIds: { node: (name: string) => `${name}~1` },
     piping: 0,
     later: () => () => {},
     sleep: async () => {},

@@ -20,7 +20,7 @@ function open(thread = 0) {
 }
 const protocol = {
   name: 'it',
-  core: { platform: { thread: 0 }, places: new ThreadIds(undefined) },
+  core: { platform: { thread: 0 }, threadIds: new ThreadIds(undefined) },
 } as unknown as Protocol
 
 test('addresses are numbered by the thread they are for; one that was not used is given again', () => {
