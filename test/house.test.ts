@@ -3,6 +3,7 @@
 import { dirname } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import * as house from './house.ts'
+import { namesAvoidRetiredWords } from './words.ts'
 
 const root = dirname(import.meta.dirname)
 const tree = house.treeOf(root)
@@ -167,6 +168,18 @@ const cases: Record<string, Case> = {
       { '.npmrc': ['registry', '//mirror/'].join('=') },
     ],
     kept: { 'docs/start.md': 'see https://example.org/home/page and ./work/it, packages/root/x, `registry` of names' },
+  },
+  'names avoid the retired words': {
+    rule: namesAvoidRetiredWords,
+    broken: [
+      { [`${a}/core/peers/peers.ts`]: 'export function findHeir() {}' },
+      { [`${a}/core/peers/peers.ts`]: 'const AGAIN = 100' },
+      { [`${a}/core/peers/peers.ts`]: 'class Peers { #roster = [] }' },
+    ],
+    kept: {
+      [`${a}/core/peers/peers.ts`]: 'const theirs = 1 // not an heir',
+      [`${a}/core/membership/messages.ts`]: 'interface Beat { roster: string }',
+    },
   },
   'one pnpm is pinned': {
     rule: house.onePnpmIsPinned,

@@ -118,7 +118,7 @@ const isSource = (path: string) => path.endsWith('.ts') && /^(packages|apps)\/[^
 const roomOf = (path: string) => (isTest(path) ? undefined : ROOMS.find(({ files }) => files.test(path)))
 /** `packages/actors` for what lies in it; the top folder, or nothing, for the rest. */
 const homeOf = (path: string) => /^(packages|apps)\/[^/]+/.exec(path)?.[0] ?? /^[^/]+(?=\/)/.exec(path)?.[0] ?? ''
-const ruled = (tree: Tree) => [...tree].filter(([path]) => isSource(path) && !isTest(path))
+export const ruled = (tree: Tree) => [...tree].filter(([path]) => isSource(path) && !isTest(path))
 
 // ── reading a file ──────────────────────────────────────────────────────────────────────────────────────────
 interface SyntaxNode {
@@ -127,7 +127,7 @@ interface SyntaxNode {
 }
 
 /** Every node of a file's syntax tree with the one that holds it, outermost first. */
-function* nodesOf(text: string): Generator<[node: SyntaxNode, parent: SyntaxNode | undefined, field: string]> {
+export function* nodesOf(text: string): Generator<[node: SyntaxNode, parent: SyntaxNode | undefined, field: string]> {
   // oxlint-disable-next-line typescript/no-deprecated -- its successor is not among what Vitest gives
   const open: [unknown, SyntaxNode | undefined, string][] = [[parseAst(text, { lang: 'ts' }), undefined, '']]
   while (open.length > 0) {
@@ -140,7 +140,7 @@ function* nodesOf(text: string): Generator<[node: SyntaxNode, parent: SyntaxNode
     }
   }
 }
-const nameOf = (node: unknown) => (isNode(node) && typeof node['name'] === 'string' ? node['name'] : '')
+export const nameOf = (node: unknown) => (isNode(node) && typeof node['name'] === 'string' ? node['name'] : '')
 const isNode = (value: unknown): value is SyntaxNode =>
   typeof value === 'object' && value !== null && typeof (value as { type?: unknown }).type === 'string'
 

@@ -4,7 +4,7 @@
 //
 // SIMULATION_RUNS and SIMULATION_SEED in the environment run more, or others.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Ask, Asks } from '../src/core/actors/ask.ts'
+import { Ask, PendingAsks } from '../src/core/actors/ask.ts'
 import { Behaviors } from '../src/core/behaviors/registry.ts'
 import { ActorCalls } from '../src/core/thread/actor-calls.ts'
 import { Cell } from '../src/core/turns/cell.ts'
@@ -206,7 +206,7 @@ describe('what is broken on purpose is found', () => {
     expect(await shows(/never ended|still waits/)).toBe(true)
   })
   test('an ask that is not forgotten', async () => {
-    breaks(Asks.prototype, 'remove', () => () => {})
+    breaks(PendingAsks.prototype, 'remove', () => () => {})
     expect(await shows(/still asks/)).toBe(true)
   })
   test('a turn that keeps its place among the timers', async () => {

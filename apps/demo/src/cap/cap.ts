@@ -79,7 +79,8 @@ class Cluster {
     const to = this.#now
     this.#split(false)
     await sleep(AFTER_CUT_MS)
-    await this.#until(() => this.#open.size === NODES.length)
+    // the isolated node restarts once it learns that it was declared down, which must not happen during the comparison
+    await this.#until(() => this.#open.size === NODES.length && this.#isSteady)
     await sleep(AFTER_CUT_MS / 2)
     for (const child of this.#processes.values()) child.send('show')
     await this.#until(() => this.#shown.size === NODES.length)
@@ -94,7 +95,7 @@ class Cluster {
       shown: Object.fromEntries(shown) as Recording['shown'],
     }
   }
-  /** True once all nodes have answered for a while. Calls refused during startup are unrelated to the partition. */
+  /** True if the latest calls of every node were answered, under both hostings. */
   get #isSteady(): boolean {
     return NODES.every(node =>
       HOSTINGS.every(hosting => {

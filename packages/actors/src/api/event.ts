@@ -12,7 +12,7 @@ import type { Context as CoreContext } from '../core/context/context.ts'
 import { ActorStopped, InvalidCall, describeValue } from '../core/errors.ts'
 import { scopeOwner } from '../core/context/scope.ts'
 import { threadOf } from '../core/feeds/thread.ts'
-import type { Receiver } from '../core/actors/ref.ts'
+import type { RefReceiver } from '../core/actors/ref.ts'
 import type { Stop } from '../client/door-types.ts'
 import type { Turn } from './identity.ts'
 import type { AnyRef } from './ref.ts'
@@ -83,7 +83,7 @@ export function event<Data = void>(name: string, options: EventOptions = {}): Ev
       threadOf(cell).feeds.followBy(cell, { to: checkRef(of), name, method: then, args, at: '' })
     },
     on(system, of, listener) {
-      const core = threadOf((system as unknown as { [scopeOwner](): Receiver })[scopeOwner]())
+      const core = threadOf((system as unknown as { [scopeOwner](): RefReceiver })[scopeOwner]())
       const { feeds } = core
       const following = feeds.follow(
         checkRef(of),

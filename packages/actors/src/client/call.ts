@@ -14,7 +14,7 @@ import type { Requests } from './requests.ts'
 import { fromJson, toJson } from './value.ts'
 
 /** The encoded arguments of a call: the request body, its content type, and the query if the body is a file. */
-export type Body = readonly [body: NonNullable<RequestInit['body']>, type: string, query?: string]
+export type CallBody = readonly [body: NonNullable<RequestInit['body']>, type: string, query?: string]
 
 /** Returns a random unique id. Pages that are served without TLS have no `randomUUID`. */
 export const newId = (): string => crypto.getRandomValues(new Uint32Array(4)).join('-')
@@ -29,7 +29,7 @@ const MAX_DEADLINE_MS = 2 ** 30
  * Encodes the arguments of a call. A file, or bytes that are the only argument, are sent raw, and anything else as
  * JSON. Throws TypeError if a value cannot be encoded.
  */
-export function encodeArguments(args: readonly unknown[]): Body {
+export function encodeArguments(args: readonly unknown[]): CallBody {
   const isAlone = args.length === 1
   const at = args.findIndex(
     arg => arg instanceof Blob || arg instanceof ReadableStream || (isAlone && arg instanceof Uint8Array),
@@ -53,7 +53,7 @@ export function encodeKey(key: string): string {
 export async function call(
   requests: Requests,
   path: string,
-  [body, type, query]: Body,
+  [body, type, query]: CallBody,
   { deadline = 5_000, signal }: CallOptions,
   startedAt: number = performance.now(),
 ): Promise<unknown> {

@@ -6,7 +6,7 @@
 // - One client's tells to an actor arrive in order, and its later asks arrive after them.
 // - Arguments are encoded at the moment of the call.
 // - A queued tell does not time out while the tells ahead of it make progress.
-import { type Body, encodeArguments, call, queryOf, encodeKey } from './call.ts'
+import { type CallBody, encodeArguments, call, queryOf, encodeKey } from './call.ts'
 import type { AnyDoor, CallOptions, Client, FollowOptions, Stop } from './door-types.ts'
 import { failure } from './failure.ts'
 import { Feeds } from './feeds.ts'
@@ -55,8 +55,8 @@ function remote(deps: ClientDeps, path: string, options: CallOptions): object {
   const { requests, feeds, tells } = deps
   // a microtask, so that an error in the application's callback cannot break the client
   const problem = (error: Error): void => queueMicrotask(() => (options.problem ?? deps.problem)(error))
-  const tell = (name: string, body: Body): void => tellInOrder(deps, path, name, body, { ...options, problem })
-  const ask = async (name: string, body: Body): Promise<unknown> => {
+  const tell = (name: string, body: CallBody): void => tellInOrder(deps, path, name, body, { ...options, problem })
+  const ask = async (name: string, body: CallBody): Promise<unknown> => {
     const calledAt = performance.now()
     await tells.get(path)
     return call(requests, `${path}/${name}`, body, options, calledAt)
@@ -100,7 +100,7 @@ function tellInOrder(
   { requests, tells }: ClientDeps,
   path: string,
   name: string,
-  body: Body,
+  body: CallBody,
   options: CallOptions,
 ): void {
   const calledAt = performance.now()

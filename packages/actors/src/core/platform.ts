@@ -19,7 +19,7 @@ export interface ActorNumbers {
 }
 
 /** The identity of this process as a cluster node, with the table that assigns ids to remote threads. */
-export interface NodeIdentity {
+export interface LocalNode {
   /** The node's id, in the form `name~incarnation`. */
   readonly id: string
   readonly places: Symbols
@@ -38,7 +38,7 @@ export interface NodeIdentity {
 export interface Platform {
   readonly thread: number
   /** The node identity of this process; undefined outside of a cluster. */
-  readonly node?: NodeIdentity | undefined
+  readonly node?: LocalNode | undefined
   /** True if this node holds leases from a majority, so no other node can consider it down. Always true if absent. */
   readonly leased?: (() => boolean) | undefined
   /**
@@ -162,7 +162,7 @@ export interface Vault {
    * Stores `bytes[start, end)`, replacing the record with the handle `record` (0 for none). Returns the new handle,
    * which may differ. Returns 0 if there is no room, and then leaves the old record unchanged.
    */
-  put(record: number, kind: RecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number
+  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number
   drop(record: number): void
 }
 
@@ -170,10 +170,10 @@ export interface Vault {
  * The kind of a vault record. `source`: where a behavior is loaded from, shared by many actors. `birth`: the data
  * needed to spawn an actor again. `state`: an actor's checkpoint.
  */
-export type RecordKind = 'source' | 'birth' | 'state'
+export type VaultRecordKind = 'source' | 'birth' | 'state'
 
 export interface VaultRecord {
-  readonly kind: RecordKind
+  readonly kind: VaultRecordKind
   readonly handle: number
   /** The home thread. With the next three fields, it forms the actor's address. */
   readonly home: number
@@ -224,7 +224,7 @@ export interface FrameCodec {
 }
 
 /** The system-wide limits for actors. A behavior or a call may override them. */
-export interface Limits {
+export interface SystemLimits {
   /** The ms that an ask waits for its reply. */
   askDeadline: number
   /** The ms that a turn may take. */
@@ -238,7 +238,7 @@ export interface Limits {
   /** The size of a thread's vault in bytes. */
   vault: number
 }
-export const defaultLimits: Limits = {
+export const defaultLimits: SystemLimits = {
   askDeadline: 5_000,
   turnLimit: 30_000,
   capacity: 65_536,

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws'
 import type { Problem } from '../client/door-types.ts'
 import { fromJson, toJson } from '../client/value.ts'
 import type { Identity } from '../core/actors/caller.ts'
-import type { Feeds } from '../core/feeds/feeds.ts'
+import type { ThreadFeeds } from '../core/feeds/feeds.ts'
 import type { Admission, IdentifiedCaller } from './admission.ts'
 import type { HttpAnswer } from './answer.ts'
 import { queryArguments } from './arguments.ts'
@@ -26,7 +26,7 @@ export const ALL_FEEDS = 'all.feeds'
 export interface FeedDeps {
   readonly admission: Admission
   readonly limiter: Limiter
-  readonly feeds: Feeds
+  readonly feeds: ThreadFeeds
   /** The path at which the gateway is mounted. */
   readonly base: string
   readonly feedLifetimeMs: number | undefined

@@ -8,7 +8,7 @@
 import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { InvalidCall, messageOf } from '../core/errors.ts'
-import type { Feeds } from '../core/feeds/feeds.ts'
+import type { ThreadFeeds } from '../core/feeds/feeds.ts'
 import type { Following, FeedUpdate } from '../core/feeds/following.ts'
 import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../core/feeds/history.ts'
 import { LiveAnswers, type SendMessage } from './live-answers.ts'
@@ -32,7 +32,7 @@ export class FollowedActor {
    */
   dismissals = 0
   readonly #id: string
-  readonly #feeds: Feeds
+  readonly #feeds: ThreadFeeds
   readonly #following: Following
   readonly #problem: (error: unknown) => string
   readonly #onClose: () => void
@@ -45,7 +45,7 @@ export class FollowedActor {
   #isClosed = false
 
   /** `problem` logs an error, and turns it into the JSON that callers may see. */
-  constructor(feeds: Feeds, ref: ActorRef, problem: (error: unknown) => string, onClose: () => void) {
+  constructor(feeds: ThreadFeeds, ref: ActorRef, problem: (error: unknown) => string, onClose: () => void) {
     this.#id = ref.id
     this.#feeds = feeds
     this.#problem = problem

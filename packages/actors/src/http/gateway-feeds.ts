@@ -8,7 +8,7 @@
 import { toJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import type { Identity } from '../core/actors/caller.ts'
-import type { Feeds } from '../core/feeds/feeds.ts'
+import type { ThreadFeeds } from '../core/feeds/feeds.ts'
 import type { ResumePoint } from '../core/feeds/history.ts'
 import { askHandler } from './call.ts'
 import type { AuthorizedRequest } from './access-control.ts'
@@ -45,7 +45,7 @@ interface OpenFeed {
 }
 
 export class GatewayFeeds {
-  readonly #feeds: Feeds
+  readonly #feeds: ThreadFeeds
   readonly #limiter: Limiter
   readonly #problem: (error: unknown) => string
   readonly #actors = new Map<string, FollowedActor>()
@@ -59,7 +59,7 @@ export class GatewayFeeds {
   #timer: NodeJS.Timeout | undefined
 
   constructor(
-    feeds: Feeds,
+    feeds: ThreadFeeds,
     limiter: Limiter,
     problem: (error: unknown) => string,
     lifetimeMs: number = DEFAULT_FEED_LIFETIME_MS,

@@ -34,7 +34,7 @@ import { preflightHeaders } from './origins.ts'
 import { closingDown, Denied, notFound, problemAnswer, problemOf } from './problem.ts'
 import { STREAM_HEADERS } from './streamed-reply.ts'
 import { closeIfBodyPending, isBodyPending } from './unread-body.ts'
-import { Upgrades } from './upgrades.ts'
+import { SocketUpgrades } from './upgrades.ts'
 
 /** The HTTP handler that `gateway` returns. */
 export interface Gateway<Doors> {
@@ -102,7 +102,7 @@ export class OpenGateway implements ObservedGateway {
   readonly #mounts = new MountedServers(() => this.#feeds.close())
   /** The number of requests that have no response yet. */
   #running = 0
-  #upgrades: Upgrades | undefined
+  #upgrades: SocketUpgrades | undefined
   #openapi = { text: '', hash: '' }
   #openapiAt = Number.NEGATIVE_INFINITY
   #warnedAt = Number.NEGATIVE_INFINITY
@@ -157,7 +157,7 @@ export class OpenGateway implements ObservedGateway {
     return [...this.#doors.keys()]
   }
   get upgrade(): Gateway<unknown>['upgrade'] {
-    const upgrades = (this.#upgrades ??= new Upgrades({
+    const upgrades = (this.#upgrades ??= new SocketUpgrades({
       admission: this.#admission,
       feeds: this.#feeds,
       maxMessageBytes: this.#limiter.limits.body,

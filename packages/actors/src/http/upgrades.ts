@@ -27,7 +27,7 @@ export interface UpgradeDeps {
   isClosing(request: IncomingMessage): boolean
 }
 
-export class Upgrades {
+export class SocketUpgrades {
   readonly #deps: UpgradeDeps
   readonly #server: Library.WebSocketServer | undefined
 

@@ -23,7 +23,7 @@ import { ROUTE, routedTo } from '../core/actors/keyed-ref.ts'
 import { identify } from '../core/actors/keys.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { handlerIn } from '../core/behaviors/built-in.ts'
-import type { Limits } from '../core/platform.ts'
+import type { SystemLimits } from '../core/platform.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 import { Core, type HeaderOf, type TraceHeaders } from '../core/thread/core.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -194,6 +194,6 @@ class TracedMailbox extends Mailbox {
 }
 
 /** Creates the core. Each thread of a traced system calls this (tracing.ts). */
-export function makeCore(platform: ThreadPlatform, limits: Limits): Core {
+export function makeCore(platform: ThreadPlatform, limits: SystemLimits): Core {
   return new TracedCore(platform, limits)
 }

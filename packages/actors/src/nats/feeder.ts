@@ -9,10 +9,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { AnyRef } from '../api/ref.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
 import { ActorStopped, InvalidCall, SystemClosed, UnknownMethod, messageOf } from '../core/errors.ts'
-import { type ResumePoint, findResumePoint, type StreamPosition, type ReaderPositionWire } from './position.ts'
+import { type StreamResumePoint, findResumePoint, type StreamPosition, type ReaderPositionWire } from './position.ts'
 import { diagnose } from './refusals.ts'
 import { FailureLog, Retries } from './retries.ts'
-import type { ReadInterruptions, OmittedMessage, Source } from './source.ts'
+import type { ReadInterruptions, OmittedMessage, EventSource } from './source.ts'
 import { senderOf, type StoredMessageWire, type StreamName, type Streams } from './streams.ts'
 
 /** The reader's handler that takes a batch of messages. */
@@ -154,7 +154,7 @@ export class Feeder {
     await sleep(this.#retries.failed(kind, `${this.#reader.id} ${state}: ${reason}`), undefined, { ref: false })
   }
 
-  async #feed(streams: Streams, source: Source, { from, generation, warning }: ResumePoint): Promise<void> {
+  async #feed(streams: Streams, source: EventSource, { from, generation, warning }: StreamResumePoint): Promise<void> {
     if (warning !== undefined) this.#log(`${this.#reader.id} ${warning}`)
     this.#generation = generation
     for await (const messages of source.read(from, this.#losses, this.#ending.signal)) {

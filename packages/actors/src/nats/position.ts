@@ -6,7 +6,7 @@
 // - A feeder names the generation that its new one replaces. So if several detect a loss, only the first resets the
 //   reader.
 // - A stream's creation time cannot show a loss, because each server with a replica reports a different one.
-import { isSameTime, type Source } from './source.ts'
+import { isSameTime, type EventSource } from './source.ts'
 
 /** A reader's position: the sequence of a message, and how many of that message's events are done. */
 export type StreamPosition = readonly [message: number, events: number]
@@ -18,7 +18,7 @@ export interface ReaderPositionWire {
   /** When the message at that position was stored, in ms since 1970. 0 if unknown. */
   readonly time?: number
 }
-export interface ResumePoint {
+export interface StreamResumePoint {
   /** The sequence of the first message to read. */
   readonly from: number
   readonly generation: number
@@ -27,9 +27,9 @@ export interface ResumePoint {
 }
 
 export async function findResumePoint(
-  source: Source,
+  source: EventSource,
   { at: [message], made: generation, time = 0 }: ReaderPositionWire,
-): Promise<ResumePoint> {
+): Promise<StreamResumePoint> {
   if (message === 0) return { from: 1, generation: generation || source.createdAt }
   const stored = time === 0 ? undefined : await source.timeOf(message)
   const isIntact = stored === undefined ? source.last >= message || source.isMirror : isSameTime(stored, time)

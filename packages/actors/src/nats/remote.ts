@@ -8,7 +8,7 @@
 import type { NatsConnection } from '@nats-io/transport-node'
 import { type AnyBehavior, behavior, type Context } from '../api/behavior.ts'
 import type { AnyRef } from '../api/ref.ts'
-import { type Body, encodeArguments, encodeKey } from '../client/call.ts'
+import { type CallBody, encodeArguments, encodeKey } from '../client/call.ts'
 import type { Problem } from '../client/door-types.ts'
 import { fromJson } from '../client/value.ts'
 import type { ActorRef } from '../core/actors/ref.ts'
@@ -177,7 +177,7 @@ class RemoteClusterClient {
 }
 
 /** Encodes the arguments. Throws InvalidCall for a value that works only in this cluster, such as a ref. */
-function sendable(args: readonly unknown[]): Body {
+function sendable(args: readonly unknown[]): CallBody {
   try {
     return encodeArguments(args)
   } catch (cause) {

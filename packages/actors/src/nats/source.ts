@@ -33,7 +33,7 @@ export interface ReadInterruptions {
   count: number
 }
 
-export class Source {
+export class EventSource {
   readonly #endpoint: JetStreamEndpoint
   readonly #stream: StreamName
   readonly #info: StreamInfo

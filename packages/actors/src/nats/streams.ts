@@ -16,7 +16,7 @@ import { type Labels, MAX_HEADER_BYTES, readLabels, writeLabels } from './labels
 import type { NatsSettings } from './options.ts'
 import { diagnose } from './refusals.ts'
 import { connectTo, inboxPrefixOf, importOptional, Unusable, watchServer } from './server.ts'
-import { MAX_MESSAGE_BYTES, Source } from './source.ts'
+import { MAX_MESSAGE_BYTES, EventSource } from './source.ts'
 import { token } from './subjects.ts'
 
 /** How long the server may take to answer a request. */
@@ -301,12 +301,12 @@ export class Streams {
   }
 
   /** Opens a stream for reading. Another cluster's stream is looked up locally first, then in its JetStream domain. */
-  async source(stream: StreamName): Promise<Source> {
+  async source(stream: StreamName): Promise<EventSource> {
     const { name, domain } = stream
     if (domain === undefined) await this.ensure(stream)
     const infoAt = (manager: JetStreamManager): Promise<StreamInfo> => this.#request(() => manager.streams.info(name))
     try {
-      return new Source(this.#endpointOf(this.#manager), stream, await infoAt(this.#manager), MAX_MESSAGE_BYTES)
+      return new EventSource(this.#endpointOf(this.#manager), stream, await infoAt(this.#manager), MAX_MESSAGE_BYTES)
     } catch (error) {
       if (domain === undefined || (error as Error).name !== 'StreamNotFoundError') throw error
     }
@@ -316,7 +316,7 @@ export class Streams {
       throw new Error(`nobody answers for the JetStream domain '${domain}'`)
     })
     const maxBytes = limitsLeafMessages(this.#nc.info?.version ?? '') ? await this.#probeMaxPayload() : Infinity
-    return new Source(this.#endpointOf(manager, domain), stream, info, Math.min(maxBytes, MAX_MESSAGE_BYTES))
+    return new EventSource(this.#endpointOf(manager, domain), stream, info, Math.min(maxBytes, MAX_MESSAGE_BYTES))
   }
   #endpointOf(manager: JetStreamManager, domain?: string): JetStreamEndpoint {
     return {

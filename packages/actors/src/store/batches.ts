@@ -5,16 +5,16 @@
 // reads. A verdict is the epoch of an operation's key, 0 where it has none, or FENCED.
 import {
   type ActorKey,
-  type Answer,
-  type Batch,
+  type StoreAnswer,
+  type StoreBatch,
   type BatchResult,
   type Commit,
   type Inbox,
-  type Json,
+  type JsonText,
   MAX_CLAIM_RECEIPTS,
   MAX_INBOX_MESSAGES,
   type MessageKind,
-  type Operation,
+  type StoreOperation,
   type Receipt,
   type StoredMessage,
   type StoredState,
@@ -38,8 +38,8 @@ export interface KeyReader {
   readyMessages(key: ActorKey, kind: MessageKind, now: number): Iterable<StoredMessage>
   /** Those that have not expired, by name. */
   receipts(key: ActorKey, now: number): Iterable<Receipt>
-  receipt(key: ActorKey, name: string, now: number): Json | null
-  row(key: ActorKey, name: string): Json | null
+  receipt(key: ActorKey, name: string, now: number): JsonText | null
+  row(key: ActorKey, name: string): JsonText | null
 }
 
 export interface Tables extends KeyReader {
@@ -51,7 +51,7 @@ export interface Tables extends KeyReader {
   commit(commit: Commit, now: number): number
 }
 
-export function applyBatch(tables: Tables, { writer, number, after, now, operations }: Batch): BatchResult {
+export function applyBatch(tables: Tables, { writer, number, after, now, operations }: StoreBatch): BatchResult {
   const last = tables.writer(writer)
   if ((last?.batch ?? 0) < after) return { kind: 'rewound' }
   if (last !== undefined && last.batch > number) throw new StoreUnavailable('this is a late copy of an old batch')
@@ -64,16 +64,16 @@ export function applyBatch(tables: Tables, { writer, number, after, now, operati
   return { kind: 'applied', answers, recorded }
 }
 
-function write(tables: Tables, operation: Operation, now: number): number {
+function write(tables: Tables, operation: StoreOperation, now: number): number {
   if (operation.kind === 'commit') return tables.commit(operation, now)
   return operation.kind === 'claim' ? tables.claim(operation, now) : 0
 }
 
-export function commitAnswer(verdict: number): Answer {
+export function commitAnswer(verdict: number): StoreAnswer {
   return verdict === FENCED ? { kind: 'fenced' } : { kind: 'committed', epoch: verdict }
 }
 
-function answerTo(tables: KeyReader, operation: Operation, verdict: number, now: number): Answer {
+function answerTo(tables: KeyReader, operation: StoreOperation, verdict: number, now: number): StoreAnswer {
   switch (operation.kind) {
     case 'commit':
       return commitAnswer(verdict)

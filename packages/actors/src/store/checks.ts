@@ -2,7 +2,7 @@
 //
 // Invariant: an operation that passes has only names and numbers that every store holds unchanged. A driver would turn
 // half a surrogate pair into U+FFFD, and so write to another key.
-import type { Commit, MessageChange, Operation } from './contract.ts'
+import type { Commit, MessageChange, StoreOperation } from './contract.ts'
 import { isName, MAX_GROUP_BYTES, MAX_NAME_BYTES } from './names.ts'
 
 /** The most characters in one commit. It must fit one statement, and one frame between threads. */
@@ -11,7 +11,7 @@ const MAX_COMMIT_CHARS = 48 * 2 ** 20
 const ITEM_CHARS = 32
 
 /** About how many characters the operation has. */
-export function sizeOf(operation: Operation): number {
+export function sizeOf(operation: StoreOperation): number {
   let size = ITEM_CHARS + operation.group.length + operation.key.length
   if (operation.kind !== 'commit') return size
   const { state, rows, receipts, messages, tells, events } = operation
@@ -29,7 +29,7 @@ export function sizeOf(operation: Operation): number {
 }
 
 /** Why a store rejects these operations, or undefined if it takes them. */
-export function rejectionOf(operations: readonly Operation[]): string | undefined {
+export function rejectionOf(operations: readonly StoreOperation[]): string | undefined {
   for (const operation of operations) {
     const problem = keyProblem(operation.group, operation.key) ?? contentProblem(operation)
     if (problem !== undefined) return problem
@@ -37,7 +37,7 @@ export function rejectionOf(operations: readonly Operation[]): string | undefine
   return undefined
 }
 
-function contentProblem(operation: Operation): string | undefined {
+function contentProblem(operation: StoreOperation): string | undefined {
   if (operation.kind === 'commit') return commitProblem(operation)
   return 'name' in operation ? nameProblem(`the name of a ${operation.kind}`, operation.name) : undefined
 }

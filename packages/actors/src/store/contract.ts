@@ -6,7 +6,7 @@
 // Any method may throw while the store cannot be reached, and may then be called again.
 
 /** A value as `encode` writes it. A store returns the text unchanged. */
-export type Json = string
+export type JsonText = string
 
 /** How long the sweep leaves a key alone that it has returned. */
 export const WAKE_AGAIN_MS = 5_000
@@ -34,7 +34,7 @@ export interface ActorKey {
 }
 
 // ── operations ──────────────────────────────────────────────────────────────────────────────────────────────
-export type Operation = Claim | Commit | ReadInbox | ReadValue
+export type StoreOperation = Claim | Commit | ReadInbox | ReadValue
 
 /**
  * Makes the caller the key's owner, and loads the key. All earlier owners are fenced from then on. A claim of a key
@@ -67,30 +67,30 @@ export interface Commit extends ActorKey {
   /** Deletes the key's state, rows and reminders. Its receipts and events stay, and so do tells to it. */
   readonly forget?: boolean | undefined
   /** Replaces the state, with `version` and `status`. Without it all three stay. Only keys with state are listed. */
-  readonly state?: Json | undefined
+  readonly state?: JsonText | undefined
   /** The version of the code that wrote `state`: a 32-bit integer, 0 by default. */
   readonly version?: number | undefined
   /** What the key is listed and counted by, such as the status of a workflow's run. */
   readonly status?: string | undefined
   /** A value of null deletes the row. */
-  readonly rows?: readonly (readonly [name: string, value: Json | null])[] | undefined
+  readonly rows?: readonly (readonly [name: string, value: JsonText | null])[] | undefined
   readonly receipts?: readonly Receipt[] | undefined
   readonly messages?: readonly MessageChange[] | undefined
   /** Appended to the inboxes of their receivers, which need not be stored yet. */
-  readonly tells?: readonly Tell[] | undefined
+  readonly tells?: readonly StoredTell[] | undefined
   /** Durable events. They appear in this key's own inbox until a later commit deletes them, once they are published. */
-  readonly events?: readonly Json[] | undefined
+  readonly events?: readonly JsonText[] | undefined
 }
 
 /** The outcome of a call under an idempotency key. Receipts and rows have separate names. */
 export interface Receipt {
   readonly name: string
-  readonly value: Json
+  readonly value: JsonText
   readonly expires: number
 }
 
-export interface Tell extends ActorKey {
-  readonly body: Json
+export interface StoredTell extends ActorKey {
+  readonly body: JsonText
 }
 
 export type MessageChange = SetReminder | DeleteMessage | FailMessage
@@ -99,7 +99,7 @@ export type MessageChange = SetReminder | DeleteMessage | FailMessage
 export interface SetReminder {
   readonly kind: 'remind'
   readonly name: string
-  readonly body: Json
+  readonly body: JsonText
   /** From when it is in the inbox. */
   readonly due: number
   /** From when the sweep returns its key; `due` by default, and no later. With `due: NEVER` it only wakes the key. */
@@ -128,9 +128,9 @@ export interface FailMessage {
 }
 
 // ── answers ─────────────────────────────────────────────────────────────────────────────────────────────────
-export type Answer = Claimed | Committed | Fenced | Inbox | Value
+export type StoreAnswer = Claimed | Committed | Fenced | Inbox | Value
 
-export type AnswerTo<O extends Operation> = O extends Claim
+export type AnswerTo<O extends StoreOperation> = O extends Claim
   ? Claimed
   : O extends Commit
     ? Committed | Fenced
@@ -143,7 +143,7 @@ export interface Claimed {
   /** Greater than every earlier epoch of this key, even after `forget`. 0: the key is not stored. */
   readonly epoch: number
   /** Null for a key that is new or forgotten. Its version is then 0, and its status null. */
-  readonly state: Json | null
+  readonly state: JsonText | null
   readonly version: number
   readonly status: string | null
   readonly inbox: Inbox
@@ -181,7 +181,7 @@ export interface StoredMessage {
   readonly kind: MessageKind
   /** The store names tells and events: `~` and 19 digits, unique in the store. */
   readonly name: string
-  readonly body: Json
+  readonly body: JsonText
   /** When a reminder was due, or when a tell or event was stored. A failure does not change it. */
   readonly due: number
   readonly rule: string | null
@@ -191,12 +191,12 @@ export interface StoredMessage {
 
 export interface Value {
   readonly kind: 'value'
-  readonly value: Json | null
+  readonly value: JsonText | null
 }
 
 // ── batches ─────────────────────────────────────────────────────────────────────────────────────────────────
 /** `GroupCommit` builds these. A writer has one batch under way, and repeats it unchanged until it has a result. */
-export interface Batch {
+export interface StoreBatch {
   /** Unique among all that ever write to this store. */
   readonly writer: string
   /** Grows with each batch of this writer, from 1. */
@@ -205,12 +205,12 @@ export interface Batch {
   readonly after: number
   readonly now: number
   /** At most one for each key. They are sorted by key, so that all nodes take their locks in one order. */
-  readonly operations: readonly Operation[]
+  readonly operations: readonly StoreOperation[]
 }
 
 export type BatchResult =
   /** One answer for each operation. `recorded` is false if the batch had nothing to write. */
-  | { readonly kind: 'applied'; readonly answers: readonly Answer[]; readonly recorded: boolean }
+  | { readonly kind: 'applied'; readonly answers: readonly StoreAnswer[]; readonly recorded: boolean }
   /** The store will never take this batch, and has written nothing. */
   | { readonly kind: 'rejected'; readonly reason: string }
   /** The store has lost confirmed commits, as when a backup is restored. It has written nothing of this batch. */
@@ -223,7 +223,7 @@ export interface Page<T> {
   readonly more: boolean
 }
 
-export type Row = readonly [name: string, value: Json]
+export type Row = readonly [name: string, value: JsonText]
 
 /** The rows of one key whose names lie within all bounds that are given. */
 export interface RowQuery extends ActorKey {
@@ -249,7 +249,7 @@ export interface ListedKey {
 }
 
 export interface StoredState {
-  readonly state: Json
+  readonly state: JsonText
   readonly version: number
   readonly status: string | null
   readonly epoch: number
@@ -308,7 +308,7 @@ export interface StateStore {
    * Applies the batch in one durable transaction. If this throws, the outcome is unknown: send the same batch again.
    * A repeat gets the same epochs and verdicts, and reads again. Many writers may call this at once.
    */
-  exchange(batch: Batch): Promise<BatchResult>
+  exchange(batch: StoreBatch): Promise<BatchResult>
 
   /**
    * The keys that have a message to wake for, each once; it looks at `limit` messages of each group, the longest waiting

@@ -2,7 +2,7 @@
 //
 // Invariants: a fault happens only when it is asked for, and time passes only through the timer that is given, so a seed
 // replays a run. Closing the connection leaves the store open for other nodes, and for this node's next start.
-import type { Batch, BatchResult, StateStore, StoreInfo } from './contract.ts'
+import type { StoreBatch, BatchResult, StateStore, StoreInfo } from './contract.ts'
 import { StoreUnavailable } from './errors.ts'
 
 export class FaultyStore implements StateStore {
@@ -37,7 +37,7 @@ export class FaultyStore implements StateStore {
     this.#lateMs.push(ms)
   }
 
-  exchange(batch: Batch): Promise<BatchResult> {
+  exchange(batch: StoreBatch): Promise<BatchResult> {
     const writes = batch.operations.some(({ kind }) => kind === 'commit' || kind === 'claim')
     return this.#call(writes, async () => {
       const lateMs = this.#lateMs.shift()

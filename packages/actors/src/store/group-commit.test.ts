@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Batch, type Commit, type StateStore, WRITER_RETENTION_MS } from './contract.ts'
+import { type StoreBatch, type Commit, type StateStore, WRITER_RETENTION_MS } from './contract.ts'
 import { FaultyStore } from './faulty.ts'
 import {
   type CommitPlatform,
@@ -53,9 +53,9 @@ class World implements CommitPlatform {
 function setUp({ lanes = 1, seed = 1, store = new MemoryStore() } = {}) {
   const world = new World(seed)
   const connection = new FaultyStore(store, world.setTimer)
-  const sent: Batch[] = []
+  const sent: StoreBatch[] = []
   const events: StoreEvent[] = []
-  const exchange = (batch: Batch) => (sent.push(batch), connection.exchange(batch))
+  const exchange = (batch: StoreBatch) => (sent.push(batch), connection.exchange(batch))
   const commits = new GroupCommit({ exchange }, world, { lanes, onEvent: event => events.push(event) })
   const keysSent = (): string[] => sent.map(({ operations }) => operations.map(({ key }) => key).join(''))
   return { world, store, connection, commits, sent, events, keysSent }
@@ -223,14 +223,14 @@ test("one caller's error stops no other", async () => {
 /** Two nodes take counters from each other while their connections fail. Returns whether the books are right. */
 async function booksBalance(
   seed: number,
-  spoil: (batch: Batch, store: StateStore) => Promise<Batch> | Batch,
+  spoil: (batch: StoreBatch, store: StateStore) => Promise<StoreBatch> | StoreBatch,
 ): Promise<boolean> {
   const world = new World(seed)
   const store = new MemoryStore()
   const confirmed = new Map(Array.from('ab', key => [key, [] as string[]]))
   const work = [1, 2].flatMap(() => {
     const connection = new FaultyStore(store, world.setTimer)
-    const exchange = async (batch: Batch) => {
+    const exchange = async (batch: StoreBatch) => {
       const chance = world.random()
       Object.assign(connection, { isDown: chance < 0.1, delayMs: 20 * world.random() })
       if (chance > 0.8) connection.loseAnswers()
@@ -267,7 +267,7 @@ test('under any faults, each confirmed commit counts once, and no other one coun
 test('that check fails without the recognition of repeats, and without the fence', async () => {
   let copies = 0
   expect(await booksBalance(1, batch => ({ ...batch, writer: `${++copies}`, after: 0 }))).toBe(false)
-  const unfenced = async (batch: Batch, store: StateStore): Promise<Batch> => {
+  const unfenced = async (batch: StoreBatch, store: StateStore): Promise<StoreBatch> => {
     const operations = batch.operations.map(async operation => ({
       ...operation,
       epoch: (await store.peek(operation))?.epoch ?? 0,

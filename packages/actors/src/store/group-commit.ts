@@ -7,11 +7,11 @@ import { SystemClosed } from '../core/errors.ts'
 import { sizeOf } from './checks.ts'
 import {
   type ActorKey,
-  type Answer,
+  type StoreAnswer,
   type AnswerTo,
-  type Batch,
+  type StoreBatch,
   type BatchResult,
-  type Operation,
+  type StoreOperation,
   type StateStore,
   WRITER_RETENTION_MS,
 } from './contract.ts'
@@ -66,12 +66,12 @@ export interface GroupCommitOptions {
 
 interface Submitted {
   readonly id: string
-  readonly make: () => Operation | undefined
-  readonly done: (outcome: Answer | Failed) => void
+  readonly make: () => StoreOperation | undefined
+  readonly done: (outcome: StoreAnswer | Failed) => void
 }
 
 interface Entry {
-  readonly operation: Operation
+  readonly operation: StoreOperation
   /** Undefined once it has been called. */
   done: Submitted['done'] | undefined
   /** Whether the store may have applied it. */
@@ -130,7 +130,7 @@ export class GroupCommit {
    * Queues an operation on `key`. `make` is called when its batch leaves, so it can include all that has happened until
    * then. If it returns undefined, nothing is sent and `done` is not called. Neither is called during `submit`.
    */
-  submit<O extends Operation>(
+  submit<O extends StoreOperation>(
     key: ActorKey,
     make: () => O | undefined,
     done: (outcome: AnswerTo<O> | Failed) => void,
@@ -144,7 +144,7 @@ export class GroupCommit {
   }
 
   /** `submit`, for an operation that is complete. */
-  send<O extends Operation>(operation: O): Promise<AnswerTo<O> | Failed> {
+  send<O extends StoreOperation>(operation: O): Promise<AnswerTo<O> | Failed> {
     return new Promise(resolve => this.submit(operation, () => operation, resolve))
   }
 
@@ -259,7 +259,7 @@ export class GroupCommit {
     }
   }
 
-  #nextBatch(lane: Lane, entries: readonly Entry[]): Batch {
+  #nextBatch(lane: Lane, entries: readonly Entry[]): StoreBatch {
     const now = Math.floor(this.#platform.wall())
     // a store that has deleted an idle writer would take that writer's next batch for a sign of lost commits
     if (now - lane.activeAt > MAX_WRITER_IDLE_MS) {
@@ -269,7 +269,7 @@ export class GroupCommit {
     return { writer: lane.writer, number: ++lane.number, after: lane.after, now, operations }
   }
 
-  #applied(batch: Batch, entries: readonly Entry[], answers: readonly Answer[]): void {
+  #applied(batch: StoreBatch, entries: readonly Entry[], answers: readonly StoreAnswer[]): void {
     this.counts.batches++
     this.counts.operations += entries.length
     const { onBatch } = this.#options
@@ -293,7 +293,7 @@ export class GroupCommit {
     }
   }
 
-  #settle(entry: Entry, outcome: Answer | Failed): void {
+  #settle(entry: Entry, outcome: StoreAnswer | Failed): void {
     const { done } = entry
     entry.done = undefined
     if (done !== undefined) this.#guarded(() => done(outcome))

@@ -7,7 +7,7 @@ import {
   type ActorKey,
   type Commit,
   EMPTY_KEY_RETENTION_MS,
-  type Json,
+  type JsonText,
   type MessageChange,
   type MessageKind,
   type Receipt,
@@ -32,7 +32,7 @@ interface ActorRecord {
 
 export interface KeyRecords extends ActorKey {
   actor: ActorRecord | undefined
-  readonly rows: Map<string, Json>
+  readonly rows: Map<string, JsonText>
   readonly receipts: Map<string, Receipt>
   readonly messages: Map<string, MessageRecord>
 }
@@ -120,12 +120,12 @@ export class MemoryTables implements Tables {
     return [...(this.find(key)?.receipts.values() ?? [])].filter(({ expires }) => expires > now).toSorted(byName)
   }
 
-  receipt(key: ActorKey, name: string, now: number): Json | null {
+  receipt(key: ActorKey, name: string, now: number): JsonText | null {
     const receipt = this.find(key)?.receipts.get(name)
     return receipt !== undefined && receipt.expires > now ? receipt.value : null
   }
 
-  row(key: ActorKey, name: string): Json | null {
+  row(key: ActorKey, name: string): JsonText | null {
     return this.find(key)?.rows.get(name) ?? null
   }
 
@@ -138,7 +138,7 @@ export class MemoryTables implements Tables {
     return records
   }
 
-  #append(to: ActorKey, kind: MessageKind, body: Json, now: number): void {
+  #append(to: ActorKey, kind: MessageKind, body: JsonText, now: number): void {
     const name = messageName(++this.#counter)
     const times = { due: now, ready: 0, wake: now + WAKE_GRACE_MS }
     this.#ensure(to).messages.set(name, { kind, name, body, ...times, rule: null, tries: 0, error: null })

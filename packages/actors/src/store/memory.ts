@@ -6,7 +6,7 @@ import { applyBatch } from './batches.ts'
 import { rejectionOf } from './checks.ts'
 import {
   type ActorKey,
-  type Batch,
+  type StoreBatch,
   type BatchResult,
   type GroupStatistics,
   type KeyCount,
@@ -44,7 +44,7 @@ export class MemoryStore implements StateStore {
     return () => void (this.#tables = saved.copy())
   }
 
-  async exchange(batch: Batch): Promise<BatchResult> {
+  async exchange(batch: StoreBatch): Promise<BatchResult> {
     const tables = this.#open()
     const reason = rejectionOf(batch.operations)
     return reason === undefined ? applyBatch(tables, batch) : { kind: 'rejected', reason }

@@ -10,7 +10,7 @@ import { nameOn, partsOf } from '../core/values/names.ts'
 import { localPrototypeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
 import { codecNamed, describe, serializerOf, formatKey } from '../core/values/sendable.ts'
 import { MAX_HOLES } from '../core/values/walk.ts'
-import type { Json } from './contract.ts'
+import type { JsonText } from './contract.ts'
 import { NotStorable } from './errors.ts'
 import { isText } from './names.ts'
 
@@ -32,14 +32,14 @@ export interface RefHooks {
 }
 
 /** Throws NotStorable. `root` is what its message calls the value, such as `state`. */
-export function encode(value: unknown, refs?: RefHooks, root = 'value'): Json {
+export function encode(value: unknown, refs?: RefHooks, root = 'value'): JsonText {
   const encoder = new Encoder(refs, root)
   encoder.write(value)
   return encoder.text
 }
 
 /** Throws InvalidCall if the text needs a codec, a ref or a form that this program lacks. */
-export function decode(text: Json, refs?: RefHooks): unknown {
+export function decode(text: JsonText, refs?: RefHooks): unknown {
   const value: unknown = JSON.parse(text)
   // an operator's `jsonb` functions may have changed the spaces, so only the quote and the $ are looked for
   return text.includes('"$') ? revive(value, refs) : value

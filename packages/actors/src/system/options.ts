@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
-import { defaultLimits, type Limits } from '../core/platform.ts'
+import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
 import type { WatchLimits } from '../runtime/watchdog/watch.ts'
@@ -48,10 +48,10 @@ export const limitOptions = [
 /**
  * Validates the limits and fills in their defaults. `call` names the calling function in errors. Throws InvalidCall.
  */
-export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOptions): Limits {
+export function checkLimits(call: string, { mailbox = {}, ...options }: LimitOptions): SystemLimits {
   checkOptionKeys(`${call}: mailbox`, mailbox, ['capacity', 'bytes'])
   const values = { ...options, ...mailbox }
-  const limit = (name: keyof Limits): number => aboveZero(call, name, values[name], defaultLimits[name])
+  const limit = (name: keyof SystemLimits): number => aboveZero(call, name, values[name], defaultLimits[name])
   return {
     askDeadline: limit('askDeadline'),
     turnLimit: limit('turnLimit'),
@@ -164,7 +164,7 @@ export interface SystemSettings {
   node: UnresolvedNodeSettings | undefined
   dataDir: string | undefined
   threads: number
-  limits: Limits
+  limits: SystemLimits
   balance: ReturnType<typeof balanceSettings>
   tracing: Tracing | undefined
   resourceLimits: ResourceLimits | undefined

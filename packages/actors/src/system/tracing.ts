@@ -3,7 +3,7 @@
 //
 // Invariant: all threads of a system use the same kind of core, including replacement threads.
 import { InvalidCall, describeValue } from '../core/errors.ts'
-import type { Limits } from '../core/platform.ts'
+import type { SystemLimits } from '../core/platform.ts'
 import { Core } from '../core/thread/core.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 
@@ -16,7 +16,7 @@ export interface Tracing {
 /** How long a thread that ends waits for the export of its last spans. */
 export const FLUSH_SPANS_WITHIN_MS = 5_000
 
-export type MakeCore = (platform: ThreadPlatform, limits: Limits) => Core
+export type MakeCore = (platform: ThreadPlatform, limits: SystemLimits) => Core
 
 const plain: MakeCore = (platform, limits) => new Core(platform, limits)
 

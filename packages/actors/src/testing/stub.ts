@@ -5,7 +5,7 @@
 // - An actor that receives a stub gets a copy bound to itself, so that a probe can record what the actor sends.
 // - A bound stub copies arguments and replies, as messages do.
 // - An ask of a method without an answer is rejected, and a tell is ignored.
-import { ActorRef, type Receiver } from '../core/actors/ref.ts'
+import { ActorRef, type RefReceiver } from '../core/actors/ref.ts'
 import { Address } from '../core/actors/address.ts'
 import type { Asker, From } from '../core/actors/ask.ts'
 import type { Cell } from '../core/turns/cell.ts'
@@ -53,9 +53,9 @@ class StubRef extends ActorRef {
   readonly #tells = methods((method, args) => this.#tell(method, args))
   readonly #asks = methods((method, args) => this.#ask(method, args))
   readonly #answers: AnyAnswers
-  readonly #holder: (Receiver & { core: Partial<Recorder> }) | undefined
+  readonly #holder: (RefReceiver & { core: Partial<Recorder> }) | undefined
 
-  constructor(answers: AnyAnswers, address: Address, holder: Receiver | undefined) {
+  constructor(answers: AnyAnswers, address: Address, holder: RefReceiver | undefined) {
     super(address, holder?.cell)
     this.#answers = answers
     this.#holder = holder
@@ -127,18 +127,18 @@ class StubRef extends ActorRef {
     holder.core.record?.(this.id, method, copy)
     return copy
   }
-  #copied(value: unknown, root: string, to: Receiver | undefined): unknown {
+  #copied(value: unknown, root: string, to: RefReceiver | undefined): unknown {
     return to === undefined ? value : to.core.copyFor(value, to, root)
   }
 
-  static bound(ref: StubRef, holder: Receiver): StubRef {
+  static bound(ref: StubRef, holder: RefReceiver): StubRef {
     return new StubRef(ref.#answers, ref.address, holder)
   }
 }
 
 const stubTravel: TravelKind<StubRef> = {
   tag: '',
-  copy: (ref, to) => StubRef.bound(ref, to as Receiver),
+  copy: (ref, to) => StubRef.bound(ref, to as RefReceiver),
   pack() {
     throw new NotSendable('', 'a stub, which stays on its thread')
   },

@@ -1,6 +1,6 @@
 // Simulated threads whose vaults a test can look into, and what it finds there.
 import type { Cell } from '../../src/core/turns/cell.ts'
-import { defaultLimits, type Limits } from '../../src/core/platform.ts'
+import { defaultLimits, type SystemLimits } from '../../src/core/platform.ts'
 import { type SavedActor, savedActors } from '../../src/core/failover/checkpoint-reader.ts'
 import { runWorld, type Simulation } from '../../src/testing/simulation/simulation.ts'
 import { trackWait } from '../../src/testing/simulation/waiting.ts'
@@ -53,7 +53,7 @@ export class Vaults {
 /** Runs on three simulated threads beside the first, on several seeds. */
 export async function onVaults(
   run: (vaults: Vaults) => Promise<void>,
-  limits: Partial<Limits> = {},
+  limits: Partial<SystemLimits> = {},
   lane?: { messages: number; bytes: number },
 ): Promise<void> {
   for (let seed = 1; seed <= 10; seed++) {

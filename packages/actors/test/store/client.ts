@@ -2,12 +2,12 @@
 import { randomUUID } from 'node:crypto'
 import type {
   ActorKey,
-  Answer,
+  StoreAnswer,
   AnswerTo,
-  Batch,
+  StoreBatch,
   Claimed,
   Commit,
-  Operation,
+  StoreOperation,
   StateStore,
   StoredMessage,
 } from '../../src/store/contract.ts'
@@ -47,19 +47,19 @@ export class Writer {
     this.#store = store
   }
 
-  batch(...operations: Operation[]): Batch {
+  batch(...operations: StoreOperation[]): StoreBatch {
     return { writer: this.#id, number: ++this.#number, after: this.#after, now: this.now, operations }
   }
 
   /** Throws unless the batch is applied. */
-  async apply(batch: Batch): Promise<readonly Answer[]> {
+  async apply(batch: StoreBatch): Promise<readonly StoreAnswer[]> {
     const result = await this.#store.exchange(batch)
     if (result.kind !== 'applied') throw new Error(JSON.stringify(result))
     if (result.recorded) this.#after = batch.number
     return result.answers
   }
 
-  async send<O extends Operation>(operation: O): Promise<AnswerTo<O>> {
+  async send<O extends StoreOperation>(operation: O): Promise<AnswerTo<O>> {
     const [answer] = await this.apply(this.batch(operation))
     return answer as AnswerTo<O>
   }

@@ -73,10 +73,10 @@ export function askStore<Q extends StoreQuery>(onNode: object, query: Q): Promis
 /** Answers a query. Runs in the node's replica registry. */
 export async function answerQuery(
   by: Pick<Context, 'lookup'>,
-  registry: RegistryState,
+  registryState: RegistryState,
   query: StoreQuery,
 ): Promise<Answers[keyof Answers]> {
-  const { store, seats } = registry
+  const { store, seats } = registryState
   const specs = (): ReplicaSpec[] => [...seats.values()].flatMap(members => [...members.values()])
   switch (query.for) {
     case 'schedule':
@@ -84,26 +84,26 @@ export async function answerQuery(
         .map(spec => ({ spec, at: wakeTime(store!, spec) }))
         .filter(({ at }) => at < Infinity)
     case 'logs':
-      return store === undefined ? [] : await logsOfStoppedGroup(store, registry, query.group)
+      return store === undefined ? [] : await logsOfStoppedGroup(store, registryState, query.group)
     case 'data nodes': {
       if (store === undefined) return undefined
       const { add, remove } = query
-      const before = (registry.dataNodes ??= readDataNodes(store, specs))
+      const before = (registryState.dataNodes ??= readDataNodes(store, specs))
       const list = remove === undefined ? unionOf([before, add ?? before]) : withoutNode(before, remove)
       if (!isSameList(list, before)) {
         writeDataNodes(store, list)
-        registry.dataNodes = list
+        registryState.dataNodes = list
         await store.sync()
       }
-      const { recovery } = registry
+      const { recovery } = registryState
       return { list, hasReplicas: seats.size > 0, ...(recovery && { recovery }) }
     }
     case 'pause':
       return (
-        store === undefined || (await applyPause(by, (registry.pauses ??= new Map()), durableRefs(registry), query))
+        store === undefined || (await applyPause(by, (registryState.pauses ??= new Map()), durableRefs(registryState), query))
       )
     case 'remaining pause':
-      return registry.pauses === undefined ? 0 : remainingPauseMs(by, registry.pauses)
+      return registryState.pauses === undefined ? 0 : remainingPauseMs(by, registryState.pauses)
     default:
       return query satisfies never
   }

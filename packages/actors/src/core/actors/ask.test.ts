@@ -1,12 +1,12 @@
 // The numbers of asks: found as long as they wait, never mistaken for another's.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Ask, Asks, Chain } from './ask.ts'
+import { type Ask, PendingAsks, Chain } from './ask.ts'
 import { Address } from './address.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 
 const make = () => ({ number: -1 }) as Ask
-function add(asks: Asks, ask: Ask): number {
+function add(asks: PendingAsks, ask: Ask): number {
   return (ask.number = asks.add(ask))
 }
 
@@ -14,7 +14,7 @@ test('an ask is found by its number from add to remove, and by no other', () => 
   const steps = fc.array(fc.oneof(fc.constant('add'), fc.nat(50)), { maxLength: 600 })
   fc.assert(
     fc.property(steps, list => {
-      const asks = new Asks()
+      const asks = new PendingAsks()
       const waiting = new Map<number, Ask>()
       const ended = new Set<number>()
       for (const step of list) {
@@ -42,7 +42,7 @@ test('an ask is found by its number from add to remove, and by no other', () => 
 })
 
 test('a number does not come again soon, however few wait; one that waits for long is passed over', () => {
-  const asks = new Asks()
+  const asks = new PendingAsks()
   const patient = make()
   const first = add(asks, patient)
   const seen = new Set([first])

@@ -199,7 +199,7 @@ const MAX_LATE_ASKS = 10_000
  * The table of a thread's numbered asks. The low bits of a number select its slot. A number is skipped if a
  * long-running ask occupies its slot. The table is at most half full, so skips are rare.
  */
-export class Asks {
+export class PendingAsks {
   #slots: (Ask | undefined)[] = new Array<Ask | undefined>(MIN_SLOTS).fill(undefined)
   #mask = MIN_SLOTS - 1
   #last = -1

@@ -4,7 +4,7 @@
 // Invariants:
 // - Only the first resolve or reject counts. A reply to an ask that has already ended is dropped.
 // - If no asker waits for the turn, the thread is -1 and the reply is dropped.
-import type { Receiver } from './ref.ts'
+import type { RefReceiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
 import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
 import { reply } from './gate.ts'
@@ -67,7 +67,7 @@ export const deferredReplySerializer: TravelKind<DeferredReply> = {
   pack: reply => DeferredReply.parts(reply),
   unpack(plain, to) {
     const [thread, number] = plain as [number, number]
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     return new DeferredReply(core, thread, number, cell)
   },
 }

@@ -5,7 +5,7 @@
 //
 // Invariant: no message overtakes an earlier one of the same actor. `extra.holds` lets other actors skip these checks.
 import type { Address } from './address.ts'
-import type { AskAnswer, LiveActor, SenderFence, ActorOutbox } from './live-actor.ts'
+import type { AskAnswer, LiveActor, SenderFenceView, ActorOutbox } from './live-actor.ts'
 import type { ActorThread } from './thread.ts'
 
 /** Returns the actor's outbox if its outgoing messages must wait for a checkpoint now. */
@@ -14,7 +14,7 @@ export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined 
   return outbox?.open === true ? outbox : undefined
 }
 /** Returns the actor's sender fence if its messages to `to` must wait behind it. */
-export function fenceTo(owner: LiveActor | undefined, to: Address): SenderFence | undefined {
+export function fenceTo(owner: LiveActor | undefined, to: Address): SenderFenceView | undefined {
   const fence = owner?.extra?.senderFence
   return fence?.holds(to) === true ? fence : undefined
 }

@@ -5,7 +5,7 @@
 // - A message is sent as a `route` call to a router or to this thread's group proxy (core/groups/groups.ts), which
 //   forwards it. So its sender, call chain, deadline and order are those of a plain send.
 // - From one thread, all refs to the actor of a hosted key use the same route.
-import { ActorRef, type AskLimits, type Receiver } from './ref.ts'
+import { ActorRef, type AskLimits, type RefReceiver } from './ref.ts'
 import type { Address } from './address.ts'
 import type { From } from './ask.ts'
 import { argumentList, senderFor } from './caller.ts'
@@ -268,8 +268,8 @@ export const routedRefSerializer: TravelKind<RoutedRef> = {
   tag: 'routed ref',
   wire: ['protocol', 'protocol', 'text', 'text'],
   copy(ref, to) {
-    checkSameSystem(ref.group, (to as Receiver).core)
-    return ref.bound((to as Receiver).cell, undefined)
+    checkSameSystem(ref.group, (to as RefReceiver).core)
+    return ref.bound((to as RefReceiver).cell, undefined)
   },
   pack({ group, protocol, key }, from) {
     checkSameSystem(group, from)
@@ -277,7 +277,7 @@ export const routedRefSerializer: TravelKind<RoutedRef> = {
   },
   unpack(plain, to) {
     const [protocol, proxyProtocol, name, key] = plain as [number, number, string, string]
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     const group = core.groups.get(core.behaviors.protocol(proxyProtocol), name)
     const ref = new RoutedRef(group, core.behaviors.protocol(protocol), key, cell)
     group.hasRefsOf(ref.protocol)
@@ -315,7 +315,7 @@ export const keyedRefsSerializer: TravelKind<KeyedRefs> = {
   tag: 'keyed refs',
   wire: ['protocol', 'protocol', 'text'],
   copy({ group, protocol }, to) {
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     return new KeyedRefs(checkSameSystem(group, core), protocol, cell)
   },
   pack({ group, protocol }, from) {
@@ -323,7 +323,7 @@ export const keyedRefsSerializer: TravelKind<KeyedRefs> = {
   },
   unpack(plain, to) {
     const [protocol, proxyProtocol, name] = plain as [number, number, string]
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     return new KeyedRefs(
       core.groups.get(core.behaviors.protocol(proxyProtocol), name),
       core.behaviors.protocol(protocol),

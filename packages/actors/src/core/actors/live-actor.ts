@@ -49,7 +49,7 @@ export interface SendState {
   /** Set if a host runs the actor's turns and records their effects. */
   readonly recorded: EffectRecorder | undefined
   /** Set just after the actor has moved here, until its earlier messages have arrived. */
-  readonly senderFence: SenderFence | undefined
+  readonly senderFence: SenderFenceView | undefined
   /** Set if the actor's behavior uses checkpoints. */
   readonly checkpoint: { readonly outbox: ActorOutbox | undefined } | undefined
   /** The keyed ref that addresses this actor, if it is the actor of a key. */
@@ -84,7 +84,7 @@ export interface ActorOutbox extends FrameHolder {
  * Holds the outgoing messages of an actor that has just moved, until the messages from its old thread have been
  * delivered (core/moving/sender-fence.ts).
  */
-export interface SenderFence extends FrameHolder {
+export interface SenderFenceView extends FrameHolder {
   /** The thread that the actor came from. */
   readonly from: number
   holds(to: Address): boolean

@@ -13,7 +13,7 @@ import type { LiveActor } from './live-actor.ts'
 import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { fenceTo, refuseToWait, flush } from './gate.ts'
-import { isOnNode, type Place, threadOf } from '../peers/thread-ids.ts'
+import { isOnNode, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
 import { travel, type TravelKind } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
@@ -95,7 +95,7 @@ export class ActorRef {
    * Moves the actor to a thread, within the ask deadline. If the actor moves itself, the promise resolves at once, and
    * the move starts after the turn.
    */
-  move(to: Place): Promise<void> {
+  move(to: ThreadLocation): Promise<void> {
     refuseToWait(this.owner, 'move')
     const { core } = this.address
     const begin = (): Promise<void> => core.move(this.address, threadOf(core, to, 'move'), this.limits?.deadline)
@@ -197,7 +197,7 @@ export class ActorRef {
 }
 
 /** The receiver of a value: an actor's cell, or a thread's core for code outside of actors. */
-export interface Receiver {
+export interface RefReceiver {
   readonly core: ActorThread
   readonly cell: LiveActor | undefined
 }
@@ -207,7 +207,7 @@ export const refSerializer: TravelKind<ActorRef> = {
   tag: 'ref',
   wire: ['protocol', 'place', 'place', { least: 0, most: 2 ** 40 - 1 }],
   copy(ref, to) {
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     return new ActorRef(checkedAddress(ref, core), cell)
   },
   pack(ref, from) {
@@ -216,7 +216,7 @@ export const refSerializer: TravelKind<ActorRef> = {
   },
   unpack(plain, to) {
     const [protocol, home, birth, serial] = plain as [number, number, number, number]
-    const { core, cell } = to as Receiver
+    const { core, cell } = to as RefReceiver
     return new ActorRef(core.address(core.behaviors.protocol(protocol), home, birth, serial), cell)
   },
 }

@@ -3,7 +3,7 @@
 // Invariant: every operation on an actor goes through this interface, and works the same wherever the actor runs.
 import type { Address } from './address.ts'
 import type { MovedAddresses } from './address-book.ts'
-import type { Asks, From } from './ask.ts'
+import type { PendingAsks, From } from './ask.ts'
 import type { DeadReason } from './dead-letters.ts'
 import type { ErrorAbout, TroupeError } from '../errors.ts'
 import type { Failures } from './failures.ts'
@@ -17,7 +17,7 @@ export interface ActorThread extends BehaviorThread {
   /** The core itself. As a Receiver, it leaves the refs in a value without an owner. */
   readonly core: ActorThread
   readonly cell: undefined
-  readonly asks: Asks
+  readonly asks: PendingAsks
   readonly failures: Failures
   /** The canonical addresses of actors that have moved. */
   readonly routes: MovedAddresses

@@ -14,7 +14,7 @@ import type { Cell } from '../turns/cell.ts'
 import { ASKED } from '../frames/message.ts'
 import { isMovable } from '../moving/departures.ts'
 import { HeavyHitters } from './heavy-hitters.ts'
-import type { Sampler as TurnSampler } from '../turns/scheduler.ts'
+import type { TurnSampler } from '../turns/scheduler.ts'
 import type { Turn } from '../turns/turn.ts'
 import type { BalanceThread } from './thread.ts'
 

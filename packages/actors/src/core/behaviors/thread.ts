@@ -5,9 +5,9 @@ import type { BehaviorValue, NamedSource, Source } from './definition.ts'
 import type { SourceIndex, Sources } from './by-name.ts'
 import type { PeersThread } from '../peers/thread.ts'
 import type { Method } from './protocol.ts'
-import type { Limits, Platform } from '../platform.ts'
+import type { SystemLimits, Platform } from '../platform.ts'
 import type { Behaviors, Upgrades } from './registry.ts'
-import type { Receiver } from '../values/thread.ts'
+import type { ValueReceiver } from '../values/thread.ts'
 
 /** Loads the code of behaviors. */
 export interface Loader {
@@ -17,9 +17,9 @@ export interface Loader {
   load(source: Source): Promise<BehaviorValue>
 }
 
-export interface BehaviorThread extends PeersThread, Receiver {
+export interface BehaviorThread extends PeersThread, ValueReceiver {
   readonly platform: Platform & Loader
-  readonly limits: Limits
+  readonly limits: SystemLimits
   readonly behaviors: Behaviors
   readonly upgrades: Upgrades
   readonly sources: Sources
@@ -40,5 +40,5 @@ export interface BehaviorThread extends PeersThread, Receiver {
   /**
    * Copies a value for `to`, or for this thread if `to` is undefined. `root` names the value in a NotSendable error.
    */
-  copyFor(value: unknown, to: Receiver | undefined, root?: string): unknown
+  copyFor(value: unknown, to: ValueReceiver | undefined, root?: string): unknown
 }

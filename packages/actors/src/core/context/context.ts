@@ -16,7 +16,7 @@ import { ActorScope, scopeOwner } from './scope.ts'
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { queuePipedResult } from '../turns/end-notices.ts'
 import * as pipes from '../turns/pipes.ts'
-import type { Place } from '../peers/thread-ids.ts'
+import type { ThreadLocation } from '../peers/thread-ids.ts'
 import type { Turn } from '../turns/turn.ts'
 import { INCARNATION_ENDED } from '../turns/waits.ts'
 import * as deathWatch from '../supervision/death-watch.ts'
@@ -235,7 +235,7 @@ export class Context extends ActorScope {
     }
     return now - extra.origin
   }
-  moveTo(to: Place): void {
+  moveTo(to: ThreadLocation): void {
     const cell = this[scopeOwner]()
     void new ActorRef(cell.address, cell).move(to)
   }

@@ -17,7 +17,7 @@ import { RoutedRef } from '../actors/keyed-ref.ts'
 import type { RootSpawnOptions, SpawnOptions } from './spawn.ts'
 import { go, type Task } from './task.ts'
 import { type ScopeOwner, threadOf } from './thread.ts'
-import type { Place } from '../peers/thread-ids.ts'
+import type { ThreadLocation } from '../peers/thread-ids.ts'
 
 type LogLevel = 'info' | 'warn' | 'error'
 
@@ -66,7 +66,7 @@ export abstract class SystemScope extends Scope {
     return super.go(what, ...rest)
   }
   /** Moves all the actors. Throws a single failure as it is, and several as an AggregateError. */
-  async move(refs: ActorRef | readonly ActorRef[], to: Place): Promise<void> {
+  async move(refs: ActorRef | readonly ActorRef[], to: ThreadLocation): Promise<void> {
     const all = Array.isArray(refs) ? (refs as readonly ActorRef[]) : [refs as ActorRef]
     const moved = await Promise.allSettled(all.map(ref => ref.move(to)))
     const errors = moved.flatMap(result => (result.status === 'rejected' ? [result.reason as unknown] : []))

@@ -8,7 +8,7 @@
 //   that actor.
 import { ActorRef } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { checkOpen, type Place, threadOf } from '../peers/thread-ids.ts'
+import { checkOpen, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
 import {
   type BehaviorValue,
   body,
@@ -37,7 +37,7 @@ import { identify } from '../actors/keys.ts'
 
 export interface SpawnOptions {
   /** The thread to run the actor on. By default, the parent's thread, or the least loaded one. */
-  readonly on?: Place | undefined
+  readonly on?: ThreadLocation | undefined
   /** The name under which `lookup` finds the actor. */
   readonly name?: string | undefined
   /** Whether the actor stays on its thread when the system rebalances. */

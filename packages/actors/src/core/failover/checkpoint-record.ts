@@ -9,7 +9,7 @@
 // - All records share one buffer, whose content is valid until the next write.
 // - Writing a record does not transfer the channel ends in it, since the record may never be read.
 import { ActorRef } from '../actors/ref.ts'
-import { copyBytes, packState, type Refuse, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
+import { copyBytes, packState, type RefuseMove, type RuntimeStateWire, runtimeStateOf } from '../moving/snapshot.ts'
 import { type Source, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Checkpoint } from '../turns/checkpoint.ts'
@@ -82,7 +82,7 @@ export class RecordWriter {
   }
 
   /** Writes a state record. Throws the error that `refuse` creates if the state cannot be serialized. */
-  state(cell: Cell, packing: Checkpoint, refuse: Refuse): number {
+  state(cell: Cell, packing: Checkpoint, refuse: RefuseMove): number {
     const { entries } = this.#core.channels
     entries.begin()
     try {
@@ -91,7 +91,7 @@ export class RecordWriter {
       if (entries.gave) entries.undo()
     }
   }
-  #writeState(cell: Cell, packing: Checkpoint, refuse: Refuse): number {
+  #writeState(cell: Cell, packing: Checkpoint, refuse: RefuseMove): number {
     const { extra, state, loaded, core } = cell
     const flat =
       typeof state === 'object' && state !== null && loaded!.behavior.snapshot === undefined

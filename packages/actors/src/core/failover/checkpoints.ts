@@ -9,7 +9,7 @@
 // - If the vault is full, the actor loses both records, and a `vaultFull` event is emitted.
 // - Thread 0 has no vault and saves nothing, but it also refuses state that could not be saved on another thread.
 import type { Address } from '../actors/address.ts'
-import { plainState, type Refuse } from '../moving/snapshot.ts'
+import { plainState, type RefuseMove } from '../moving/snapshot.ts'
 import { body, source } from '../behaviors/definition.ts'
 import type { Cell } from '../turns/cell.ts'
 import { Checkpoint } from '../turns/checkpoint.ts'
@@ -207,7 +207,7 @@ function isWriting({ turn, extra }: Cell): boolean {
   return turn !== undefined || (extra?.concurrentTurns?.size ?? 0) > (extra?.readers ?? 0)
 }
 
-const refuse: Refuse = ({ id, core }: Address, _why, text, cause) => {
+const refuse: RefuseMove = ({ id, core }: Address, _why, text, cause) => {
   const portableCause = cause === undefined ? undefined : core.failures.portable(cause)
   return new CheckpointFailed(`${id}: its checkpoint cannot be made: ${text}`, {
     actor: id,

@@ -57,7 +57,7 @@ const listener: BehaviorValue = {
   [source]: { url: '', name: LISTENER },
 }
 
-export class Feeds {
+export class ThreadFeeds {
   readonly #core: FeedThread
   readonly #followings = new Map<number, Following>()
   /** The local actors that follow other actors. */

@@ -2,12 +2,12 @@
 //
 // Invariant: every thread is a Core (core/thread/core.ts) and implements this interface, so the cast in `threadOf` is
 // safe.
-import type { Feeds } from './feeds.ts'
+import type { ThreadFeeds } from './feeds.ts'
 import type { OffloadThread } from '../offload/thread.ts'
 
 export interface FeedThread extends OffloadThread {
   readonly core: FeedThread
-  readonly feeds: Feeds
+  readonly feeds: ThreadFeeds
 }
 
 /** Returns the thread of an actor or of a non-actor scope, typed as a FeedThread. */

@@ -79,7 +79,7 @@ export const FENCE_KINDS: readonly FenceAnswer[] = ['way', 'end', 'mark', 'gone'
  * The payload of an OFFER (core/moving/snapshot.ts). `rest` is everything but the state, and `sealed` is its encoding
  * if it holds more than primitives. `state` is valid only until the next value is packed.
  */
-export interface Snapshot {
+export interface PackedActor {
   readonly rest: readonly unknown[]
   readonly sealed: Uint8Array | undefined
   readonly state: Packed

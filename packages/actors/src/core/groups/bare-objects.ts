@@ -2,7 +2,7 @@
 // finds `constructor` and `valueOf`: a replica that restores a snapshot would answer differently from the others.
 //
 // Invariant: a snapshot lists these objects beside the state. Shared references survive sealing, so the list of the
-// copy names the objects of the copy. Earlier releases ignore the list.
+// copy names the objects of the copy. Release 8 ignores the list.
 
 /** The objects without a prototype, within plain objects, arrays, maps and sets. A class is left to its codec. */
 export function bareObjectsIn(root: unknown): object[] {

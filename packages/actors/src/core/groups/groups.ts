@@ -24,7 +24,7 @@ import type { GroupThread } from './thread.ts'
 const POLL_INTERVAL_MS = 1
 
 /** The target for one slot of keys: an actor, or another group that routes the message further. */
-export type Router = Address | Group
+export type GroupRouter = Address | Group
 
 export class Group implements KeyedGroup {
   readonly core: GroupThread
@@ -33,7 +33,7 @@ export class Group implements KeyedGroup {
   readonly protocol: Protocol
   readonly #mayBeKey: boolean
   #proxy: Address | undefined = undefined
-  #routers: readonly (Router | undefined)[] = []
+  #routers: readonly (GroupRouter | undefined)[] = []
   /** The protocol last seen on a ref of this group, and the name of the behavior inside its outermost wrapper. */
   #refs: Protocol | undefined = undefined
   #innerName: string | undefined = undefined
@@ -94,7 +94,7 @@ export class Group implements KeyedGroup {
   /**
    * Installs the routers that the proxy `by` publishes. Returns false if it is outdated, or still has messages queued.
    */
-  route(by: Cell, routers: readonly (Router | undefined)[]): boolean {
+  route(by: Cell, routers: readonly (GroupRouter | undefined)[]): boolean {
     if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.interleavedQueue?.count) return false
     const before = this.#routers
     this.#routers = routers

@@ -98,16 +98,16 @@ export interface RecordedCall extends Moment {
 export type RecordedEffect =
   | { readonly do: 'tell'; readonly to: ActorRef; readonly method: string; readonly args: readonly unknown[] }
   /** A deferred reply of this actor. `late` is the number that the earlier turn returned as its answer. */
-  | { readonly do: 'reply'; readonly late: number; readonly outcome: Answer }
+  | { readonly do: 'reply'; readonly late: number; readonly outcome: RecordedAnswer }
   /** A deferred reply that another actor created. */
-  | { readonly do: 'resolve'; readonly reply: DeferredReply; readonly outcome: Answer }
+  | { readonly do: 'resolve'; readonly reply: DeferredReply; readonly outcome: RecordedAnswer }
   | { readonly do: 'watch' | 'unwatch'; readonly ref: ActorRef }
   | { readonly do: 'log'; readonly level: string; readonly text: string; readonly data: unknown }
-export type Answer = { readonly value: unknown } | { readonly error: TroupeError }
+export type RecordedAnswer = { readonly value: unknown } | { readonly error: TroupeError }
 export interface RecordedOutcome {
   /** The handler that has run; `started` for the turn that makes the state. */
   readonly handler: string
-  readonly answer: Answer | { readonly late: number }
+  readonly answer: RecordedAnswer | { readonly late: number }
   readonly effects: readonly RecordedEffect[]
   readonly failure: Failure | undefined
 }
@@ -382,7 +382,7 @@ export class RecordedActor {
     this.effects.push({ do: 'tell', to: to.bound(undefined, undefined), method, args: copiedArgs })
   }
   /** Records the resolution of a deferred reply. `thread` is negative if this actor created the reply itself. */
-  reply(thread: number, number: number, answer: Answer): void {
+  reply(thread: number, number: number, answer: RecordedAnswer): void {
     const outcome = 'value' in answer ? { value: this.core.copyFor(answer.value, undefined, 'the late reply') } : answer
     if (thread < 0) this.effects.push({ do: 'reply', late: number, outcome })
     else this.effects.push({ do: 'resolve', reply: new DeferredReply(this.core, thread, number, undefined), outcome })

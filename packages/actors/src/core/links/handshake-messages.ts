@@ -55,10 +55,10 @@ export interface Confirm {
   readonly stamp: number
   readonly received: number
 }
-export interface Refuse extends LinkRefusal {
+export interface RefuseMessage extends LinkRefusal {
   readonly type: 'refuse'
 }
-export type HandshakeMessage = Hello | Proof | Go | Confirm | Refuse
+export type HandshakeMessage = Hello | Proof | Go | Confirm | RefuseMessage
 
 const NAME = /^[A-Za-z0-9_.-]{1,64}$/
 /** True if `name` is a valid name for a node or a cluster. */

@@ -14,7 +14,7 @@ import type { VoteRecord } from './vote-records.ts'
  */
 export type MemberState = RecordedState | 'suspect'
 
-export interface Member {
+export interface MemberStatus {
   readonly id: NodeId
   readonly name: string
   readonly incarnation: number
@@ -111,7 +111,7 @@ export type MembershipEffect =
   | { readonly kind: 'store'; readonly record: VoteRecord }
   | {
       readonly kind: 'changed'
-      readonly member: Member
+      readonly member: MemberStatus
       readonly from: MemberState | undefined
       readonly to: MemberState
       readonly why: string

@@ -4,7 +4,7 @@
 // - Every change is reported once, with the previous state. `minority` and `majority` alternate.
 // - A newly admitted member has the duration of a lease to find a quorum before `minority` is reported.
 import type { MembershipConsensus } from './consensus.ts'
-import type { Member, MembershipEffect, MemberState } from './events.ts'
+import type { MemberStatus, MembershipEffect, MemberState } from './events.ts'
 import { type MemberRecordWire, hasEnded, type Members } from './members.ts'
 import type { MemberPeer } from './peer.ts'
 import { incarnationOf, nameOf, type NodeId } from './membership-view.ts'
@@ -34,10 +34,10 @@ export class MemberReporter {
     this.#times = times
   }
 
-  members(): Member[] {
+  members(): MemberStatus[] {
     return this.#members.all().map(record => this.#member(record))
   }
-  #member(record: MemberRecordWire): Member {
+  #member(record: MemberRecordWire): MemberStatus {
     const { id, why, addresses, about, version } = record
     const seniority = hasEnded(record.state) ? undefined : this.#consensus.seniority(id)
     const state = this.#stateOf(record)

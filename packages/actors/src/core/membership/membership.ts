@@ -9,7 +9,7 @@
 // - After `expelled`, this node does nothing more.
 // - Time comes only from the caller. A late step counts as a pause of this process, and excuses the peers' silence.
 import { MembershipConsensus } from './consensus.ts'
-import type { Member, MembershipEffect, MembershipEvent, MembershipSettings } from './events.ts'
+import type { MemberStatus, MembershipEffect, MembershipEvent, MembershipSettings } from './events.ts'
 import { type MemberRecordWire, hasEnded, Members } from './members.ts'
 import type { HeartbeatWire, MembershipMessage } from './messages.ts'
 import { type Objection, objectionTo, objectionToHeartbeat } from './objections.ts'
@@ -85,7 +85,7 @@ export class Membership {
   }
 
   // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
-  members(): Member[] {
+  members(): MemberStatus[] {
     return this.#reporter.members()
   }
   /** When this node's lease from node `id` expires. Until then, that node decides nothing without this one. */

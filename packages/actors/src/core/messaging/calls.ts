@@ -15,7 +15,7 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { MessagingThread } from './thread.ts'
 
 /** The definition of a control call on the receiving thread. */
-export interface Call<Thread> {
+export interface SystemCall<Thread> {
   /** The permitted senders: only this process's hub, the threads of this node, or the threads of any node. */
   readonly by: 'hub' | 'node' | 'all'
   /** Executes the call with its decoded arguments. `from` is the calling thread. */
@@ -26,11 +26,11 @@ export interface Call<Thread> {
 
 export abstract class Calls<Name extends string, Thread extends MessagingThread> {
   protected readonly core: Thread
-  readonly #calls: readonly Call<Thread>[]
+  readonly #calls: readonly SystemCall<Thread>[]
   readonly #names: readonly Name[]
   /** The retry function of each pending actor call that is repeated after a thread is lost. */
   readonly #pending = new Map<Ask, () => Promise<unknown>>()
-  constructor(core: Thread, calls: Readonly<Record<Name, Call<Thread>>>) {
+  constructor(core: Thread, calls: Readonly<Record<Name, SystemCall<Thread>>>) {
     this.core = core
     this.#names = Object.keys(calls) as Name[]
     this.#calls = Object.values(calls)

@@ -4,9 +4,9 @@
 // - An actor never shares a value with a sender or an asker. Each side has its own copy.
 // - A message ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
-import { ActorRef, type Receiver } from '../actors/ref.ts'
+import { ActorRef, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
-import { Ask, type Asker, type Asks, type From } from '../actors/ask.ts'
+import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
 import type { DeadReason, Undelivered } from '../actors/dead-letters.ts'
 import { NotSendable } from '../errors.ts'
 import type { Failures } from '../actors/failures.ts'
@@ -14,7 +14,7 @@ import type { LiveActor, ActorOutbox } from '../actors/live-actor.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { Outbound } from './outbound.ts'
 import type { Peers } from '../peers/peers.ts'
-import { FIRST_REMOTE_THREAD, type Limits, type Platform } from '../platform.ts'
+import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platform.ts'
 import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
 import { checkCallChain } from '../turns/turns.ts'
@@ -25,12 +25,12 @@ import { fenceTo, flush, outboxOf, refuseToWait } from '../actors/gate.ts'
 /** The bytes that a primitive argument counts against a mailbox's limit. */
 const PRIMITIVE_BYTES = 16
 
-export abstract class Messaging implements Receiver {
+export abstract class Messaging implements RefReceiver {
   abstract readonly core: MessagingThread
   abstract readonly cell: undefined
   abstract readonly platform: Platform
-  abstract readonly limits: Limits
-  abstract readonly asks: Asks
+  abstract readonly limits: SystemLimits
+  abstract readonly asks: PendingAsks
   abstract readonly timers: Timers
   abstract readonly routes: MessagingThread['routes']
   abstract readonly peers: Peers
@@ -48,7 +48,7 @@ export abstract class Messaging implements Receiver {
   /**
    * Copies a value for `to`, or for this thread if `to` is undefined. `root` names the value in a NotSendable error.
    */
-  copyFor(value: unknown, to: Receiver | undefined, root?: string): unknown {
+  copyFor(value: unknown, to: RefReceiver | undefined, root?: string): unknown {
     try {
       return this.#copier.copy(value, to ?? this)
     } catch (error) {

@@ -19,7 +19,7 @@ import {
 } from '../frames/channel-frame.ts'
 import { NotSendable, packError, type TroupeError } from '../errors.ts'
 import * as frame from '../frames/frame.ts'
-import { type Snapshot, type FenceAnswer, FENCE_KINDS, HANDOFF_WORDS, OFFER } from '../frames/move-frame.ts'
+import { type PackedActor, type FenceAnswer, FENCE_KINDS, HANDOFF_WORDS, OFFER } from '../frames/move-frame.ts'
 import { EndsParcel, type HeldFrame, Parcel, wordsOf } from '../frames/frame.ts'
 import type { FrameHolder } from '../actors/live-actor.ts'
 import { MAX_PRIMITIVE_BYTES, writePrimitive } from '../values/primitives.ts'
@@ -207,7 +207,7 @@ export class Outbound {
     this.#postHandoff(thread, options?.ordered !== true)
   }
   /** Sends an OFFER frame with an actor's snapshot to the target thread of a move. */
-  offer(thread: number, of: Address, ticket: number, epoch: number, { rest, sealed, state }: Snapshot): void {
+  offer(thread: number, of: Address, ticket: number, epoch: number, { rest, sealed, state }: PackedActor): void {
     const size = state.end - state.start
     const at = HANDOFF_WORDS * 4
     this.reserve(at + size + (sealed?.length ?? rest.length * MAX_PRIMITIVE_BYTES))

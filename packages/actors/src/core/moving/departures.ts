@@ -305,7 +305,7 @@ export class Departures {
       this.#finishRequest(cell, request, error)
       return this.#resume(cell, error === undefined)
     }
-    let snapshot: moveFrame.Snapshot
+    let snapshot: moveFrame.PackedActor
     try {
       snapshot = pack(cell, request)
     } catch (error) {

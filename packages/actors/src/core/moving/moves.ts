@@ -2,7 +2,7 @@
 // (arrivals.ts), sender fences (sender-fence.ts) and routes.
 //
 // Invariant: no thread creates new state for an actor that has stopped.
-import type { Receiver } from '../actors/ref.ts'
+import type { RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Arrivals } from './arrivals.ts'
 import type { ReceivedSnapshot } from './snapshot.ts'
@@ -41,7 +41,7 @@ export function readHandoff(
   const last = words[base + 8]!
   const state = (base + moveFrame.HANDOFF_WORDS) * 4
   const at = state + (op === moveFrame.OFFER ? last : 0)
-  const list = (to: Receiver): unknown => {
+  const list = (to: RefReceiver): unknown => {
     if ((head & 3) === PACKED) return core.platform.codec.decode(bytes, at, end, to)
     return readPrimitives(bytes, at, (head >>> 2) & 63)
   }

@@ -15,7 +15,7 @@ import { MoveFailed, NotSendable, type TroupeError, messageOf } from '../errors.
 import { type SelfCall, type TimerData, UserTimer, type Watch, type WatchData } from '../turns/self-calls.ts'
 import { type RemoteBehavior, toRemoteBehavior } from '../behaviors/by-name.ts'
 import type { Mailbox, TakenMessage } from '../turns/mailbox.ts'
-import type { Snapshot } from '../frames/move-frame.ts'
+import type { PackedActor } from '../frames/move-frame.ts'
 import { FIRST_REMOTE_THREAD, MAX_REMOTE_FRAME_BYTES, type Packed } from '../platform.ts'
 import { dataOf, type PipeData } from '../turns/pipes.ts'
 import type { RoutedRef } from '../actors/keyed-ref.ts'
@@ -74,7 +74,7 @@ const nonEmpty = <T extends readonly unknown[]>(list: T): T | undefined => (list
 // ── packing ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Serializes an actor without changing it. Throws a MoveFailed that names the value that is not sendable. */
-export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): Snapshot {
+export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor {
   const { entries } = threadOf(cell).channels
   entries.begin()
   try {
@@ -104,7 +104,7 @@ function copiedParts(behavior: BehaviorValue, state: unknown): unknown[] {
   const layers = state as Record<string, unknown>
   return [layers[OWN], ...copiedParts(inner, layers[INNER])]
 }
-function packed(cell: Cell, to: number): Snapshot {
+function packed(cell: Cell, to: number): PackedActor {
   const rest = metadataOf(cell, to)
   // For another node, encode in the wire format directly. Encoding twice would double the time for which the actor is
   // suspended.
@@ -187,10 +187,10 @@ function feedOf(extra: Cell['extra']): CallData[] {
 export const FEED = '~feed'
 
 /** Builds the error to throw when a state cannot be serialized. */
-export type Refuse = (address: Address, why: 'state' | 'too-large', text: string, cause?: unknown) => TroupeError
+export type RefuseMove = (address: Address, why: 'state' | 'too-large', text: string, cause?: unknown) => TroupeError
 
 /** Returns the state as msgpack, valid until the codec packs its next value. Throws the error that `refuse` builds. */
-export function packState(cell: Cell, refuse: Refuse, write = packPlain): Packed {
+export function packState(cell: Cell, refuse: RefuseMove, write = packPlain): Packed {
   const { core, address } = cell
   const packed = plainState(cell, refuse, write)
   const bytes = packed.end - packed.start
@@ -206,7 +206,7 @@ const packPlain = (plain: unknown, { core }: Cell): Packed => core.platform.code
 const packForRemoteNode = (plain: unknown, { core }: Cell): Packed => core.platform.codec.packWire(plain)
 
 /** Converts the state to plain data with the behavior's `snapshot`, if any, and returns the result of `use` on it. */
-export function plainState<T>(cell: Cell, refuse: Refuse, use: (plain: unknown, cell: Cell) => T): T {
+export function plainState<T>(cell: Cell, refuse: RefuseMove, use: (plain: unknown, cell: Cell) => T): T {
   const { address, state, loaded } = cell
   const { snapshot } = loaded!.behavior
   try {

@@ -7,7 +7,7 @@
 //   because they take no additional memory.
 import { MailboxFull } from '../errors.ts'
 import type { Job, JobOutcome } from './job.ts'
-import type { FrameCodec, Limits } from '../platform.ts'
+import type { FrameCodec, SystemLimits } from '../platform.ts'
 
 /** The platform's thread pool for offloaded functions. */
 export interface Offloading {
@@ -54,14 +54,14 @@ export class QueuedRun {
 
 export class RunQueue {
   readonly #offloading: Offloading
-  readonly #limits: Limits
+  readonly #limits: SystemLimits
   #active = 0
   #count = 0
   #bytes = 0
   #first: QueuedRun | undefined = undefined
   #last: QueuedRun | undefined = undefined
 
-  constructor(offloading: Offloading, limits: Limits) {
+  constructor(offloading: Offloading, limits: SystemLimits) {
     this.#offloading = offloading
     this.#limits = limits
   }

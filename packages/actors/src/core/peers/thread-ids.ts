@@ -7,7 +7,7 @@
 // - Within a process, texts and numbers correspond one to one, for ever.
 // - Each run of a node has its own incarnation, so a message for an earlier run is never mistaken for one for this run.
 import { InvalidCall, describeValue, NodeLost, SystemClosed } from '../errors.ts'
-import { FIRST_REMOTE_THREAD, type NodeIdentity } from '../platform.ts'
+import { FIRST_REMOTE_THREAD, type LocalNode } from '../platform.ts'
 import type { PeersThread } from './thread.ts'
 
 /** The number of remote threads that a process can identify in its lifetime. A frame has no room for larger numbers. */
@@ -20,13 +20,13 @@ export const NOBODY = -1
 
 export class ThreadIds {
   /** This node's identity; undefined if the process is not a cluster node. */
-  readonly #self: NodeIdentity | undefined
+  readonly #self: LocalNode | undefined
   readonly #texts = new Map<number, string>()
   /** By node id: the numbers of its threads, for the first `#indexed` entries of the shared table. */
   readonly #nodes = new Map<string, number[]>()
   #indexed = 0
 
-  constructor(self: NodeIdentity | undefined) {
+  constructor(self: LocalNode | undefined) {
     this.#self = self
   }
 
@@ -114,14 +114,14 @@ export function nameOf(id: string): string {
 // A place is a thread of this node, another node, or a thread of another node.
 //
 // Invariant: an accepted thread number names a thread that has existed, and resolves to its current replacement.
-export type Place = { readonly thread: number } | { readonly node: string; readonly thread?: number | undefined }
+export type ThreadLocation = { readonly thread: number } | { readonly node: string; readonly thread?: number | undefined }
 
 /** True if the place names a node. Unlike threads, nodes can come and go at any time. */
-export function isOnNode(place: Place): boolean {
+export function isOnNode(place: ThreadLocation): boolean {
   return typeof place === 'object' && place !== null && 'node' in place
 }
 /** Resolves a place to its current thread id. Throws InvalidCall, which names `call`, if there is no such place. */
-export function threadOf(core: PeersThread, place: Place, call: string): number {
+export function threadOf(core: PeersThread, place: ThreadLocation, call: string): number {
   if (typeof place !== 'object' || place === null || !('thread' in place || 'node' in place)) {
     throw new InvalidCall(`${call}: ${describeValue(place)} is not a place; pass thread(n) or node(name)`)
   }

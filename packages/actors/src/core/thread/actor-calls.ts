@@ -9,7 +9,7 @@ import type { Address } from '../actors/address.ts'
 import { fenceTo } from '../actors/gate.ts'
 import { moveFailure } from '../moving/snapshot.ts'
 import { type BalanceNotice, receiveNotice } from '../balance/eager.ts'
-import { byAll, byNode, type CalledThread, endedSchema, endingCall, type Schema, list } from './call-schemas.ts'
+import { byAll, byNode, type CalledThread, endedSchema, endingCall, type CallSchema, list } from './call-schemas.ts'
 import { Calls } from '../messaging/calls.ts'
 import type { Cell } from '../turns/cell.ts'
 import { link, unlink } from '../turns/extra.ts'
@@ -149,7 +149,7 @@ const calls = {
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)
 /** The argument schema of each call, by call number. Undefined for a call that other nodes may not make. */
-export const callSchemas: readonly (Schema | undefined)[] = Object.values(calls).map(({ schema: form }) => form)
+export const callSchemas: readonly (CallSchema | undefined)[] = Object.values(calls).map(({ schema: form }) => form)
 
 export class ActorCalls extends Calls<CallName, CalledThread> {
   constructor(core: CalledThread) {

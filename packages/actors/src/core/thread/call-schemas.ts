@@ -7,7 +7,7 @@ import type { Address } from '../actors/address.ts'
 import type { BalanceThread } from '../balance/thread.ts'
 import type { Cell } from '../turns/cell.ts'
 import type { Ended } from '../turns/self-calls.ts'
-import type { Call } from '../messaging/calls.ts'
+import type { SystemCall } from '../messaging/calls.ts'
 
 /**
  * The schema of a value from another node.
@@ -16,7 +16,7 @@ import type { Call } from '../messaging/calls.ts'
  * - `list`: an array of any length. `items`: a tuple, of which only the first `least` items are required.
  * - `fields`: an object. An optional field includes `none` among its alternatives.
  */
-export type Schema =
+export type CallSchema =
   | 'any'
   | 'text'
   | 'protocol'
@@ -29,12 +29,12 @@ export type Schema =
   | 'thread'
   | 'moment'
   | 'error'
-  | { readonly list: Schema }
-  | { readonly items: readonly Schema[]; readonly least?: number }
-  | { readonly fields: Readonly<Record<string, Schema>> }
+  | { readonly list: CallSchema }
+  | { readonly items: readonly CallSchema[]; readonly least?: number }
+  | { readonly fields: Readonly<Record<string, CallSchema>> }
   | { readonly oneOf: readonly string[] }
-  | { readonly either: readonly Schema[] }
-  | (() => Schema)
+  | { readonly either: readonly CallSchema[] }
+  | (() => CallSchema)
 
 /** The thread interface that the handlers of control calls use. */
 export interface CalledThread extends BalanceThread {
@@ -45,13 +45,13 @@ export interface CalledThread extends BalanceThread {
 }
 
 /** A control call, with the schema of its arguments if other nodes may make it. */
-export interface CoreCall extends Call<CalledThread> {
-  readonly schema: Schema | undefined
+export interface CoreCall extends SystemCall<CalledThread> {
+  readonly schema: CallSchema | undefined
 }
 type Run<Args> = (core: CalledThread, args: Args, from: number) => unknown
 
 /** Defines a call that any thread of any node may make. Only the first `least` arguments are required. */
-export function byAll<Args>(items: readonly Schema[], run: Run<Args>, least = items.length): CoreCall {
+export function byAll<Args>(items: readonly CallSchema[], run: Run<Args>, least = items.length): CoreCall {
   return { by: 'all', schema: { items, least }, run }
 }
 /** Marks a call whose reply reports an actor's end, and so must not overtake the messages that the actor has sent. */
@@ -61,12 +61,12 @@ export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', schema:
 /** Defines a call that only this process's hub may make. */
 export const byHub = <Args>(run: Run<Args>): CoreCall => ({ by: 'hub', schema: undefined, run })
 
-const items = (...schemas: Schema[]): Schema => ({ items: schemas })
-export const list = (schema: Schema): Schema => ({ list: schema })
-const optional = (schema: Schema): Schema => ({ either: ['none', schema] })
+const items = (...schemas: CallSchema[]): CallSchema => ({ items: schemas })
+export const list = (schema: CallSchema): CallSchema => ({ list: schema })
+const optional = (schema: CallSchema): CallSchema => ({ either: ['none', schema] })
 
 /** The schema of a NamedSource (core/behaviors/by-name.ts). */
-const named: Schema = {
+const named: CallSchema = {
   either: [{ fields: { name: 'text' } }, { fields: { name: 'text', options: list('any'), inner: () => named } }],
 }
 /** The schema of a RemoteBehavior: a named source and its protocol. */
@@ -80,14 +80,14 @@ export const spawnSchemas = [
   optional('text'),
   optional('flag'),
 ] as const
-export const endedSchema: Schema = {
+export const endedSchema: CallSchema = {
   fields: { actor: 'text', why: { oneOf: ['stopped', 'faulted', 'lost'] }, error: optional('text') },
 }
 
 const timer = items('whole', 'text', list('any'), optional('number'), 'moment', 'flag', 'flag')
 const watching = items('ref', 'text', list('any'), optional(endedSchema))
-const call: Schema = { either: [items('whole'), items('ref'), items('text', list('any'))] }
-const runtimeState: Schema = {
+const call: CallSchema = { either: [items('whole'), items('ref'), items('text', list('any'))] }
+const runtimeState: CallSchema = {
   fields: {
     ...{ timers: list(timer), watching: list(watching), calls: list(call) },
     ...{ heard: list(items('text', 'whole')), origin: optional('moment') },
@@ -95,7 +95,7 @@ const runtimeState: Schema = {
 }
 
 /** The schema of the data, other than state, that moves to another node with an actor (core/moving/snapshot.ts). */
-export const snapshotSchema: Schema = {
+export const snapshotSchema: CallSchema = {
   items: [
     ...[behaviorSchema, 'none' as const, 'whole' as const, 'whole' as const, 'whole' as const],
     ...[optional('flag'), 'any' as const, optional('ref'), optional('text')],
@@ -111,9 +111,9 @@ export const snapshotSchema: Schema = {
   least: 5,
 }
 /** The schema of the list of threads that track a moving actor's location. */
-export const subscribersSchema: Schema = list('thread')
+export const subscribersSchema: CallSchema = list('thread')
 /** The schema of a PackedError (core/errors.ts). */
-export const errorSchema: Schema = {
+export const errorSchema: CallSchema = {
   fields: {
     ...{ kind: { oneOf: ['troupe', 'refusal', 'not-sendable', 'move-failed'] }, code: 'text', message: 'text' },
     ...{ actor: 'text', method: 'text', ran: { oneOf: ['no', 'yes', 'unknown'] } },

@@ -5,7 +5,7 @@
 // - Similar dead letters within one slice are counted, not listed.
 // - A thread that is marked as lost never comes back.
 import { Address } from '../actors/address.ts'
-import { type Asker, Asks, type From } from '../actors/ask.ts'
+import { type Asker, PendingAsks, type From } from '../actors/ask.ts'
 import { handlerIn } from '../behaviors/built-in.ts'
 import { Behaviors, Upgrades } from '../behaviors/registry.ts'
 import { ActorCalls } from './actor-calls.ts'
@@ -24,7 +24,7 @@ import type { CutOff } from '../errors.ts'
 import type { LiveActor } from '../actors/live-actor.ts'
 import { loseThread } from '../supervision/shutdown.ts'
 import { Failures } from '../actors/failures.ts'
-import { Feeds } from '../feeds/feeds.ts'
+import { ThreadFeeds } from '../feeds/feeds.ts'
 import { Groups } from '../groups/groups.ts'
 import { Handoffs } from '../moving/moves.ts'
 import { Takeover } from '../failover/takeover.ts'
@@ -38,7 +38,7 @@ import { Offloads } from '../offload/runs.ts'
 import { Outbound } from '../messaging/outbound.ts'
 import { Peers } from '../peers/peers.ts'
 import { NOBODY, ThreadIds } from '../peers/thread-ids.ts'
-import type { Limits } from '../platform.ts'
+import type { SystemLimits } from '../platform.ts'
 import type { ThreadPlatform } from './platform.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { Replacements } from '../peers/replacements.ts'
@@ -67,10 +67,10 @@ export type TraceHeaders = { readonly [name in 'traceparent' | 'tracestate' | 'b
 
 export class Core extends Messaging implements BalanceThread {
   readonly platform: ThreadPlatform
-  readonly limits: Limits
+  readonly limits: SystemLimits
   readonly scheduler: Scheduler
   readonly timers: Timers
-  readonly asks = new Asks()
+  readonly asks = new PendingAsks()
   readonly directory: Directory
   readonly lifecycle = lifecycle
   readonly inbound = new Inbound(this)
@@ -93,7 +93,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly channels = new Channels(this)
   readonly claims: Claims
   readonly offloads = new Offloads(this)
-  readonly feeds = new Feeds(this)
+  readonly feeds = new ThreadFeeds(this)
   readonly spawning = new Spawning(this)
   readonly replacements = new Replacements(this)
   readonly retirements = new Retirements(this)
@@ -122,7 +122,7 @@ export class Core extends Messaging implements BalanceThread {
   onEnd: (inOrder: boolean) => void = () => {}
   #closed: (() => void) | undefined = undefined
 
-  constructor(platform: ThreadPlatform, limits: Limits) {
+  constructor(platform: ThreadPlatform, limits: SystemLimits) {
     super()
     this.platform = platform
     this.threadIds = new ThreadIds(platform.node)

@@ -7,7 +7,7 @@
 // - Local children are linked by cell. Remote children are keyed by id, because each ref has its own Address object.
 import type { Cell } from './cell.ts'
 import type { Address } from '../actors/address.ts'
-import type { EffectRecorder, SenderFence, SendState } from '../actors/live-actor.ts'
+import type { EffectRecorder, SenderFenceView, SendState } from '../actors/live-actor.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { EndNotices } from './end-notices.ts'
 import type { OwedReplies } from './owed-replies.ts'
@@ -179,7 +179,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields) i
   /** True if the actor will move as soon as its open turns have ended. */
   departing = false
   /** Set just after the actor has moved here, until its earlier messages have arrived. */
-  senderFence: SenderFence | undefined = undefined
+  senderFence: SenderFenceView | undefined = undefined
   /** The actor's checkpoint state, if its behavior uses checkpoints. */
   checkpoint: Checkpoint | undefined = undefined
   /** True if the actor's outgoing messages may have to be held back. */

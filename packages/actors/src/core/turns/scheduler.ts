@@ -29,7 +29,7 @@ const LONG_INTERVAL_MS = 0.25
 const QUEUED_ACTORS_PER_START = 4
 
 /** Measures the cost of a sample of turns (core/balance/sampling.ts). */
-export interface Sampler {
+export interface TurnSampler {
   /** The number of turns to skip before the next measured one. */
   until: number
   /** The total number of turns since sampling started. */
@@ -57,7 +57,7 @@ export class Scheduler {
   /** The time of the last clock read. While turns run, it is at most TURNS_PER_CLOCK_READ turns old. */
   now = 0
   /** Measures the cost of actors' turns, while sampling is enabled. */
-  sampler: Sampler | undefined = undefined
+  sampler: TurnSampler | undefined = undefined
   sampling = false
   /** Moves actors between batches, if the system enables eager balancing. */
   balancer: Balancer | undefined = undefined
@@ -224,7 +224,7 @@ export class Scheduler {
   }
 
   /** Chooses the next clock read while sampling. `passed` is the number of turns since the previous call. */
-  #planClockRead(passed: number, sampler: Sampler): void {
+  #planClockRead(passed: number, sampler: TurnSampler): void {
     sampler.turns += passed
     if (this.sampling && passed > 0) sampler.end(this.now)
     else sampler.until -= passed

@@ -7,7 +7,7 @@
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
-import type { Receiver, ValueThread } from './thread.ts'
+import type { ValueReceiver, ValueThread } from './thread.ts'
 
 /** The size of a block of memory that short sealed values share. */
 const BLOCK_BYTES = 16 * 1024
@@ -71,7 +71,7 @@ export function sealedFor(core: ValueThread, value: object, thread: number): Uin
 }
 
 /** Decodes a sealed value from the thread `from` for the receiver `to`. A primitive is returned as it is. */
-export function unsealedFrom(value: unknown, to: Receiver, from: number): unknown {
+export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): unknown {
   const bytes = value instanceof Sealed ? value.bytes : value
   if (!(bytes instanceof Uint8Array)) return value
   if (bytes === value && from >= FIRST_REMOTE_THREAD) throw new InvalidCall('another node has sent invalid data')
@@ -84,6 +84,6 @@ export function sealedBy(core: ValueThread, value: unknown): Sealed {
   const { bytes, start, end, sealed: within = 0 } = node === undefined ? codec.pack(value) : codec.packWire(value)
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }
-export function unsealed(to: Receiver, bytes: Uint8Array): unknown {
+export function unsealed(to: ValueReceiver, bytes: Uint8Array): unknown {
   return to.core.platform.codec.decode(bytes, 0, bytes.length, to)
 }

@@ -8,6 +8,6 @@ export interface ValueThread {
 /**
  * The receiver of a value: an actor, or a thread for code outside of actors. It owns the value's refs and channel ends.
  */
-export interface Receiver {
+export interface ValueReceiver {
   readonly core: ValueThread
 }

@@ -15,7 +15,7 @@ import { TreeEncoder } from './encode-tree.ts'
 import { isMark, KIND } from './marks.ts'
 import { hasMarks } from './decode-tree.ts'
 import { Encoder } from './tokens.ts'
-import { type Admission, WIRE, WireScan } from './wire-scan.ts'
+import { type WireAdmission, WIRE, WireScan } from './wire-scan.ts'
 
 /**
  * A body of up to this size passes the scan unless `needsScan` is set. By the scan's estimate, a byte takes at most 80
@@ -26,7 +26,7 @@ const MAX_UNSCANNED_BYTES = 64 * 1024
 type Kinds = readonly Serializer<unknown>[]
 
 /** Admits every name, because this process knows all names in its own values. */
-const ADMIT_ALL: Admission = { place: () => true, protocol: () => true }
+const ADMIT_ALL: WireAdmission = { place: () => true, protocol: () => true }
 
 export class WireCodec {
   readonly #kinds: Kinds

@@ -7,7 +7,7 @@
 // - Any other frame throws BadFrame, which closes the link. A refused frame may be partly translated.
 // - Accepting a message or a reply allocates nothing.
 import { FIRST_REMOTE_THREAD } from '../../core/platform.ts'
-import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-schemas.ts'
+import { snapshotSchema, errorSchema, type CallSchema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import * as channel from '../../core/frames/channel-frame.ts'
 import * as frame from '../../core/frames/frame.ts'
 import * as handoff from '../../core/frames/move-frame.ts'
@@ -41,7 +41,7 @@ function deadlineAt(flags: number): number {
 /** The kinds of arguments that a frame may be required to have. */
 type Arguments = 'none' | 'some' | 'one' | 'list' | 'object' | 'packed'
 /** The schema of the arguments for each handoff operation that has some. */
-const HANDOFF_SCHEMAS: Readonly<Record<number, Schema>> = {
+const HANDOFF_SCHEMAS: Readonly<Record<number, CallSchema>> = {
   [handoff.OFFER]: snapshotSchema,
   [handoff.COMMIT]: subscribersSchema,
   [handoff.REFUSED]: errorSchema,
@@ -51,7 +51,7 @@ export class FrameValidator {
   readonly #scan: WireScan
   readonly #schemas: SchemaValidator
   /** The argument schema of each call, by call number. Undefined for calls that other nodes may not make. */
-  readonly #calls: readonly (Schema | undefined)[]
+  readonly #calls: readonly (CallSchema | undefined)[]
   #bytes: Uint8Array = new Uint8Array(0)
   #words: Int32Array = new Int32Array(0)
   #base = 0
@@ -61,7 +61,7 @@ export class FrameValidator {
   #peer!: PeerTables
 
   /** `kinds` must be the codec's list. `calls` holds the argument schema of each call (core/thread/actor-calls.ts). */
-  constructor(kinds: readonly Serializer<unknown>[], calls: readonly (Schema | undefined)[]) {
+  constructor(kinds: readonly Serializer<unknown>[], calls: readonly (CallSchema | undefined)[]) {
     this.#scan = new WireScan(kinds)
     this.#schemas = new SchemaValidator(kinds)
     this.#calls = calls
@@ -283,12 +283,12 @@ export class FrameValidator {
     return end
   }
 
-  #arguments(head: number, at: number, allowed: Arguments, schema?: Schema): void {
+  #arguments(head: number, at: number, allowed: Arguments, schema?: CallSchema): void {
     this.#need(at)
     this.#body(head, at * 4, allowed, schema)
   }
   /** Validates the arguments, which start at byte `at` of the frame. */
-  #body(head: number, at: number, allowed: Arguments, schema?: Schema): void {
+  #body(head: number, at: number, allowed: Arguments, schema?: CallSchema): void {
     const start = this.#base * 4 + at
     const count = (head >>> 2) & 63
     if (start > this.#end) this.#bad('length, as its sections are longer', 0)

@@ -4,10 +4,10 @@
 import { describe, expect, test } from 'vitest'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import { BadFrame } from './wire-bytes.ts'
-import { type Admission, WireScan } from './wire-scan.ts'
+import { type WireAdmission, WireScan } from './wire-scan.ts'
 
 const scan = new WireScan(systemSerializers)
-const known: Admission = { place: text => text.startsWith('a~'), protocol: text => text.startsWith('{') }
+const known: WireAdmission = { place: text => text.startsWith('a~'), protocol: text => text.startsWith('{') }
 
 const ascii = (text: string): number[] => Array.from(text, char => char.charCodeAt(0))
 const str = (text: string): number[] => [0xa0 | text.length, ...ascii(text)]

@@ -28,14 +28,14 @@ const HEAP_FACTOR = 32
 const MAX_NAME_BYTES = 64 * 1024
 
 /** Registers a peer's thread and protocol names. Each method returns false if a name is invalid or over the quota. */
-export interface Admission {
+export interface WireAdmission {
   place(text: string): boolean
   protocol(text: string): boolean
 }
 
 export class WireScan extends WireMarks {
   readonly #kinds: readonly Serializer<unknown>[]
-  #names: Admission | undefined = undefined
+  #names: WireAdmission | undefined = undefined
   #depth = 0
   /** The scanner for sealed values nested in a body. */
   #within: WireScan | undefined = undefined
@@ -49,7 +49,7 @@ export class WireScan extends WireMarks {
   }
 
   /** Validates PACKED arguments that fill [start, end), and returns their top-level type. Throws BadFrame. */
-  body(bytes: Uint8Array, start: number, end: number, names: Admission): BodyShape {
+  body(bytes: Uint8Array, start: number, end: number, names: WireAdmission): BodyShape {
     this.begin(bytes, start, end)
     this.#names = names
     this.#depth = 0

@@ -1,7 +1,7 @@
 // The arguments of calls between nodes, as they are and as they should not be.
 import { describe, expect, test } from 'vitest'
 import { callSchemas, callNames } from '../../core/thread/actor-calls.ts'
-import { snapshotSchema, errorSchema, type Schema, subscribersSchema } from '../../core/thread/call-schemas.ts'
+import { snapshotSchema, errorSchema, type CallSchema, subscribersSchema } from '../../core/thread/call-schemas.ts'
 import { packError, TroupeError } from '../../core/errors.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
 import { Moment, ThreadNumber } from '../../core/values/local-numbers.ts'
@@ -22,21 +22,21 @@ const codec = new Codec(
   wireNames(places, protocols, () => 0),
 )
 const forms = new SchemaValidator(systemSerializers)
-const check = (form: Schema, value: unknown) => () => {
+const check = (form: CallSchema, value: unknown) => () => {
   const { bytes, start, end } = codec.packWire(value)
   forms.check(form, bytes, start, end, { place: () => true, protocol: text => text === protocol }, 24)
 }
 const protocol = JSON.stringify({ name: 'x', version: 1, methods: ['m'] })
 const behavior = [{ name: 'x' }, protocol]
 const composed = [{ name: 'cached', options: [{ ttl: 5 }], inner: { name: 'x' } }, protocol]
-const formOf = (name: string): Schema => callSchemas[callNames.indexOf(name)]!
+const formOf = (name: string): CallSchema => callSchemas[callNames.indexOf(name)]!
 const [spawn, move, find, spoken, childFault, piped] = 'spawn move find spoken childFault piped'.split(' ').map(formOf)
 const thread = (): ThreadNumber => new ThreadNumber(0)
 const at = new Moment(5)
 const error = new TroupeError('odd', 'something')
 
 describe('what is right passes', () => {
-  test.each<[string, Schema, unknown]>([
+  test.each<[string, CallSchema, unknown]>([
     ['a spawn', spawn!, [behavior, 1, 1, { any: [thing()] }, undefined, undefined, undefined]],
     ['one of a composed behavior, with a name', spawn!, [composed, 1, 1, undefined, undefined, 'name', true]],
     ['a text that looks like a mark', find!, ['\0k']],
@@ -68,7 +68,7 @@ function thing(): unknown {
 }
 
 describe('what is not is refused', () => {
-  test.each<[string, Schema, unknown]>([
+  test.each<[string, CallSchema, unknown]>([
     ['a primitive', find!, 5],
     ['an object instead of a list', find!, { 0: 'name' }],
     ['a Map', find!, new Map([[0, 'name']])],

@@ -6,12 +6,12 @@
 // - Any mismatch throws BadFrame.
 // - A core builds its arguments afresh each time, so no part with a schema is a back-reference (marks.ts).
 import { Unpackr } from 'msgpackr/pack'
-import type { Schema } from '../../core/thread/call-schemas.ts'
+import type { CallSchema } from '../../core/thread/call-schemas.ts'
 import { assertNever } from '../../core/platform.ts'
 import type { Serializer } from '../../core/values/sendable.ts'
 import { BadFrame } from './wire-bytes.ts'
 import { ESCAPED, isMark, KIND, MARKED, NATIVE, ODD_STRING } from './marks.ts'
-import { type Admission, WIRE } from './wire-scan.ts'
+import { type WireAdmission, WIRE } from './wire-scan.ts'
 
 const READ: object = { useRecords: false, mapsAsObjects: true, copyBuffers: true, moreTypes: false }
 /** The marks of errors (core/values/natives.ts). */
@@ -21,14 +21,14 @@ const TAGS = { ref: 'ref', thread: 'thread number', moment: 'moment', routed: 'r
 export class SchemaValidator {
   readonly #tags: readonly string[]
   readonly #unpackr = new Unpackr(READ)
-  #names!: Admission
+  #names!: WireAdmission
 
   constructor(kinds: readonly Serializer<unknown>[]) {
     this.#tags = kinds.map(({ tag }) => tag)
   }
 
   /** Validates the body at [start, end). Throws BadFrame, with `at` as the reported offset. */
-  check(schema: Schema, bytes: Uint8Array, start: number, end: number, names: Admission, at: number): void {
+  check(schema: CallSchema, bytes: Uint8Array, start: number, end: number, names: WireAdmission, at: number): void {
     this.#names = names
     if (bytes[start] !== WIRE) throw new BadFrame('its arguments are one primitive', at)
     const tree: unknown = this.#unpackr.unpack(bytes.subarray(start + 1, end))
@@ -38,7 +38,7 @@ export class SchemaValidator {
   }
 
   /** Describes the first mismatch with the schema, including its path. Returns undefined if the node is valid. */
-  #findMismatch(schema: Schema, node: unknown, path: string): string | undefined {
+  #findMismatch(schema: CallSchema, node: unknown, path: string): string | undefined {
     if (typeof schema === 'function') return this.#findMismatch(schema(), node, path)
     if (typeof schema === 'string')
       return this.#is(schema, node) ? undefined : `${path || 'the value'} is not a valid ${schema}`
@@ -56,7 +56,7 @@ export class SchemaValidator {
       : this.#findItemMismatch(schema, node, path)
   }
   #findItemMismatch(
-    schema: Extract<Schema, { list: Schema } | { items: unknown }>,
+    schema: Extract<CallSchema, { list: CallSchema } | { items: unknown }>,
     node: unknown,
     path: string,
   ): string | undefined {
@@ -71,7 +71,7 @@ export class SchemaValidator {
     }
     return undefined
   }
-  #findFieldMismatch(fields: Readonly<Record<string, Schema>>, node: unknown, path: string): string | undefined {
+  #findFieldMismatch(fields: Readonly<Record<string, CallSchema>>, node: unknown, path: string): string | undefined {
     if (typeof node !== 'object' || node === null || Array.isArray(node) || ArrayBuffer.isView(node))
       return `${path || 'the value'} is not an object`
     const unknownKey = Object.keys(node).find(key => !Object.hasOwn(fields, key))
@@ -82,7 +82,7 @@ export class SchemaValidator {
     }
     return undefined
   }
-  #is(schema: Extract<Schema, string>, node: unknown): boolean {
+  #is(schema: Extract<CallSchema, string>, node: unknown): boolean {
     switch (schema) {
       case 'any':
         return true

@@ -12,7 +12,7 @@ import { HUB, MAX_REMOTE_THREADS, type ThreadIds } from '../../core/peers/thread
 import { FIRST_REMOTE_THREAD, type Symbols } from '../../core/platform.ts'
 import { parseProtocol } from '../../core/behaviors/protocol.ts'
 import { BadFrame } from './wire-bytes.ts'
-import type { Admission } from './wire-scan.ts'
+import type { WireAdmission } from './wire-scan.ts'
 import { eachThread } from '../../core/frames/threads-in.ts'
 import type { WireNames } from '../../core/values/wire-schema.ts'
 
@@ -44,7 +44,7 @@ export const noRegisteredNames = (): RegisteredNames => ({
   methods: new Map(),
 })
 
-export class PeerTables implements Admission {
+export class PeerTables implements WireAdmission {
   readonly #local: LocalTables
   /** The peer's node id, in the form `name~incarnation`. */
   readonly #peer: string

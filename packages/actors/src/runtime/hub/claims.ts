@@ -27,7 +27,7 @@ export interface ClaimsDeps {
   done(node: string): void
 }
 
-export class Claims {
+export class HubClaims {
   readonly #mainThread: StallDetector
   readonly #deps: ClaimsDeps
   /** By actor id: the claim frame, as the main thread would send it. */

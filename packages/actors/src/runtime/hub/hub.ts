@@ -29,7 +29,7 @@ import {
 import { LastSequenceNumbers } from '../paths/numbers.ts'
 import type { RemoteFlags } from '../paths/remote-flags.ts'
 import type { PathMemory } from '../paths/memory.ts'
-import { Claims, NO_ASK } from './claims.ts'
+import { HubClaims, NO_ASK } from './claims.ts'
 import { LossAckProxy } from './loss-ack-proxy.ts'
 import { HubPeer } from './peer.ts'
 import { FLOW, flow, FRAMES, goneThreads, type GoneThread, packRecord, TABLE, THREADS } from './records.ts'
@@ -87,7 +87,7 @@ export class Hub {
   readonly #sender: HubSender
   readonly #lossAcks: LossAckProxy
   readonly #mainBlocked: StallDetector
-  readonly #claims: Claims
+  readonly #claims: HubClaims
   /** Watches the main thread like `#mainBlocked`, but with a much shorter timeout. */
   readonly #stall: StallDetector
   readonly #stallAnswers: StallAnswers
@@ -125,7 +125,7 @@ export class Hub {
       Math.min(blockedAfterMs, STALLED_AFTER_MS),
     )
     this.#mainBlocked = new StallDetector(blockedAfterMs, () => lanes.unread(0))
-    this.#claims = new Claims(this.#mainBlocked, {
+    this.#claims = new HubClaims(this.#mainBlocked, {
       now,
       send: (node, bytes) => {
         const words = new Int32Array(bytes.buffer)

@@ -1,6 +1,6 @@
 // Where members are, so that those who vote are not all on one machine; and what becomes of a link that is not wanted.
 import { expect, test } from 'vitest'
-import type { Member } from '../../core/membership/events.ts'
+import type { MemberStatus } from '../../core/membership/events.ts'
 import { nodeIdOf } from '../../core/membership/membership-view.ts'
 import { CutDetector } from './cut-detector.ts'
 import {
@@ -50,7 +50,7 @@ test.each<[string, Partial<NodeMetadataWire>[], number]>([
   ['the oldest node, beside an earlier release', [{ isCutOff: true }, { isCutOff: false }, {}], 0],
 ])('names are kept by %s', (_, abouts, keeper) => {
   const members = abouts.map((about, seniority) => {
-    return { seniority, about: encodeMetadata({ threads: [], behaviors: [], zone: '', ...about }) } as Member
+    return { seniority, about: encodeMetadata({ threads: [], behaviors: [], zone: '', ...about }) } as MemberStatus
   })
   expect(seniorOf(members)).toBe(members[keeper])
 })

@@ -8,7 +8,7 @@ import type { LinkRefusal } from '../../core/links/errors.ts'
 import type { LinkPeer } from '../../core/links/handshake.ts'
 import { Membership } from '../../core/membership/membership.ts'
 import type {
-  Member,
+  MemberStatus,
   MembershipEffect,
   MembershipEvent,
   MembershipSettings,
@@ -299,7 +299,7 @@ export class HubMembers {
       info: this.#infoOf(member, to),
     })
   }
-  #infoOf(member: Member, state: NodeInfo['state']): NodeInfo {
+  #infoOf(member: MemberStatus, state: NodeInfo['state']): NodeInfo {
     return { id: member.id, state, release: this.#releaseOf(member.id), ...metadataOf(member) }
   }
   #releaseOf(id: NodeId): number {
@@ -339,7 +339,7 @@ export class HubMembers {
  * Picks the node for the name registry: the oldest whose main thread is not blocked, or else the oldest. A node that
  * reaches all members is preferred, unless a member has release 8, which would choose differently.
  */
-export function seniorOf(members: readonly Member[]): Member | undefined {
+export function seniorOf(members: readonly MemberStatus[]): MemberStatus | undefined {
   const admitted = members.filter(({ seniority }) => seniority !== undefined)
   const byAge = admitted.toSorted((one, two) => one.seniority! - two.seniority!)
   const answering = byAge.filter(member => metadataOf(member).computes !== true)
@@ -380,14 +380,14 @@ function whyFailed(failures: readonly HandshakeFailure[]): {
 }
 
 /** Returns a member's failure domains: its zone, and its machine as far as that is known. */
-export function placesOf(member: Pick<Member, 'about' | 'addresses'>): readonly [zone: string, machine: string] {
+export function placesOf(member: Pick<MemberStatus, 'about' | 'addresses'>): readonly [zone: string, machine: string] {
   const { zone, machine = '' } = metadataOf(member)
   const hosts = member.addresses.flatMap(address => /^tcp:\/\/(.*):\d+$/.exec(address)?.[1] ?? [])
   return [zone, hosts[0] ?? machine]
 }
 
 /** Returns a member's decoded metadata, or an empty one if it is invalid. */
-function metadataOf({ about }: Pick<Member, 'about'>): NodeMetadataWire {
+function metadataOf({ about }: Pick<MemberStatus, 'about'>): NodeMetadataWire {
   const known = metadataCache.get(about)
   if (known !== undefined) return known
   const found = decodeMetadata(about)

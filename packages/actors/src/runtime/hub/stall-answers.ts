@@ -7,7 +7,7 @@
 import * as frame from '../../core/frames/frame.ts'
 import { callNames } from '../../core/thread/actor-calls.ts'
 import type { Codec } from '../codec/codec.ts'
-import type { Claims } from './claims.ts'
+import type { HubClaims } from './claims.ts'
 import type { StallDetector } from './stall-detector.ts'
 
 const VOUCH = callNames.indexOf('vouch')
@@ -22,7 +22,7 @@ type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor:
 export interface StallAnswersDeps {
   /** The stall detector of the main thread. */
   readonly stall: StallDetector
-  readonly claims: Claims
+  readonly claims: HubClaims
   readonly codec: Codec
   /** True if the hub accepts no more frames from that node. */
   isGone(node: string): boolean

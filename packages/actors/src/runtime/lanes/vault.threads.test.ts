@@ -5,7 +5,7 @@ import { Worker } from 'node:worker_threads'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { Address } from '../../core/actors/address.ts'
-import type { RecordKind } from '../../core/platform.ts'
+import type { VaultRecordKind } from '../../core/platform.ts'
 import { emptyVault, recordsIn, reserveVault, VaultWriter } from './vault.ts'
 
 const KIB = 1024
@@ -44,7 +44,7 @@ class Pair {
     })
   }
   /** Writes an actor's next version; false where there is no room. */
-  write(serial: number, length: number, kind: RecordKind = 'state'): boolean {
+  write(serial: number, length: number, kind: VaultRecordKind = 'state'): boolean {
     const version = (this.versions.get(serial) ?? 0) + 1
     const bytes = this.#watched(stamped(serial, version, length + 2))
     const handle = this.writer.put(this.handles.get(serial) ?? 0, kind, actor(serial), bytes, 1, length + 1)
@@ -211,7 +211,7 @@ const length = fc.oneof(
 )
 const serial = fc.integer({ min: 1, max: 12 })
 const command = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ serial, length, kind: fc.constantFrom<RecordKind>('state', 'state', 'birth') }) },
+  { weight: 4, arbitrary: fc.record({ serial, length, kind: fc.constantFrom<VaultRecordKind>('state', 'state', 'birth') }) },
   { weight: 2, arbitrary: fc.record({ serial }) },
 )
 const commands = fc.array(command, { maxLength: 120, size: 'max' })

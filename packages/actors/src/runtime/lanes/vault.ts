@@ -8,7 +8,7 @@
 // - A record that outgrows its block is rewritten elsewhere, and names the old record in REPLACES until that is freed.
 //   If both exist, the old record is ignored.
 import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
-import type { ActorNumbers, RecordKind, Vault, VaultRecord } from '../../core/platform.ts'
+import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
 /** Indices of the header words. WRITER holds the id of the thread that owns the records, or 0. */
 export const USED = 0
@@ -28,9 +28,9 @@ export const FREE = 0
 const HALF_BITS = 2
 const HALF_MASK = 3
 
-const KINDS: readonly RecordKind[] = ['source', 'birth', 'state']
+const KINDS: readonly VaultRecordKind[] = ['source', 'birth', 'state']
 /** Builds a record's STATE word. `half` is the active half, 1 or 2. */
-export function stateWord(kind: RecordKind, half: number): number {
+export function stateWord(kind: VaultRecordKind, half: number): number {
   return ((KINDS.indexOf(kind) + 1) << HALF_BITS) | half
 }
 export function halfOf(state: number): number {
@@ -165,7 +165,7 @@ export class VaultWriter implements Vault {
     return this.#freeBytes
   }
 
-  put(record: number, kind: RecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
+  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start
     if (record === 0) return this.#write(0, kind, actor, bytes, start, end, length)
     const size = this.#words[(record >> 2) + SIZE]!
@@ -191,7 +191,7 @@ export class VaultWriter implements Vault {
   }
 
   /** Updates a record in place: writes its inactive half, then makes that half active. */
-  #rewrite(record: number, kind: RecordKind, room: number, bytes: Uint8Array, start: number, end: number): void {
+  #rewrite(record: number, kind: VaultRecordKind, room: number, bytes: Uint8Array, start: number, end: number): void {
     const words = this.#words
     const word = record >> 2
     const half = 3 - halfOf(words[word + STATE]!)
@@ -205,7 +205,7 @@ export class VaultWriter implements Vault {
    */
   #write(
     old: number,
-    kind: RecordKind,
+    kind: VaultRecordKind,
     actor: ActorNumbers,
     bytes: Uint8Array,
     start: number,

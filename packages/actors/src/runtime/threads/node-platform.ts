@@ -12,7 +12,7 @@ import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
-import { FIRST_REMOTE_THREAD, type NodeIdentity, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
+import { FIRST_REMOTE_THREAD, type LocalNode, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
 import './bare-clock.ts'
 import { Clock } from './clock.ts'
 import { Codec } from '../codec/codec.ts'
@@ -57,7 +57,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly protocols: SharedTable
   readonly claims: Int32Array
   readonly slot: number
-  readonly node: NodeIdentity | undefined
+  readonly node: LocalNode | undefined
   readonly #sharedNode: SharedNode | undefined
   #paths: Paths | undefined
   readonly leased: (() => boolean) | undefined

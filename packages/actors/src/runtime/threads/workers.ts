@@ -10,7 +10,7 @@ import type { WakePorts } from '../lanes/wake-ports.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { TaskWorker } from '../offload/task-worker.ts'
 import type { SharedSystem } from './shared-system.ts'
-import type { Limits } from '../../core/platform.ts'
+import type { SystemLimits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
 
 export interface ResourceLimits {
@@ -39,7 +39,7 @@ export interface HostTask {
   /** The code upgrades that the thread must apply. */
   readonly upgrades: readonly Upgrade[]
   readonly parts: SharedSystem
-  readonly limits: Limits
+  readonly limits: SystemLimits
   /** The module that creates the thread's core. Undefined selects the default core. */
   readonly coreFrom?: string | undefined
   /** The port through which this thread and the first thread wake each other. The pool sets it. */

@@ -4,13 +4,13 @@ import { METHOD_SHIFT } from '../../core/frames/message.ts'
 import { NO_TURN } from '../../core/turns/current-turn.ts'
 import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { ASLEEP, RUNNING, ThreadTable } from '../lanes/thread-table.ts'
-import { Watch, type WatchLimits } from './watch.ts'
+import { HeartbeatWatch, type WatchLimits } from './watch.ts'
 
 const LIMITS: WatchLimits = { blockedAfter: 2_000, endBlockedAfter: 10_000, endWhileInspected: false }
 
 class Stage {
   readonly board = new ThreadTable(ThreadTable.reserve(6, 2), 6)
-  readonly watch: Watch
+  readonly watch: HeartbeatWatch
   readonly pulses: ThreadHeartbeat[] = []
   /** ms that each thread has waited for a processor, by what the operating system calls it. */
   readonly waited = new Map<number, number>()
@@ -23,7 +23,7 @@ class Stage {
       pulse.setIds(slot, 100 + slot)
       this.pulses.push(pulse)
     }
-    this.watch = new Watch(this.board, { ...LIMITS, ...limits }, native => this.waited.get(native) ?? 0)
+    this.watch = new HeartbeatWatch(this.board, { ...LIMITS, ...limits }, native => this.waited.get(native) ?? 0)
   }
   /** Lets so much time pass, in which these threads go on. */
   pass(ms: number, beating: readonly number[], each: () => void = () => {}): void {

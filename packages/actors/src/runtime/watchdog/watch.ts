@@ -48,7 +48,7 @@ class WatchedThread {
   }
 }
 
-export class Watch {
+export class HeartbeatWatch {
   /** The time in ms between two checks. */
   readonly intervalMs: number
   readonly #threadTable: ThreadTable

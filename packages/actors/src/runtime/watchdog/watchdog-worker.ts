@@ -5,7 +5,7 @@
 import { workerData } from 'node:worker_threads'
 import { QueueTime } from './queue-time.ts'
 import { SharedMemory, type SharedBuffers } from '../lanes/shared-memory.ts'
-import { Watch, type WatchLimits } from './watch.ts'
+import { HeartbeatWatch, type WatchLimits } from './watch.ts'
 
 /** The start-up data of the watchdog thread. */
 export interface WatchTask {
@@ -17,7 +17,7 @@ export interface WatchTask {
 
 function watch({ parts, limits, stop }: WatchTask): void {
   const queued = new QueueTime()
-  const watching = new Watch(new SharedMemory(parts).threadTable, limits, native => queued.of(native))
+  const watching = new HeartbeatWatch(new SharedMemory(parts).threadTable, limits, native => queued.of(native))
   const word = new Int32Array(stop)
   let last = performance.now()
   while (Atomics.wait(word, 0, 0, watching.intervalMs) === 'timed-out') {

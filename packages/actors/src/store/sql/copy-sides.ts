@@ -5,7 +5,7 @@
 import { InvalidCall } from '../../core/errors.ts'
 import type { Page } from '../contract.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
-import { Connection, serverAt } from './postgres-pool.ts'
+import { PostgresConnection, serverAt } from './postgres-pool.ts'
 import { POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
 import { locationOf, setUp } from './postgres-setup.ts'
 import { readPage, SESSION_REFRESH_MS } from './postgres.ts'
@@ -118,7 +118,7 @@ async function postgresSide(description: PostgresDescription, mustExist: boolean
   const id = await setUp(server, description, { mustExist })
   const location = locationOf(server, description.schema)
   const s = quoted(description.schema)
-  const connection = new Connection(server)
+  const connection = new PostgresConnection(server)
   const query = <T>(text: string, ...values: SqlValue[]): Promise<T[]> =>
     connection.query({ text, values }, STATEMENT_TIMEOUT_MS)
   const tableNames = TABLES.map(({ name }) => `${s}.${name}`).join()

@@ -40,7 +40,7 @@ export class PostgresFailure extends StoreUnavailable {
 }
 
 /** Where connections lead. */
-export interface Server {
+export interface PostgresServer {
   /** Without user and password. */
   readonly location: string
   newClient(): Client
@@ -55,7 +55,7 @@ async function loadClient(): Promise<typeof Client> {
   }
 }
 
-export async function serverAt(url: string): Promise<Server> {
+export async function serverAt(url: string): Promise<PostgresServer> {
   const PgClient = await loadClient()
   // A parser would take parts of such a password for the host or the database, and errors would show them.
   if (/^[^/]*\/\/[^/?#]*[/?#].*@/s.test(url)) {
@@ -76,13 +76,13 @@ export async function serverAt(url: string): Promise<Server> {
   }
 }
 
-export class Connection {
+export class PostgresConnection {
   readonly #client: Client
   readonly #location: string
   isBroken = false
   hasTimedOut = false
 
-  constructor(server: Server) {
+  constructor(server: PostgresServer) {
     this.#client = server.newClient()
     this.#location = server.location
     // without a listener, the error of an idle connection would end the process
@@ -140,17 +140,17 @@ export class Connection {
 }
 
 export class Pool {
-  readonly #server: Server
+  readonly #server: PostgresServer
   readonly #baseTimeoutMs: number
   #timeoutMs: number
-  readonly #all = new Set<Connection>()
-  readonly #idle: Connection[] = []
+  readonly #all = new Set<PostgresConnection>()
+  readonly #idle: PostgresConnection[] = []
   /** How many more calls may start. Callers limit the queue: each lane and each actor's turn has one call at a time. */
   #freeSlots: number
   readonly #waiting: ((failure?: Error) => void)[] = []
   #isClosed = false
 
-  constructor(server: Server, size: number, timeoutMs: number) {
+  constructor(server: PostgresServer, size: number, timeoutMs: number) {
     this.#server = server
     this.#freeSlots = size
     this.#baseTimeoutMs = this.#timeoutMs = timeoutMs
@@ -177,7 +177,7 @@ export class Pool {
     if (this.#isClosed) throw new StoreUnavailable('the store is closed')
     while (this.#idle.at(-1)?.isBroken) this.#drop(this.#idle.pop()!)
     const idle = this.#idle.pop()
-    const connection = idle ?? new Connection(this.#server)
+    const connection = idle ?? new PostgresConnection(this.#server)
     const timeoutMs = this.#timeoutMs
     let isConnected = idle !== undefined
     try {
@@ -207,7 +207,7 @@ export class Pool {
     }
   }
 
-  #drop(connection: Connection): void {
+  #drop(connection: PostgresConnection): void {
     this.#all.delete(connection)
     connection.close()
   }

@@ -5,7 +5,7 @@
 import type { PostgresDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
 import { checkFormat, damaged, missing, type StoreRecord } from './format.ts'
-import { Connection, PostgresFailure, type Server } from './postgres-pool.ts'
+import { PostgresConnection, PostgresFailure, type PostgresServer } from './postgres-pool.ts'
 import { type Migration, migrationSql, POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
 
 const MIN_SERVER_VERSION = 13
@@ -22,14 +22,14 @@ export interface SetUpOptions {
 
 /** Returns the store's id. */
 export async function setUp(
-  server: Server,
+  server: PostgresServer,
   description: PostgresDescription,
   { mustExist = false, migrations = POSTGRES_MIGRATIONS }: SetUpOptions = {},
 ): Promise<string> {
   const { schema, timeout, migrate } = description
   const s = quoted(schema)
   const location = locationOf(server, schema)
-  const connection = new Connection(server)
+  const connection = new PostgresConnection(server)
   const query = <T>(text: string, ...values: string[]): Promise<T[]> => connection.query({ text, values }, timeout)
   const readRecord = async (): Promise<StoreRecord | undefined> => {
     const tables = await query(`select from pg_catalog.pg_tables where schemaname = $1 and tablename = 'store'`, schema)
@@ -65,7 +65,7 @@ export async function setUp(
   }
 }
 
-export const locationOf = (server: Server, schema: string): string => `${server.location} (schema ${schema})`
+export const locationOf = (server: PostgresServer, schema: string): string => `${server.location} (schema ${schema})`
 
 interface ServerSettings {
   readonly version: number

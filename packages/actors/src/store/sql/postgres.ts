@@ -8,12 +8,12 @@ import { commitAnswer } from '../batches.ts'
 import { rejectionOf } from '../checks.ts'
 import {
   type ActorKey,
-  type Answer,
-  type Batch,
+  type StoreAnswer,
+  type StoreBatch,
   type BatchResult,
   type Commit,
   MAX_PAGE_BYTES,
-  type Operation,
+  type StoreOperation,
   type Page,
   type StateStore,
   type StoreInfo,
@@ -23,7 +23,7 @@ import {
 import type { PostgresDescription } from '../description.ts'
 import { storedError } from '../names.ts'
 import { sweptKeys } from '../pages.ts'
-import { Pool, PostgresFailure, type Server } from './postgres-pool.ts'
+import { Pool, PostgresFailure, type PostgresServer } from './postgres-pool.ts'
 import { quoted, REWOUND_CODE } from './postgres-schema.ts'
 import { locationOf } from './postgres-setup.ts'
 import {
@@ -56,7 +56,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
   #closing: Promise<void> | undefined
 
   /** The tables must be set up. */
-  constructor(server: Server, { schema, lanes, timeout }: PostgresDescription, id: string) {
+  constructor(server: PostgresServer, { schema, lanes, timeout }: PostgresDescription, id: string) {
     const reads = new Pool(server, READ_CONNECTIONS, timeout)
     const reports = new Pool(server, 1, timeout * REPORT_TIMEOUT_FACTOR)
     super(databaseOf(quoted(schema), reads, reports))
@@ -75,7 +75,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
     this.#refreshTimer = setTimeout(() => void this.keepSession(), SESSION_REFRESH_MS).unref()
   }
 
-  async exchange(batch: Batch): Promise<BatchResult> {
+  async exchange(batch: StoreBatch): Promise<BatchResult> {
     const reason = rejectionOf(batch.operations)
     if (reason !== undefined) return { kind: 'rejected', reason }
     try {
@@ -117,7 +117,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
   }
 
   /** The short path. Undefined if the batch must take the general one; nothing is written then. */
-  async #commitStates({ writer, number, after, now, operations }: Batch): Promise<BatchResult | undefined> {
+  async #commitStates({ writer, number, after, now, operations }: StoreBatch): Promise<BatchResult | undefined> {
     if (after === 0 || operations.length === 0 || !operations.every(replacesStateOnly)) return undefined
     const states = operations.map(({ group, key, epoch, version = 0, status = null, state }) => [
       group,
@@ -132,9 +132,9 @@ export class PostgresStore extends SqlQueries implements StateStore {
     return verdicts === null ? undefined : { kind: 'applied', answers: verdicts.map(commitAnswer), recorded: true }
   }
 
-  async #exchangeAny({ writer, number, after, now, operations }: Batch): Promise<BatchResult> {
+  async #exchangeAny({ writer, number, after, now, operations }: StoreBatch): Promise<BatchResult> {
     const values = [writer, number, after, now, JSON.stringify(operations.map(withStorableErrors))]
-    type Result = [verdicts: number[], answers: (Answer | null)[]]
+    type Result = [verdicts: number[], answers: (StoreAnswer | null)[]]
     const [verdicts, reads] = await this.#call<Result>(this.#batches, 'exchange($1, $2, $3, $4, $5)', values)
     const answers = verdicts.map((verdict, at) => reads[at] ?? commitAnswer(verdict))
     return { kind: 'applied', answers, recorded: verdicts.some(verdict => verdict !== 0) }
@@ -146,14 +146,14 @@ export class PostgresStore extends SqlQueries implements StateStore {
   }
 }
 
-function replacesStateOnly(operation: Operation): operation is Commit {
+function replacesStateOnly(operation: StoreOperation): operation is Commit {
   if (operation.kind !== 'commit') return false
   const { epoch, state, forget, rows, receipts, messages, tells, events } = operation
   const hasMore = forget || rows?.length || receipts?.length || messages?.length || tells?.length || events?.length
   return epoch > 0 && state !== undefined && !hasMore
 }
 
-function withStorableErrors(operation: Operation): Operation {
+function withStorableErrors(operation: StoreOperation): StoreOperation {
   if (operation.kind !== 'commit' || !operation.messages?.some(({ kind }) => kind === 'fail')) return operation
   const messages = operation.messages.map(change =>
     change.kind === 'fail' ? { ...change, error: storedError(change.error) } : change,

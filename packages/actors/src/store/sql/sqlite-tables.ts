@@ -7,7 +7,7 @@ import {
   type ActorKey,
   type Commit,
   EMPTY_KEY_RETENTION_MS,
-  type Json,
+  type JsonText,
   type MessageChange,
   type MessageKind,
   type Receipt,
@@ -85,13 +85,13 @@ export class SqliteTables implements Tables {
     return this.#file.each(select, group, key, now)
   }
 
-  receipt({ group, key }: ActorKey, name: string, now: number): Json | null {
+  receipt({ group, key }: ActorKey, name: string, now: number): JsonText | null {
     const select = `select value from receipt where ${NAMED} and expires > ?`
-    return this.#file.get<{ value: Json }>(select, group, key, name, now)?.value ?? null
+    return this.#file.get<{ value: JsonText }>(select, group, key, name, now)?.value ?? null
   }
 
-  row({ group, key }: ActorKey, name: string): Json | null {
-    return this.#file.get<{ value: Json }>(`select value from entry where ${NAMED}`, group, key, name)?.value ?? null
+  row({ group, key }: ActorKey, name: string): JsonText | null {
+    return this.#file.get<{ value: JsonText }>(`select value from entry where ${NAMED}`, group, key, name)?.value ?? null
   }
 
   #create({ group, key, state, version = 0, status }: Commit, now: number): number {
@@ -148,7 +148,7 @@ export class SqliteTables implements Tables {
     }
   }
 
-  #append({ group, key }: ActorKey, kind: MessageKind, body: Json, now: number): void {
+  #append({ group, key }: ActorKey, kind: MessageKind, body: JsonText, now: number): void {
     const insert = 'insert into message values (?, ?, ?, ?, ?, 0, ?, 0, null, null, ?)'
     this.#file.run(insert, group, key, messageName(this.#nextNumber()), kind, now, now + WAKE_GRACE_MS, body)
   }

@@ -8,7 +8,7 @@ import { applyBatch } from '../batches.ts'
 import { rejectionOf } from '../checks.ts'
 import {
   type ActorKey,
-  type Batch,
+  type StoreBatch,
   type BatchResult,
   type Page,
   type StateStore,
@@ -34,7 +34,7 @@ export class SqliteStore extends SqlQueries implements StateStore {
   readonly #file: SqliteFile
   readonly #tables: SqliteTables
   /** The batches that wait for the next transaction, and its results. */
-  #next: { readonly batches: Batch[]; readonly results: Promise<(BatchResult | Error)[]> } | undefined
+  #next: { readonly batches: StoreBatch[]; readonly results: Promise<(BatchResult | Error)[]> } | undefined
 
   constructor(file: SqliteFile) {
     super(file)
@@ -43,7 +43,7 @@ export class SqliteStore extends SqlQueries implements StateStore {
     this.info = { id: file.id, kind: 'sqlite', location: file.path, lanes: 1 }
   }
 
-  async exchange(batch: Batch): Promise<BatchResult> {
+  async exchange(batch: StoreBatch): Promise<BatchResult> {
     const reason = rejectionOf(batch.operations)
     if (reason !== undefined) return { kind: 'rejected', reason }
     if (!batch.operations.some(({ kind }) => kind === 'commit' || kind === 'claim')) {
@@ -86,8 +86,8 @@ export class SqliteStore extends SqlQueries implements StateStore {
     this.#file.close()
   }
 
-  #gather(): { batches: Batch[]; results: Promise<(BatchResult | Error)[]> } {
-    const batches: Batch[] = []
+  #gather(): { batches: StoreBatch[]; results: Promise<(BatchResult | Error)[]> } {
+    const batches: StoreBatch[] = []
     const results = nextTurn().then(() => {
       this.#next = undefined
       return this.#file.transaction('write', () => batches.map(batch => this.#apply(batch)))
@@ -96,7 +96,7 @@ export class SqliteStore extends SqlQueries implements StateStore {
   }
 
   /** Returns the errors that concern this batch alone, and throws those that end the transaction. */
-  #apply(batch: Batch): BatchResult | Error {
+  #apply(batch: StoreBatch): BatchResult | Error {
     this.#file.run('savepoint batch')
     let result: BatchResult | Error
     try {

@@ -16,7 +16,7 @@ import { Core } from '../../core/thread/core.ts'
 import { GoContext } from '../../core/context/go-context.ts'
 import type { GoroutineValue } from '../../core/context/goroutine.ts'
 import { Names } from '../../core/cluster/names.ts'
-import type { Limits } from '../../core/platform.ts'
+import type { SystemLimits } from '../../core/platform.ts'
 import { Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { SimThread } from './thread.ts'
@@ -26,7 +26,7 @@ export class SimCore extends Core {
   override readonly names: Names
   override readonly spawning: Spawning
 
-  constructor(thread: SimThread, limits: Limits) {
+  constructor(thread: SimThread, limits: SystemLimits) {
     super(thread, limits)
     this.names = new SimNames(this)
     this.spawning = new SimSpawning(this, thread.world.behaviors)

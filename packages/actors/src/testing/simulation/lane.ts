@@ -11,7 +11,7 @@ export interface SimFrame {
   readonly at: number
 }
 
-export interface LaneLimits {
+export interface SimLaneLimits {
   readonly messages: number
   readonly bytes: number
 }
@@ -20,7 +20,7 @@ export interface LaneLimits {
 const TIE_BREAK_MS = 1e-6
 
 export class SimLane {
-  readonly #limits: LaneLimits
+  readonly #limits: SimLaneLimits
   protected readonly user: SimFrame[] = []
   protected readonly system: SimFrame[] = []
   #userBytes = 0
@@ -31,7 +31,7 @@ export class SimLane {
   /** The last frame that the sender has published. It and all earlier frames survive the loss of the sender. */
   #lastPublished: SimFrame | undefined
 
-  constructor(limits: LaneLimits) {
+  constructor(limits: SimLaneLimits) {
     this.#limits = limits
   }
 

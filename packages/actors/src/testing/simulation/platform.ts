@@ -6,7 +6,7 @@
 // - `now` returns the clock of the thread's node. All calls to the world use the scheduler's time.
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
-import type { NodeIdentity, SimulatedTime, Symbols, VaultRecord } from '../../core/platform.ts'
+import type { LocalNode, SimulatedTime, Symbols, VaultRecord } from '../../core/platform.ts'
 import type { Codec } from '../../runtime/codec/codec.ts'
 import type { SimCore } from './core.ts'
 import type { SimThread } from './thread.ts'
@@ -46,7 +46,7 @@ export abstract class SimPlatform {
   /** This object, typed as its subclass. */
   protected abstract get self(): SimThread
 
-  get node(): NodeIdentity | undefined {
+  get node(): LocalNode | undefined {
     const { node, places } = this.world
     return node && { id: node.id, places }
   }

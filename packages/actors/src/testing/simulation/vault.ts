@@ -1,6 +1,6 @@
 // The vault of a simulated thread. Like a real one it outlives the thread, and its records are complete whenever the
 // thread is lost. It has the same size limit, but counts only the bytes of its records.
-import type { ActorNumbers, RecordKind, Vault, VaultRecord } from '../../core/platform.ts'
+import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
 export class SimVault implements Vault {
   readonly #maxBytes: number
@@ -12,7 +12,7 @@ export class SimVault implements Vault {
     this.#maxBytes = maxBytes
   }
 
-  put(record: number, kind: RecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
+  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
     const old = this.#records.get(record)
     const grown = this.bytes + (end - start) - (old?.bytes.length ?? 0)
     if (grown > this.#maxBytes) return 0

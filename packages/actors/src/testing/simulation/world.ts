@@ -6,7 +6,7 @@
 // - A node's clock is ahead of the scheduler's by a whole number of ms. Steps use the scheduler's time.
 import { type BehaviorValue, definedIn } from '../../core/behaviors/definition.ts'
 import { CLAIMS_PER_THREAD } from '../../core/channels/claims.ts'
-import type { Limits } from '../../core/platform.ts'
+import type { SystemLimits } from '../../core/platform.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
@@ -17,7 +17,7 @@ import { OffloadingInPlace } from './offloading-in-place.ts'
 import type { Random } from './random.ts'
 import { SimBehaviors, SimCore } from './core.ts'
 import type { SimHub } from './hub.ts'
-import { type LaneLimits, SimLane } from './lane.ts'
+import { type SimLaneLimits, SimLane } from './lane.ts'
 import { SimLogicalThreads } from './logical-threads.ts'
 import type { SimPipes } from './pipe.ts'
 import { SimSymbols } from './symbols.ts'
@@ -27,12 +27,12 @@ import type { Trace } from './trace.ts'
 export interface WorldOptions {
   /** The number of threads, including thread 0. */
   readonly count: number
-  readonly limits: Limits
+  readonly limits: SystemLimits
   /** The longest delay of a frame, a thread's pause, or the loading of a behavior, in ms. */
   readonly latency: number
   /** When a blocked thread is terminated, and whether it is replaced. By default neither happens. */
   readonly rules?: ThreadRules
-  readonly lane?: LaneLimits
+  readonly lane?: SimLaneLimits
   /** The class of the lanes between threads. A test may pass a faulty subclass. */
   readonly Lane?: typeof SimLane
   /** The world's identity as a cluster node, if it is one. */
