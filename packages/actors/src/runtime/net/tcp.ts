@@ -57,10 +57,9 @@ export class TcpTransport implements Transport {
     const server = this.#tls === undefined ? this.#plain(accept) : this.#secure(this.#tls, accept, limits, refuse)
     server.maxConnections = limits.connections
     await new Promise<void>((done, fail) => {
-      server.once('error', error => fail(error))
+      server.on('error', fail) // stays, so that a failed accept costs only its connection
       server.listen({ host, port }, () => done())
     })
-    server.removeAllListeners('error')
     const bound = server.address() as AddressInfo
     const shown = isIP(host) === 6 ? `[${host}]` : host
     if (isLoopback(bound.address) && !isLoopback(host)) warnOfLoopback(host, bound)
@@ -161,7 +160,7 @@ function createSecureServer(
     { ...contextOf(certificates), ...options, highWaterMark: SOCKET_BUFFER_BYTES },
     socket => {
       unauthenticated.delete(keyOf(socket))
-      // A client without a certificate counts as authorized if it resumes a session.
+      // Require a certificate explicitly: Node.js counts a client without one as authorized if it resumes a session.
       const shown = socket.getPeerX509Certificate() !== undefined
       if (shown && socket.authorized) return accept(new SocketConnection(socket, NO_EVENTS, credentialsOf(socket)))
       const connection = new SocketConnection(socket, NO_EVENTS, ANONYMOUS)

@@ -17,7 +17,7 @@ import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from
 import { NO_EVENTS, SOCKET_BUFFER_BYTES, SocketConnection } from './socket.ts'
 import { fitsSocket, GUARD_SUFFIX, MAX_SOCKET_PATH_BYTES, pathsBoundFor } from './socket-path.ts'
 
-/** The number of attempts, 10 ms apart, to acquire a socket's guard. */
+/** The number of attempts, 10 ms apart, to get the cross-process lock under which a dead socket file is replaced. */
 const GUARD_ATTEMPTS = 200
 /** The interval at which a listener checks that its socket file still exists. */
 const CHECK_INTERVAL_MS = 1_000
@@ -172,7 +172,7 @@ async function claimPath(socket: string, path: string): Promise<void> {
   if (await tryLink(socket, path)) return
   if (!(await hasListener(path))) {
     const taken = await withGuard(path, async () => {
-      // Another process may have just replaced the socket.
+      // Check again under the lock, since another process may have just replaced the dead socket.
       if (!(await hasListener(path))) await rm(path, { force: true })
       return tryLink(socket, path)
     })
@@ -236,10 +236,7 @@ export async function hasListener(path: string): Promise<boolean> {
 
 function listenAt(server: Server, path: string): Promise<void> {
   return new Promise((done, fail) => {
-    server.once('error', fail)
-    server.listen({ path }, () => {
-      server.off('error', fail)
-      done()
-    })
+    server.on('error', fail) // stays, so that a failed accept costs only its connection
+    server.listen({ path }, done)
   })
 }

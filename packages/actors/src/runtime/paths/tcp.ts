@@ -35,7 +35,7 @@ export class TcpPaths {
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {
     if (this.#reach === undefined) return undefined
-    const { host, port, advertisedHost: told } = this.#reach
+    const { host, port, advertisedHost } = this.#reach
     const secret = randomBytes(SECRET_BYTES)
     const server = serverWithKey(secret, { handshakeTimeout: HANDSHAKE_TIMEOUT_MS, noDelay: true }, socket => {
       accept(new SocketConnection(socket, NO_EVENTS, MEMBER).unref())
@@ -51,7 +51,7 @@ export class TcpPaths {
       process.emitWarning(text, 'TroupeWarning')
       return undefined
     }
-    return `tcp://${told}:${(server.address() as AddressInfo).port}#${secret.toString('hex')}`
+    return `tcp://${advertisedHost}:${(server.address() as AddressInfo).port}#${secret.toString('hex')}`
   }
 
   connect(address: string, events: ConnectionEvents): Connection {
@@ -78,10 +78,7 @@ function stripBrackets(host: string): string {
 /** Starts listening. Resolves with the error if that fails, and with undefined on success. */
 function tryListen(server: Server, host: string, port: number): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise(done => {
-    server.once('error', done)
-    server.listen({ host: stripBrackets(host), port }, () => {
-      server.off('error', done)
-      done(undefined)
-    })
+    server.on('error', done) // stays, so that a failed accept costs only its connection
+    server.listen({ host: stripBrackets(host), port }, () => done(undefined))
   })
 }
