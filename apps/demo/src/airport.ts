@@ -137,8 +137,9 @@ const airportNamed = (name: string, hasCheckpoint: boolean) =>
   })
 
 /**
- * Recovers after the loss of the airport's thread. The current runway request is lost, and the release of the previous
- * permit may be too, so both are given up. Earlier releases did arrive, since the requests after them were answered.
+ * Recovers an airport from its checkpoint after its thread was lost. Cancels its last two runway requests, since the
+ * current one and the release of the previous one may be lost. Earlier releases did arrive, since the requests after
+ * them were answered.
  */
 function revived(ctx: Context<Airport, 'permitted'>): void {
   const { state } = ctx
@@ -164,7 +165,10 @@ function approachNext(ctx: Context<Airport, 'permitted'>): void {
 
 const idOf = (ctx: Context<Airport, 'permitted'>, approach: number): string => `${ctx.self.id} ${approach}`
 
-/** Lands flights at their destination. Resolves when they have landed, or are lost with a thread. */
+/**
+ * Asks the destination to land the flights. Resolves when they have landed or, with checkpoints, are lost with a
+ * thread.
+ */
 async function down(
   to: Ref<Destination>,
   permit: Grant,

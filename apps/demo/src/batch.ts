@@ -23,7 +23,7 @@ export interface Batch extends Columns {
   readonly read: number | undefined
 }
 
-/** Puts flights into columns. */
+/** Collects flights into a batch, with one typed array per field, and numbers the airports. */
 export class Batcher {
   readonly #numbers = new Map<string, number>()
   readonly #origins = new Uint32Array(BATCH_SIZE)

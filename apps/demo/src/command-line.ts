@@ -9,8 +9,8 @@ export interface Options {
   /** The input file; undefined for the flights that come with the demo. */
   input: string | undefined
   /**
-   * The order of day and month in the file's dates, for files that are ambiguous. `decimal` is the same for the decimal
-   * mark.
+   * The order of day and month in the file's dates, needed if the file is ambiguous. `decimal` likewise sets the
+   * decimal mark.
    */
   dates: DateOrder | undefined
   decimal: Decimal | undefined
@@ -24,10 +24,10 @@ export interface Options {
   over: string | undefined
   /** How many times an airport moves to another thread, or node, while flights are in the air. */
   moves: number
-  /** Whether one more node joins half-way. `leave` is whether one leaves. */
+  /** Whether one more node joins half-way through the replay. `leave` is whether a node leaves then. */
   join: boolean
   leave: boolean
-  /** Whether a thread is lost half-way. */
+  /** Whether the demo crashes a worker thread half-way through the replay. */
   killThread: boolean
   /** Whether to replay endlessly and serve the airports over HTTP. */
   serve: boolean
@@ -128,7 +128,7 @@ const defaults: Omit<Options, 'threads'> & { threads: number | undefined } = {
 export function parseCommandLine(args: readonly string[]): Options {
   // Package managers pass the -- that ends their own options on to the script.
   const ownArgs = args[0] === '--' ? args.slice(1) : [...args]
-  // Strict mode has multi-line messages, and takes the -1 of `--repeat -1` for an option.
+  // Parse non-strictly: strict mode has multi-line error messages, and takes the -1 of `--repeat -1` for an option.
   const { tokens } = parseArgs({ args: ownArgs, options, strict: false, tokens: true })
   const parsed = { ...defaults }
   for (const token of tokens) {

@@ -79,7 +79,7 @@ export const feeder = goroutine(
           await turn.done.receive()
           turn = undefined
         }
-        // dropped if the previous report is still unread, which is good enough
+        // the progress report is dropped if the previous one is still unread
         standings.trySend(standing(traffic, batch.read))
       }
       await traffic.allLanded()

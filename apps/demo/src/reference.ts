@@ -77,5 +77,5 @@ export function differences(actors: AllFigures, reference: AllFigures): Differen
   return found
 }
 
-/** How many figures an airport has. */
+/** How many statistics of each airport are compared with the reference result. */
 export const figuresEach = names.length

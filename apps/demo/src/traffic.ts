@@ -28,17 +28,20 @@ import { firstPlace, type Placement } from './faults/placement.ts'
 
 /** The limit on flights in the air: a quarter of the messages that an actor's mailbox holds. */
 export const MAX_IN_AIR = 16_384
-/** With this many flights in mailboxes a count starts, so that its result arrives before feeding has to wait. */
+/**
+ * With this many flights in mailboxes, the feeder polls the airports' landing counts early, so that the result arrives
+ * before it has to wait.
+ */
 const COUNT_THRESHOLD = MAX_IN_AIR / 2
 /**
- * The limit on flights in the air for sharded airports. Flights that wait for a runway are only numbers in their
- * origin's state, and the more wait, the more land with one permit. Other airports copy that state in each move or
- * checkpoint.
+ * The higher limit on flights in the air for sharded airports: the more flights wait, the more land with one permit. It
+ * is affordable because, unlike other airports, these do not copy their waiting flights in requested moves or
+ * checkpoints.
  */
 export const MAX_IN_AIR_IF_SHARDED = 16 * MAX_IN_AIR
-/** The pause between two counts. Without it, the questions take the processors from the flights. */
+/** The pause between two polls of the airports' landing counts. Without it, polling takes CPU time from the flights. */
 const COUNT_PAUSE_MS = 20
-/** How long to wait after a failure for the loss that caused it, which is reported through the main thread. */
+/** How long to wait after a failed call for the report of the thread or node loss that may have caused it. */
 const LOSS_REPORT_MS = 1_000
 
 export class Traffic {
@@ -55,7 +58,7 @@ export class Traffic {
   readonly #routes: boolean[][] = []
   #fed = 0
   #landed = 0
-  /** The flights that were fed before the last count began. They have all departed. */
+  /** The number of flights fed before the last completed poll of the airports began. All of these have departed. */
   #departed = 0
   /** The number of fed flights that were lost with a thread. */
   #lost = 0
@@ -112,7 +115,8 @@ export class Traffic {
     } catch (error) {
       await this.#unlessLost(Promise.reject(error))
     }
-    // Until this thread knows the group's shards, and while a backlog lasts, messages take a detour through its proxy.
+    // Wait for a first reply: until this thread knows the group's shards, and while a backlog lasts, messages take a
+    // detour through its proxy.
     if (isFirst && this.#sharded !== undefined && codes.length > 0)
       await this.#unlessLost(this.airports[0]!.ask.landed())
   }
@@ -134,7 +138,7 @@ export class Traffic {
   async begun(): Promise<void> {
     const { length } = this.airports
     const others = this.airports.slice(this.#started)
-    // the notice that an airport has started may follow its first answer, but precedes its second
+    // ask twice: the notice that an airport has started may follow its first answer, but precedes its second
     const twice = async (each: Ref<typeof airport>): Promise<number> =>
       (await each.ask.landed()) + (await each.ask.landed())
     await this.#unlessLost(Promise.all(others.map(twice)))
@@ -214,7 +218,7 @@ export class Traffic {
   }
 
   #refusal({ value }: Received<Loss>): Refusal {
-    const { text, actor, cause } = value! // the channel of losses is never closed
+    const { text, actor, cause } = value! // `value` is set, since the channel is never closed
     const number = this.airports.findIndex(({ id }) => id === actor)
     return lossError({ text: number < 0 ? text : text.replace(actor!, this.#codes[number]!), cause })
   }

@@ -13,7 +13,10 @@ export interface LockPlatform {
   now(): number
   /** Calls `run` after `ms`. Returns a function that cancels the call. */
   after(ms: number, run: () => void): () => void
-  /** Resolves after `ms`. For platforms that must track who is waiting; without it, the client uses `after`. */
+  /**
+   * Resolves after `ms`. Optional, for platforms such as a simulation that must track pending waits; without it, the
+   * client uses `after`.
+   */
   sleep?(ms: number): Promise<void>
   /** Returns a globally unique id. */
   id(): string

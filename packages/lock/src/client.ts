@@ -18,19 +18,19 @@ import { Busy, checkOptions, lockErrorOf, LockLost, WaitTimeout } from './lock-e
 export type { Grant }
 
 /**
- * The methods of a lock server. `Ref<typeof lockServer>` is a `Ref<LockServer>`. Programs call only `inspect`; `mutex`
- * and its like call the others.
+ * The methods of a lock server. `Ref<typeof lockServer>` is a `Ref<LockServer>`. Programs call only `inspect`; `mutex`,
+ * `semaphore` and `readWrite` call the others.
  */
 export interface LockServer {
   /** Asks for a lock. The reply comes when it is granted. `wait` and `lease` are in ms. */
   acquire(name: string, wait: number, lease: number, more?: AcquireMore): Grant
-  /** Makes the lease end `lease` ms from now. `false`: this token no longer holds the lock. */
+  /** Extends the lease to `lease` ms from now. Returns `false` if this token no longer holds the lock. */
   renew(name: string, token: bigint, lease: number): boolean
-  /** Gives the lock back. `false`: this token no longer holds it. */
+  /** Releases the lock. Returns `false` if this token no longer holds it. */
   release(name: string, token: bigint, id?: string): boolean
   /** Withdraws a request, whether it waits or was granted. */
   giveUp(id: string): void
-  /** Who holds and who waits, and for how long: for one lock, or for the first 1,000. */
+  /** Reports the holders and waiters, with their ages, of one lock or of the first 1,000 locks. */
   inspect(name?: string): ServerReport
 }
 
@@ -39,11 +39,12 @@ export interface AcquireOptions {
   /** How long to wait for the lock, in ms. With 0, a lock that is taken is rejected with Busy. @default no limit */
   wait?: number
   /**
-   * After how many ms the lock is free again if its holder is silent. A held lock is renewed in time.
+   * The lease in ms: the lock is freed if its holder does not renew it for this long. Renewal is automatic while the
+   * lock is held.
    * @default 10,000
    */
   lease?: number
-  /** Aborting it ends the wait, with Aborted. @default none */
+  /** A signal that cancels the wait for the lock; the call then rejects with Aborted. @default none */
   signal?: AbortSignal
 }
 /** The options of a semaphore's `acquire`, `tryAcquire` and `using`. */
@@ -60,8 +61,8 @@ export interface LockOptions {
    */
   owner?: string
   /**
-   * For how many ms nobody else gets the lock after its lease has run out or its holder has died. Use it for resources
-   * that cannot check tokens.
+   * For how many ms the lock stays blocked after its lease has expired or its holder has died. Use it for resources
+   * that cannot check fencing tokens.
    * @default 0
    */
   delay?: number
@@ -71,7 +72,7 @@ export interface LockOptions {
   platform?: LockPlatform
 }
 
-/** What `mutex` and `semaphore` return, and each side of a read-write lock. */
+/** A handle for acquiring a lock: the result of `mutex` and `semaphore`, and each side of a read-write lock. */
 export interface Mutex<Options extends AcquireOptions = AcquireOptions> {
   /** The name of the lock. */
   readonly name: string
@@ -221,8 +222,8 @@ class Acquisition {
       const deadline = Math.min(left, POLL_INTERVAL_MS) + REPLY_MARGIN_MS
       try {
         const grant = await this.#ask(left, deadline)
-        // after a wait, the client cannot know when its lease began; asking again renews the lease and is answered at
-        // once
+        // after a long wait, the client cannot know when its lease began, so it asks again; the repeat renews the lease
+        // and is answered at once
         const atOnce = left === 0 || grant.token === known || this.#platform.now() < sent + this.#lease * RENEWAL_SHARE
         if (atOnce) return this.#toHeldLock(grant, sent, retried)
         known = grant.token
@@ -250,8 +251,8 @@ class Acquisition {
     return new HeldLock({ ...grant, locks, name, id, retried, lease, delay, sent, renews, platform, actorSignal })
   }
   /**
-   * True if the failure was no refusal and time remains. An ask that expired early was cut short by the caller's own
-   * deadline, and is not retried.
+   * True if the ask may be retried: it timed out or was lost in transit, and the time to wait is not over. An ask that
+   * expired early was cut short by the caller's own deadline, and is not retried.
    */
   #mayRetry(error: unknown, until: number): boolean {
     const now = this.#platform.now()

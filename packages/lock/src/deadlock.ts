@@ -33,7 +33,7 @@ export function deadlockOf({ owner }: Request, byOwner: RequestIndex): WaitStep[
 /** True if a later request waits for the same lock. */
 const blocksOthers = ({ lock, ticket }: Request): boolean => (lock.waiters.last?.ticket ?? 0n) > ticket
 
-/** How far the reduction has advanced in the queue of one lock. */
+/** How far the deadlock search, which simulates grants and releases, has advanced in one lock's queue. */
 interface Front {
   /** The first request that cannot be granted. */
   next: Request | undefined
@@ -97,7 +97,10 @@ class Reduction {
       }
     }
   }
-  /** Grants the requests at the front of a queue while they fit. */
+  /**
+   * Simulates granting the requests at the front of a lock's queue while they fit, and records the owners that this
+   * unblocks.
+   */
   #advance({ permits }: Lock, front: Front): void {
     for (; front.next !== undefined && front.kept + front.next.wants <= permits; front.next = front.next.behind) {
       const { owner, wants } = front.next

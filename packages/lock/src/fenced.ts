@@ -9,7 +9,10 @@
 import { type AnyBehavior, type Behavior, type HandlersOf, type InitOf, type StateOf, wrapper } from '@troupe/actors'
 import { NoToken, StaleToken } from './lock-errors.ts'
 
-/** What a holder shows to a guard: its token; for locks with several holders also the `oldest` token. */
+/**
+ * The proof that a lock holder presents to a fenced resource: its fencing token, and for locks with several holders
+ * also the `oldest` holder's token.
+ */
 export type Pass = bigint | { readonly token: bigint; readonly oldest: bigint }
 
 /** Checks a pass against `seen`, and returns the oldest token to admit from now on. Throws StaleToken or NoToken. */
@@ -20,11 +23,11 @@ function admit(seen: bigint, pass: unknown, what: string): bigint {
   return oldest > seen ? oldest : seen
 }
 
-/** Protects something that is no actor, such as a file or a database table. */
+/** Checks fencing tokens for a resource that is not an actor, such as a file or a database table. */
 export interface Guard {
   /**
-   * The newest token that it has seen. Older ones are refused. Store it with the resource, and pass it to `guard` after
-   * a restart.
+   * The newest fencing token that the guard has seen. Older ones are refused. Store it with the resource, and pass it
+   * to `guard` after a restart.
    */
   readonly newest: bigint
   /** Checks the pass of a lock (`lock.pass`). Throws StaleToken if a newer holder was there before. */
@@ -49,7 +52,8 @@ interface FenceOptions {
 const fencing = wrapper(import.meta, {
   name: 'fenced',
   state: ({ open }: FenceOptions, before?: { seen: bigint }) => ({ open, seen: before?.seen ?? 0n }),
-  // a fenced read is not readonly, because admitting it shuts out all older tokens
+  // only the unfenced (`open`) handlers may stay readonly: even a fenced read changes state, as it records the newest
+  // token
   readonly: (method, { open }) => open.includes(method),
   around(ctx, call, next) {
     if (ctx.state.open.includes(call.method)) return next(call)

@@ -15,7 +15,10 @@ import { LockLost, StaleToken } from './lock-errors.ts'
 
 /** The share of the lease that the holder does not trust, to allow for clock drift. */
 const CLOCK_DRIFT_MARGIN = 0.05
-/** A lease is renewed after this share of its length. A failed renewal is retried after RENEWAL_RETRY_SHARE of it. */
+/**
+ * A lease is renewed when this fraction of it has passed. A failed renewal is retried after the fraction
+ * RENEWAL_RETRY_SHARE.
+ */
 export const RENEWAL_SHARE = 1 / 3
 const RENEWAL_RETRY_SHARE = 1 / 10
 
@@ -32,7 +35,7 @@ export interface Granted extends Grant {
   readonly retried: boolean
   readonly lease: number
   readonly delay: number
-  /** The time just before the request was sent, in ms on the client's clock. */
+  /** The time just before the request was sent, in ms on the client's clock. The holder counts its lease from then. */
   readonly sent: number
   readonly renews: boolean
   readonly platform: LockPlatform
@@ -41,7 +44,7 @@ export interface Granted extends Grant {
 }
 
 /**
- * A lock that you hold: what `acquire` gives. `await using lock = await mutex.acquire()` gives it back at the end of
+ * A lock that you hold: the result of `acquire`. `await using lock = await mutex.acquire()` releases it at the end of
  * the block.
  */
 export class HeldLock implements AsyncDisposable {
@@ -49,7 +52,10 @@ export class HeldLock implements AsyncDisposable {
   readonly name: string
   /** The fencing token: greater than those of all earlier holders. */
   readonly token: bigint
-  /** What a guard checks: the token, and for locks with several holders also the token of the oldest. */
+  /**
+   * The proof that a fenced resource checks: the fencing token, and for locks with several holders also the oldest
+   * holder's token.
+   */
   readonly pass: Pass
   readonly #granted: Granted
   #controller: AbortController | undefined = undefined
@@ -85,7 +91,7 @@ export class HeldLock implements AsyncDisposable {
     }
     return this.#controller.signal
   }
-  /** For how many more ms the lock can be trusted if it is not renewed; 0: it is lost. */
+  /** Returns for how many more ms the lock can be trusted if it is not renewed, or 0 if it is lost or released. */
   remaining(): number {
     if (this.#lossReason !== undefined) return 0
     const left = this.#trustedUntil - this.#granted.platform.now()
@@ -98,8 +104,8 @@ export class HeldLock implements AsyncDisposable {
     return guardedRef(ref, this)
   }
   /**
-   * Gives the lock back. `true`: you held it until now. `false`: its lease was over before, or the server cannot be
-   * reached and frees it when the lease ends.
+   * Releases the lock. Resolves with `true` if you held it until now, and with `false` if its lease had already ended,
+   * or if the server cannot be reached; the server then frees it when the lease ends.
    */
   release(): Promise<boolean> {
     return (this.#releasing ??= this.#release())

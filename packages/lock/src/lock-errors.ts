@@ -77,7 +77,7 @@ export class LockTableFull extends lockError(
     `lock '${lock}': the lock server has ${most} requests, and takes no more; try again later, or spawn it with a higher \`most\``,
 ) {}
 
-/** The request was withdrawn before, or its client has ended. */
+/** The request has ended without a grant: it was withdrawn, or its client has stopped. */
 export class LockGivenUp extends lockError(
   'lock-given-up',
   ({ lock }: OfLock) => `lock '${lock}': this request was withdrawn`,
@@ -93,7 +93,7 @@ export class StaleToken extends lockError(
     `${what}: token ${token} is refused, as ${newest} has been seen: the holder of the older token has lost the lock to a later one`,
 ) {}
 
-/** A fenced method was called without the pass of a lock. */
+/** A fenced method was called without a lock's fencing token (`lock.pass`) as its first argument. */
 export class NoToken extends lockError(
   'no-token',
   ({ what }: { what: string }) =>

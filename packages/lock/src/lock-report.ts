@@ -6,8 +6,8 @@
 import type { Lock, Request } from './lock.ts'
 
 /**
- * One lock: its `name`, its `permits`, who holds it and who waits. Ages and remaining leases are in ms. `node` is where the
- * lock was asked for; it is absent if that process is no node, or has release 8.
+ * The report of one lock: its `name`, its `permits`, its holders and its waiters. Ages and remaining leases are in ms.
+ * `node` is the node that made the request; it is absent if that process is not a cluster node, or runs release 8.
  */
 export interface LockReport {
   readonly name: string
@@ -37,7 +37,7 @@ export interface ServerReport {
   readonly holders: number
   /** How many requests wait. */
   readonly waiters: number
-  /** The lock that was asked for, or the first 1,000. */
+  /** The report of the lock named in `inspect`, or else those of the first 1,000 locks. */
   readonly listed: readonly LockReport[]
 }
 

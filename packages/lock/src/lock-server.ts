@@ -28,9 +28,13 @@ import { WatchedClients } from './watched-clients.ts'
 
 /** The init of a lock server: `system.spawn(lockServer, { longest: 30_000 })`. */
 export interface LockServerOptions {
-  /** The longest lease that it grants, in ms. After a restart it grants nothing for that long. @default 60,000 */
+  /**
+   * The longest lease that the server grants, in ms. After a restart it grants nothing for that long. @default 60,000
+   */
   longest?: number
-  /** How many requests it takes, held and waiting together. More are refused with LockTableFull. @default 250,000 */
+  /**
+   * The maximum number of requests, held and waiting together. More are refused with LockTableFull. @default 250,000
+   */
   most?: number
   /**
    * Set it if an earlier server of the same locks may have ended with its process. The server then grants nothing for
@@ -40,7 +44,7 @@ export interface LockServerOptions {
   quiet?: boolean
 }
 
-/** The last argument of a lock server's `acquire`, which `mutex` and its like fill in. */
+/** The last argument of a lock server's `acquire`. `mutex`, `semaphore` and `readWrite` fill it in. */
 export interface AcquireMore {
   /** How many permits the lock has; `wants` is how many to take. Both are 1 by default. */
   permits?: number
@@ -53,7 +57,7 @@ export interface AcquireMore {
   delay?: number
 }
 
-/** What a lock server answers when it grants a lock. */
+/** A lock server's reply when it grants a lock. */
 export interface Grant {
   /** The fencing token: greater than all earlier tokens of this lock. */
   readonly token: bigint
@@ -76,7 +80,10 @@ interface State {
   timer: Timer | undefined
   timerDue: number
   unnamed: number
-  /** The time of the last recovery from one disk that the table was reset for. */
+  /**
+   * The time of the last recovery of a replicated server from one disk, so that the table is reset only once for each
+   * recovery.
+   */
   recoveredAt?: number
 }
 type Server = Context<State, 'gone' | 'lapse'>
@@ -85,7 +92,10 @@ type SnapshotWire = Omit<State, 'table' | 'clients'> & {
   readonly clients: ReturnType<WatchedClients<AnyRef>['snapshot']>
 }
 
-/** A jump in tokens, larger than a group can have granted without the knowledge of one replica. */
+/**
+ * How far the token counter jumps after a recovery from one disk, so that new tokens exceed any that the surviving
+ * replica has missed.
+ */
 const TOKENS_SKIPPED = 2n ** 32n
 const MAX_LISTED_LOCKS = 1_000
 const MAX_NAME_LENGTH = 1_024

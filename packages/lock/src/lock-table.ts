@@ -32,11 +32,11 @@ export interface Asked {
 /** Why a request was refused. */
 export type RefusedBecause =
   | { readonly why: 'busy' | 'timeout' | 'given-up' | 'full' }
-  /** The lock is in use with this other number of permits. */
+  /** The request was refused because the lock is in use with a different number of permits, given in `permits`. */
   | { readonly why: 'mismatch'; readonly permits: number }
   | { readonly why: 'cycle'; readonly path: readonly WaitStep[] }
 
-/** What the host of a `LockTable` does after a call: grant, refuse, or watch a client. */
+/** An action that the host of a `LockTable` must carry out after a call: grant, refuse, or watch a client. */
 export type Effect =
   /** Grants a request. `oldest` is the token of the lock's oldest holder; all earlier tokens have ended. */
   | { readonly do: 'grant'; readonly id: string; readonly token: bigint; readonly oldest: bigint }
@@ -44,7 +44,7 @@ export type Effect =
   /** Starts or stops watching a client. While it is watched, the host calls `gone` if the client ends. */
   | { readonly do: 'watch' | 'unwatch'; readonly client: string }
 
-/** The id of a withdrawn request, kept until it is due. */
+/** The id of a withdrawn request, kept for a while so that the request is refused if it arrives late. */
 export interface Remembered extends HeapMember {
   readonly givenUp: string
 }
@@ -57,15 +57,18 @@ export type RequestData = Omit<Request, 'lock' | 'number' | 'place' | 'before' |
 const WITHDRAWAL_RETENTION_MS = 60_000
 
 /**
- * The options of `new LockTable`: `counter` (the first ticket is the next number), `most` (how many requests it takes),
- * `quietUntil` (grants nothing before; 0 for no such time).
+ * The options of `new LockTable`: `counter` (the last ticket issued), `most` (the maximum number of requests),
+ * `quietUntil` (the table grants nothing before this time; 0 for no quiet period).
  */
 export interface TableOptions {
   /** The last ticket issued. The first request gets the next number. */
   readonly counter: bigint
   /** The maximum number of requests, held and waiting. */
   readonly most: number
-  /** The table grants nothing before this time; 0 for no quiet period. */
+  /**
+   * The table grants nothing before this time, so that the leases of a previous server can expire first; 0 for no quiet
+   * period.
+   */
   readonly quietUntil: number
 }
 
@@ -98,8 +101,8 @@ export class LockTable {
     return this.#locks
   }
   /**
-   * The locks, in the order of their oldest requests. The order of `locks` changes with a snapshot, and replicas must
-   * agree whether they have started from one or not.
+   * Yields the locks in the order of their oldest requests. Unlike the order of `locks`, it is the same on all
+   * replicas, whether or not they started from a snapshot.
    */
   *locksInOrder(): Generator<Lock, void> {
     const seen = new Set<Lock>()
@@ -115,7 +118,10 @@ export class LockTable {
   get givenUp(): ReadonlyMap<string, Remembered> {
     return this.#givenUp
   }
-  /** The table grants nothing before this time; 0 if there is no quiet period. */
+  /**
+   * The table grants nothing before this time, so that the leases of a previous server can expire first; 0 if there is
+   * no quiet period.
+   */
   get quietUntil(): number {
     return this.#quietUntil
   }
@@ -175,7 +181,10 @@ export class LockTable {
     if (request !== undefined) this.#drop(request, now)
     return this.#takeEffects()
   }
-  /** Ends the requests of a client that has ended: waiting ones at once, and granted ones after their delay. */
+  /**
+   * Ends the requests of a client that has stopped: waiting ones at once, and granted ones after their `delay`, during
+   * which the lock stays blocked.
+   */
   gone(client: string, now: number): readonly Effect[] {
     this.#expire(now)
     for (const request of this.#byClient.of(client)) {

@@ -56,7 +56,7 @@ export class Lock {
   get idle(): boolean {
     return this.holders.count === 0 && this.waiters.count === 0
   }
-  /** The head of the queue, if there is room for it. */
+  /** The first waiting request, if enough permits are free to grant it. */
   get next(): Request | undefined {
     const { first } = this.waiters
     return first !== undefined && this.taken + first.wants <= this.permits ? first : undefined

@@ -31,7 +31,10 @@ export class WatchedClients<Ref extends {}> {
     this.#idle.delete(id)
   }
 
-  /** Lists the clients in an order that does not depend on tombstones, because replicas compare their snapshots. */
+  /**
+   * Lists the watched clients for a snapshot; `rests` marks the idle ones. The order is independent of the map's
+   * deletion history, because replicas compare their snapshots.
+   */
   snapshot(): [id: string, ref: Ref, rests: boolean][] {
     const active = [...this.#refs.entries()].map(([id]) => id).filter(id => !this.#idle.has(id))
     return [...active.toSorted(), ...this.#idle].map(id => [id, this.#refs.get(id)!, this.#idle.has(id)])

@@ -7,13 +7,14 @@
 // - A replica takes part in an epoch only after it has applied the entry that opens it.
 import { type QuorumSizes, type Quorums, quorumsOf } from './quorum.ts'
 
-/** Who votes, since which epoch, and how many must answer. */
+/** The voters of a log in one epoch, with their quorum sizes. */
 export interface Members {
   /** How often the voters have changed; 0 for the founders. */
   readonly epoch: number
   readonly quorums: Quorums
   /**
-   * After a recovery from one disk, the former number of voters. Dropped once that is reached, or a voter is removed.
+   * After a recovery from a single disk: the former number of voters, which the group grows back to. Dropped once that
+   * number is reached, or a voter is removed.
    */
   readonly growsTo?: number
 }

@@ -4,7 +4,7 @@
 // Invariant: prepare + accept > members, which `quorumsOf` checks. Two phase 2 quorums need not intersect.
 import { PaxosError } from './paxos-error.ts'
 
-/** Who votes, and how many must answer in each of the two phases. */
+/** The voters, and how many of them must answer in each of the two Paxos phases. */
 export interface Quorums {
   readonly members: readonly string[]
   /** How many promises the first phase needs. */

@@ -9,7 +9,7 @@ import type { GroupReport } from './hosting/group-status.ts'
 
 /** Shows and changes the replicas of a group. Nodes are given by their names. */
 export interface Replicas {
-  /** Who leads, how far the log is decided, and what each replica reports. Replicas that do not answer are left out. */
+  /** Reports the leader, the last decided slot and each replica's status. Replicas that do not answer are left out. */
   inspect(): Promise<GroupReport>
   /** Adds a replica on this node. Resolves when it has caught up and votes. */
   add(node: string): Promise<void>

@@ -67,9 +67,9 @@ export interface ReplicatedOptions {
   /** After how many ms of silence a leader is replaced. @default 1,000 */
   electionTimeout?: number
   /**
-   * Opens a group whose stored calls do not give what was answered when they are replayed, and keeps the replayed state.
-   * Answered changes may be lost that way. Set it for one start only, if no code can repeat the answers: after a handler
-   * that was not deterministic.
+   * Opens a group even if replaying its log gives other replies than the callers originally got, and keeps the replayed
+   * state. Acknowledged changes may be lost that way. Set it for one start only, and only if no version of the code can
+   * reproduce the replies, as after a handler that was not deterministic.
    * @default `false`
    */
   acceptReplay?: boolean
@@ -135,9 +135,9 @@ export type Stale<B> = {
     : never
 }
 /**
- * Reads that any replica answers at once from its own state: `await stale(ref).balance()` gives `{ value, age }`, where
- * the value is at most `age` ms old. It works for `readonly` handlers. Throws InvalidCall if the ref is not that of a
- * replicated actor.
+ * Gives reads that any replica answers at once from its own state: `await stale(ref).balance()` gives `{ value, age }`,
+ * where the value is at most `age` ms old. Works for `readonly` handlers. Throws InvalidCall if the ref is not that of
+ * a replicated actor.
  */
 export function stale<B>(ref: Ref<B>): Stale<B> {
   return withKey(ref, STALE).ask as unknown as Stale<B>

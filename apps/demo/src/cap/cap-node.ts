@@ -29,7 +29,7 @@ export type FromCapNode =
 
 /** The pause between two calls. */
 const CALL_PAUSE_MS = 100
-/** The deadline of a call, for each hosting. */
+/** The deadline of a call to the consistent actor, and of one to the available actor. */
 const DEADLINES_MS = { consistent: 1_000, available: 60_000 }
 
 const { node, dataDir } = JSON.parse(process.argv[2]!) as CapTask

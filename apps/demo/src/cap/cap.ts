@@ -79,7 +79,7 @@ class Cluster {
     const to = this.#now
     this.#split(false)
     await sleep(AFTER_CUT_MS)
-    // the isolated node restarts once it learns that it was declared down, which must not happen during the comparison
+    // wait for the isolated node's restart after it was declared down, so that it does not happen during the comparison
     await this.#until(() => this.#open.size === NODES.length && this.#isSteady)
     await sleep(AFTER_CUT_MS / 2)
     for (const child of this.#processes.values()) child.send('show')
@@ -95,7 +95,7 @@ class Cluster {
       shown: Object.fromEntries(shown) as Recording['shown'],
     }
   }
-  /** True if the latest calls of every node were answered, under both hostings. */
+  /** True if every node's latest calls to both the consistent and the available actor were answered. */
   get #isSteady(): boolean {
     return NODES.every(node =>
       HOSTINGS.every(hosting => {

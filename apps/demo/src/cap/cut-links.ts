@@ -11,7 +11,7 @@ import { Socket } from 'node:net'
 import { basename } from 'node:path'
 import threads, { type WorkerOptions } from 'node:worker_threads'
 
-/** The interval between two reads of the file. */
+/** The interval between two reads of the file that lists the unreachable nodes. */
 const POLL_INTERVAL_MS = 20
 
 let unreachable: readonly string[] = []

@@ -22,7 +22,7 @@ export interface Recording {
   readonly calls: readonly RecordedCall[]
   /** The isolated node, and the start and end of the partition in ms. */
   readonly cut: { readonly node: string; readonly from: number; readonly to: number }
-  /** The ids in the final state, by hosting and node. */
+  /** The ids of the calls that each node's final state contains, by hosting (consistent or available) and node. */
   readonly shown: Readonly<Record<Hosting, Readonly<Record<string, readonly string[]>>>>
 }
 
@@ -33,7 +33,7 @@ interface Stretch {
   readonly from: number
   until: number
 }
-/** A longer gap between two calls is shown as a period without calls. */
+/** If two calls are further apart than this, the time line shows a gap between them. */
 const MAX_GAP_MS = 1_000
 
 function stretches({ calls }: Recording, hosting: Hosting, node: string): Stretch[] {
@@ -116,11 +116,11 @@ const LEFT_MARGIN = 26
 const RIGHT_MARGIN = 8
 /** The height of the picture's heading, in SVG units. */
 const HEADING_HEIGHT = 30
-/** The height of a hosting's title. */
+/** The height of the title above the rows of one hosting (consistent or available), in SVG units. */
 const TITLE_HEIGHT = 26
 /** The height of one node's row. */
 const ROW_HEIGHT = 22
-/** The space below a hosting's rows. */
+/** The space below the rows of one hosting (consistent or available), in SVG units. */
 const GROUP_GAP = 20
 const BAR_HEIGHT = 16
 const TITLES: Readonly<Record<Hosting, string>> = {

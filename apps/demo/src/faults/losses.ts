@@ -36,7 +36,7 @@ export function firstLossOf(
   })
   system.on('fault', ({ actor, key, method, error }) => {
     if (error instanceof NodeLost) return // the lost node is reported separately
-    // the fault of the actor that it asked is reported separately
+    // the fault came from another actor that this one asked, and is reported for that actor
     if (error instanceof ActorFault && error.actor !== actor) return
     lose({ actor, text: `${key ?? actor} failed at ${method}`, cause: error })
   })

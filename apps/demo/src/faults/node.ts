@@ -45,7 +45,7 @@ firstLossOf(system)
 /** Leaves the cluster, for `--leave`. This node's airports move to the other nodes. */
 async function leave(): Promise<void> {
   const { moved, left } = await system.leave()
-  process.off('disconnect', end).once('disconnect', () => process.exit()) // the others still need the folder
+  process.off('disconnect', end).once('disconnect', () => process.exit()) // keep the other nodes' sockets
   tell({ kind: 'left', moved, stayed: left.length })
 }
 

@@ -19,7 +19,7 @@ import type { FromNode, NodeTask } from './node.ts'
 const JOIN_TIMEOUT_MS = 30_000
 /** A child that has not exited after this time is killed. */
 const EXIT_TIMEOUT_MS = 2_000
-/** How long it may take until the loss of a node is reported. */
+/** How long to wait after a failure for the report of a node loss that may have caused it. */
 const LOSS_REPORT_MS = 1_000
 const { NATS_URL = 'nats://127.0.0.1:4222' } = process.env
 

@@ -9,7 +9,7 @@ import { node, type Place, thread } from '@troupe/actors'
 /** The locations for airports. Plain data, since the feeder may run on any thread. */
 export interface Placement {
   readonly all: readonly Place[]
-  /** Airports start on this many of the first locations. */
+  /** How many of the first locations in `all` get airports at the start. The others are only targets for moves. */
   readonly begin: number
 }
 

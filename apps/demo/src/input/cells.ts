@@ -64,7 +64,7 @@ function signed(text: string): { sign: 1 | -1; digits: string } {
 }
 
 export interface Moment {
-  /** 0 to 23. */
+  /** The hour of the day, 0 to 23. */
   readonly hour: number
   /**
    * The order of day and month that the date implies, or `either` if both fit. Undefined if the format fixes the order.
@@ -72,7 +72,7 @@ export interface Moment {
   readonly order?: DateOrder | 'either' | undefined
 }
 
-/** A shared result for each hour, for the common case of an unambiguous date. */
+/** One preallocated parse result for each hour of the day, returned for all unambiguous dates. */
 const clear: readonly Moment[] = Array.from({ length: 24 }, (_, hour) => ({ hour }))
 
 const USUAL = /^(\d{4})([/-])(\d\d)\2(\d\d)[ T]([01]\d|2[0-3]):[0-5]\d(?::[0-5]\d)?$/

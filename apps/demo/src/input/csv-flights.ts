@@ -50,7 +50,7 @@ function parserInto(table: Table, delimiter: Separator): Parser {
     delimiter,
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true, // the count is checked in `Table`, which can name the missing column
-    relax_quotes: true, // as in a note of 5" of snow
+    relax_quotes: true, // allows a quote inside an unquoted field, such as 5" of snow
     max_record_size: MAX_ROW_CHARS,
     skip_empty_lines: true,
     skip_records_with_empty_values: true,

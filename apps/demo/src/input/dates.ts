@@ -16,7 +16,10 @@ export class Dates {
   #order: DateOrder | undefined
   /** The first date that could start with either the day or the month, while the order is unknown. */
   #ambiguous: { readonly row: number; readonly date: string } | undefined
-  /** The first serial date without a time, as long as no serial date has had one. */
+  /**
+   * The first spreadsheet date (a day number) without a time fraction. The file is refused unless another such date has
+   * one.
+   */
   #timeless: { readonly row: number; readonly date: string | number } | undefined
   #timed = false
 
@@ -35,7 +38,7 @@ export class Dates {
     return this.#serialHour(date, row)
   }
 
-  /** Throws if an ambiguity is still unsettled. Call it after the last row. */
+  /** Throws if the order of day and month is still unknown, or no date had a time. Call it after the last row. */
   end(): void {
     if (this.#ambiguous !== undefined) throw unclear(this.#ambiguous)
     if (this.#timeless !== undefined) throw timeless(this.#timeless)

@@ -38,7 +38,9 @@ export class FlightRows {
   readonly #decimal: Decimal | undefined
   readonly #dates: Dates
   #any = false
-  /** The first row without a flight after some flights. It is valid only if no flight follows. */
+  /**
+   * The first row that looks like totals and follows a flight. The row is an error if another flight comes after it.
+   */
   #below: { readonly cells: Cells; readonly row: number } | undefined
 
   constructor({ dates, decimal }: FormatHints = {}) {
@@ -53,13 +55,13 @@ export class FlightRows {
       return undefined
     }
     const flight = this.#check(cells, row)
-    // throws, since that row was not a total
+    // a flight follows the row that was skipped as totals, so validate that row, which throws
     if (this.#below !== undefined) this.#check(this.#below.cells, this.#below.row)
     this.#any = true
     return flight
   }
 
-  /** Throws if an ambiguity is still unsettled. Call it after the last row. */
+  /** Throws if the file's dates are still ambiguous, or all lack a time. Call it after the last row. */
   end(): void {
     this.#dates.end()
   }

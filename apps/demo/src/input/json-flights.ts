@@ -85,7 +85,7 @@ class Elements {
 
   /** Returns the elements that the piece completes. `row` is the number of elements before it. */
   take(piece: string, row: number): unknown[] {
-    // The tokenizer need not see a comma and a whole element: it would be in the same state afterwards.
+    // Fast path: a comma and one whole element can bypass the tokenizer, which would be in the same state afterwards.
     const plain = this.#isBehindElement ? plainElement(piece) : undefined
     if (plain !== undefined) return [plain]
     const completed = this.#tokenize(piece, row)
@@ -119,7 +119,10 @@ class Elements {
 
 const COMMA_AND_OBJECT = /^[ \t\r\n]*,[ \t\r\n]*\{[^{]*\}$/
 
-/** The object, if the piece is a comma and one flat object in plain JSON. `JSON.parse` is several times as fast. */
+/**
+ * Parses a piece that is a comma and one flat object with `JSON.parse`, which is faster than the tokenizer. Otherwise
+ * returns undefined.
+ */
 function plainElement(piece: string): unknown {
   if (!COMMA_AND_OBJECT.test(piece)) return undefined
   try {

@@ -73,7 +73,7 @@ export function jsonReport(outcome: ReplayOutcome): string {
     verified: verified(outcome),
     airports: Object.fromEntries(airports),
     moves: moves && plain(moves),
-    loss: loss && plainLoss(loss), // JSON omits undefined properties
+    loss: loss && plainLoss(loss), // omitted from the JSON if undefined
     changes,
   }
   return `${JSON.stringify(json)}\n`

@@ -19,7 +19,7 @@ import { replay } from '../replay.ts'
 import { openRunways } from '../runways.ts'
 import { type Order, tower } from './tower.ts'
 
-/** At this rate, one pass over the flights that come with the demo takes a minute. */
+/** The replay rate for `--serve`. At this rate, one pass over the flights that come with the demo takes a minute. */
 const FLIGHTS_PER_SECOND = 333
 const ENDLESS = 1_000_000
 

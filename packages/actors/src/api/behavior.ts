@@ -12,7 +12,7 @@ import type { AnyRef, ArgumentsOf, ProtocolOf, Ref } from './ref.ts'
 
 export type { Ended, OnFault }
 
-/** What `behavior` returns. `system.spawn` and `ctx.spawn` take it. */
+/** The definition of a kind of actor, as returned by `behavior`. Pass it to `system.spawn` or `ctx.spawn`. */
 export interface Behavior<Init extends unknown[], State, Handlers> {
   readonly name: string
   readonly version: number
@@ -34,7 +34,8 @@ export type HandlersOf<B> = B extends Behavior<any, any, infer H> ? H : never
 export type ContextOf<B> = B extends Behavior<any, infer S, infer H> ? Context<S, keyof H & string> : never
 
 /**
- * The same behavior with a narrower or generic protocol: `const queueOf = <T>() => queue as BehaviorFor<QueueOf<T>>`.
+ * A behavior type with a narrower or generic protocol `P`, for use in casts: `const queueOf = <T>() => queue as
+ * BehaviorFor<QueueOf<T>>`.
  */
 export type BehaviorFor<P, Init extends unknown[] = [], State = unknown> = Behavior<
   Init,
@@ -66,7 +67,8 @@ export interface Supervision {
 /** Rules for one handler, in the `options` of a behavior. */
 export interface HandlerRules {
   /**
-   * The handler changes no state. While it waits, other `readonly` handlers may run. It counts as `idempotent`, too.
+   * Declares that the handler changes no state. While it awaits, other `readonly` handlers may run. Implies
+   * `idempotent`.
    * @default `false`
    */
   readonly?: boolean
@@ -84,8 +86,9 @@ export interface HandlerRules {
    */
   interleave?: boolean
   /**
-   * The handler is called when a page begins (`'join'`) or ends (`'leave'`) to follow the actor through a door. Its
-   * argument is an id of the page, and `user.of(ctx)` says whose page it is. Anonymous pages cause no calls.
+   * Makes this a presence handler, called when a client such as a browser page subscribes to the actor's events through
+   * a door (`'join'`) or unsubscribes (`'leave'`). Its argument is an id of the page, and `user.of(ctx)` gives the
+   * page's user. Anonymous pages cause no calls.
    * @default it is not called for that
    */
   presence?: 'join' | 'leave'
@@ -97,8 +100,8 @@ export interface MailboxRules {
   /** How many bytes may wait, as estimated. @default 16 MiB */
   bytes?: number
   /**
-   * What is dropped at the limit: the new message (`'refuse'` and `'dropNewest'`), or the oldest one (`'dropOldest'`).
-   * It becomes a dead letter.
+   * The message to drop when the mailbox is full: the new one (`'refuse'` and `'dropNewest'`), or the oldest one
+   * (`'dropOldest'`). It becomes a dead letter.
    * @default `'refuse'`
    */
   overflow?: 'refuse' | 'dropOldest' | 'dropNewest'
@@ -156,7 +159,7 @@ export interface Definition<Init extends unknown[], State, Names extends string,
   options?: { [N in Names]?: HandlerRules }
   /** The limits of the mailbox. @default those of the system */
   mailbox?: MailboxRules
-  /** What happens after a fault. @default a restart */
+  /** The policy for faults, that is, errors other than a Refusal that a handler throws. @default a restart */
   supervision?: Supervision
   /**
    * Keeps a copy of the state outside its thread, so that the actor continues with it if the thread is lost
@@ -168,8 +171,8 @@ export interface Definition<Init extends unknown[], State, Names extends string,
 }
 
 /**
- * A reply that is given later. It is plain data: keep it in the state, send it to another actor, return it from the
- * handler.
+ * A deferred reply to an ask, made by `ctx.later()`. It is plain data: keep it in the state, send it to another actor,
+ * return it from the handler.
  */
 export interface Later<T> {
   readonly '~reply': T
@@ -220,15 +223,15 @@ export interface Context<State = any, Names extends string = string> extends Sco
   /** The key of an actor of a sharded group; otherwise `undefined`. */
   readonly key: string | undefined
   /**
-   * An AbortSignal, to pass to what you wait for. It is aborted when the actor stops or restarts, or when this turn
-   * takes too long.
+   * An AbortSignal to pass to operations that the handler awaits. It is aborted when the actor stops or restarts, or
+   * when this turn takes too long.
    */
   readonly signal: AbortSignal
   /** Writes lines for the system's `log` event. */
   readonly log: Log
   /**
-   * Calls the handler `then` once that actor has ended, also if it had ended before. It gets `args`, then how the actor
-   * ended (`Ended`).
+   * Watches the actor `ref`, and calls this actor's handler `then` when it ends, or at once if it has already ended.
+   * The handler gets `args`, then how the actor ended (`Ended`).
    */
   watch(ref: AnyRef, then: Names, ...args: unknown[]): void
   /** Ends a watch. */

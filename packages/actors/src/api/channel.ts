@@ -6,7 +6,7 @@
 import type { Moved } from './transfer.ts'
 import type { Case } from './select.ts'
 
-/** What `receive` gives: `{ value }`, or `{ done: true }` when the channel is closed and empty. */
+/** The result of `receive`: `{ value }`, or `{ done: true }` when the channel is closed and empty. */
 export type Received<T> =
   | { readonly value: T; readonly done?: undefined }
   | { readonly done: true; readonly value?: undefined }
@@ -26,7 +26,7 @@ export interface Receiver<T> extends AsyncIterable<T> {
    * first call only asks for the value: try again.
    */
   tryReceive(): Received<T> | undefined
-  /** A case for `select`. */
+  /** Returns a case for `select` that receives the next value from this channel. */
   receiving(): Case<Received<T>>
 }
 
@@ -53,12 +53,13 @@ export interface Sender<T> {
   close(): void
   /**
    * Closes the channel with an error. Receivers get the values that were sent before, and then the error in place of
-   * the end. A caller behind a door sees only a Refusal as it is. Does nothing if the channel is closed already.
+   * the end. An external caller sees the error's details only if it is a Refusal. Does nothing if the channel is closed
+   * already.
    */
   fail(error: unknown): void
   /**
-   * Aborted when the channel is a streamed reply and its caller has left. `send` then rejects with the same
-   * ChannelClosed. Pass it to `fetch`.
+   * A signal that is aborted when the channel is a streamed reply and its caller has stopped reading. `send` then
+   * rejects with the signal's ChannelClosed. Pass it to work that feeds the channel, such as `fetch`.
    */
   readonly signal: AbortSignal
 }
@@ -73,11 +74,14 @@ export interface Channel<T> extends Sender<T>, Receiver<T> {
 
 /** The options of `channel`. */
 export interface ChannelOptions {
-  /** How many values may wait in the channel. @default 0: sender and receiver meet */
+  /**
+   * How many values may wait in the channel; with 0, each send waits for a receiver. @default 0: sender and receiver
+   * meet
+   */
   capacity?: number
   /**
-   * What `send` does when the channel is full: `'wait'`, drop the oldest value (`'dropOldest'`), or drop its own
-   * (`'dropNewest'`).
+   * The behavior of `send` when the channel is full: `'wait'`, drop the oldest value (`'dropOldest'`), or drop the new
+   * one (`'dropNewest'`).
    * @default `'wait'`
    */
   overflow?: 'wait' | 'dropOldest' | 'dropNewest'

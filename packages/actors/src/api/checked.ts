@@ -24,7 +24,7 @@ type ArgumentsBefore<P extends unknown[], Last> = P extends []
       ? ([Last, []] extends [P[0], Rest] ? [] : never) | [P[0], ...ArgumentsBefore<Rest, Last>]
       : never
 
-/** What `checked` returns: the members of `ctx` that call the actor's own handlers, with typed arguments. */
+/** The result of `checked`: the members of `ctx` that call the actor's own handlers, with typed arguments. */
 export interface SelfCalls<B> {
   /** `ctx.self`, with the arguments and replies of the handlers. */
   readonly self: Ref<B>

@@ -46,15 +46,15 @@ export interface EventKind<Data> {
   /** In a handler: sends the event to all followers of this actor, once this turn has ended without a fault. */
   emit(ctx: Turn, data: Data): void
   /**
-   * In a handler: calls the handler `then` of this actor with `args` and the data of each event of another actor, from
-   * now on, until this actor ends or restarts.
+   * In a handler: subscribes this actor to this event of the actor `of`, until this actor ends or restarts. Each event
+   * calls the handler `then` with `args` and the event's data.
    */
   follow(ctx: Turn, of: AnyRef, then: string, ...args: unknown[]): void
   /** In a program: calls the listener with the data of each event of an actor, from now on. */
   on(system: Pick<Scope, 'channel'>, of: AnyRef, listener: (data: Data) => void): Stop
 }
 
-/** The delay before a follower retries an actor that it could not reach. */
+/** The delay before a subscription made with `on` retries an actor that it could not reach. */
 const RETRY_DELAY_MS = 1_000
 
 /**

@@ -24,13 +24,16 @@ export interface Events {
     error: unknown
     decision: 'restart' | 'resume' | 'stop' | 'escalate'
   }
-  /** An actor has moved. It began no turn for `ms` milliseconds. */
+  /** An actor has moved to another thread or node. It processed no messages for `ms` milliseconds. */
   moved: { actor: ActorId; key?: string; from: Spot; to: Spot; ms: number }
   /** `ctx.moveTo` or balancing could not move an actor. It continues where it was. */
   moveFailed: { actor: ActorId; key?: string; to: Place; error: unknown }
   /** An actor whose thread was lost continues on another one: with its last checkpoint, or with fresh state. */
   revived: { actor: ActorId; checkpoint: boolean }
-  /** The turns of this actor have ended three threads within a minute. It is not revived any more. */
+  /**
+   * An actor's turns have crashed or blocked three threads within a minute, so it is no longer restarted on a
+   * replacement thread.
+   */
   quarantined: { actor: ActorId }
   /** An actor was restarted after a fault; `times` counts its restarts. */
   restarted: { actor: ActorId; key?: string; error: unknown; times: number }
@@ -41,13 +44,16 @@ export interface Events {
   /** A promise was rejected and nobody handled it. `actor` is set if only one actor can have caused it. */
   unhandledRejection: { actor: ActorId | undefined; key?: string; thread: number; error: unknown }
   /**
-   * An actor cannot be revived if its thread is lost, as the thread's vault has no room for its `bytes`. Raise
-   * `createSystem({ vault })`.
+   * An actor cannot be revived if its thread is lost, as the thread's vault (the shared memory for spawn records and
+   * checkpoints) has no room for its `bytes`. Raise `createSystem({ vault })`.
    */
   vaultFull: { actor: ActorId; key?: string; thread: number; bytes: number }
   /** A host thread has ended unexpectedly: it crashed, could not start, or was blocked for too long. */
   threadLost: { thread: number; error: unknown }
-  /** The new thread `by` has taken the place of a lost thread. `thread(n)` means the new one from now on. */
+  /**
+   * The new thread `by` has replaced the lost thread `thread`. From now on, `thread(n)` with the lost thread's number
+   * refers to the new one.
+   */
   threadReplaced: { thread: number; by: number }
   /** A lost thread is not replaced; `why` says the reason. */
   threadNotReplaced: { thread: number; why: string }
@@ -82,7 +88,7 @@ export interface Events {
    * names.
    */
   groupChanged: { group: string; leader: string | undefined; voters: readonly string[] }
-  /** A handler has called `ctx.log`. `trace` is set if its message belongs to one (docs/metrics.md). */
+  /** A handler has called `ctx.log`. `trace` is set if its message belongs to a distributed trace (docs/metrics.md). */
   log: {
     actor: ActorId
     key?: string

@@ -17,7 +17,7 @@ import type { Scope } from './scope.ts'
  * use throws TurnEnded.
  */
 export interface GoContext<M = never> extends Scope {
-  /** Receives what is sent to `task.mailbox`. It is closed when the goroutine has ended. */
+  /** The goroutine's inbox: receives the values sent to `task.mailbox`. It is closed when the goroutine has ended. */
   readonly mailbox: Receiver<M>
   /**
    * An AbortSignal. It is aborted when the goroutine is to stop; waits on its channels and `sleep` are then rejected.
@@ -33,7 +33,10 @@ export interface GoContext<M = never> extends Scope {
   random(): number
 }
 
-/** What `goroutine` returns. Calling it with the arguments starts nothing yet: pass the result to `go`. */
+/**
+ * A declared goroutine, as returned by `goroutine`. Calling it with the arguments starts nothing yet: pass the result
+ * to `go`.
+ */
 export type Goroutine<A extends unknown[], R, M = never> = (...args: A) => Start<R, M>
 
 /** A goroutine with its arguments, for `go`. */
@@ -41,7 +44,7 @@ export interface Start<R, M = never> {
   readonly '~start': { reply: R; mailbox: M }
 }
 
-/** A goroutine that was started: what `go` returns. */
+/** The handle of a running goroutine, as returned by `go`. */
 export interface Task<R, M = never> {
   /** The goroutine's unique id, which is never reused. */
   readonly id: ActorId
@@ -51,7 +54,10 @@ export interface Task<R, M = never> {
    * that nobody handles is a `fault` event.
    */
   readonly done: Promise<R>
-  /** Sends to `ctx.mailbox`. It holds as much as an actor's mailbox; then `send` waits. You can pass it on. */
+  /**
+   * Sends values to the goroutine's `ctx.mailbox`. That has the capacity of an actor's mailbox; when it is full, `send`
+   * waits. This sender can be passed in messages.
+   */
   readonly mailbox: Sender<M>
   /**
    * Aborts the goroutine's signal and rejects its waits, so that it can clean up within 5 seconds. Also stops what it

@@ -16,11 +16,14 @@ export type { Identity }
 export interface Turn {
   readonly self: AnyRef
 }
-/** An access request at a door. It has no arguments: the handler itself must check those. */
+/**
+ * An external caller's request at a door, as an access rule sees it. It omits the call's arguments: the handler itself
+ * must check those.
+ */
 export interface Knock {
   /** The name of the door. */
   readonly door: string
-  /** The key of the actor, where there are several. */
+  /** The key of the requested actor, if the door leads to actors addressed by key. */
   readonly key: string | undefined
   /** The name of the handler or the event. */
   readonly name: string
@@ -34,7 +37,9 @@ export interface KeyRule {
 
 /** A kind of caller, made by `identity`. */
 export interface IdentityKind<Who> {
-  /** In `identify` of a gateway: makes the identity of a caller. */
+  /**
+   * Makes the identity of a caller of this kind, for a gateway's `identify` to return or for `ref.with({ caller })`.
+   */
   (who: Who): Identity
   readonly '~kind': string
   /**
@@ -43,11 +48,14 @@ export interface IdentityKind<Who> {
   of(ctx: Turn): Who
   /** In a handler: returns the caller, or `undefined` if it is not of this kind. */
   maybe(ctx: Turn): Who | undefined
-  /** In a handler: returns the callers of this kind that follow this actor now, once for each of their pages. */
+  /**
+   * In a handler: returns the callers of this kind that are subscribed to this actor's events now, once for each
+   * connected page.
+   */
   here(ctx: Turn): Who[]
   /**
-   * In a handler: ends the feeds of the callers for whom `test` returns true. Their clients connect again at once,
-   * unless the `enter` of the door refuses them.
+   * In a handler: ends the event subscriptions (feeds) of the callers for whom `test` returns true. Their clients
+   * reconnect at once, unless the door's `enter` rule refuses them.
    */
   dismiss(ctx: Turn, test: (who: Who) => boolean): void
   /** For `allow` of a door: lets in only the callers for whom `test` returns true. */

@@ -6,7 +6,7 @@ import { InvalidCall, describeValue } from '../core/errors.ts'
 import { defineOffload, type Work } from '../core/offload/offload.ts'
 import type { Moved } from './transfer.ts'
 
-/** What `offload` returns. `run` takes it. */
+/** A blocking function declared with `offload`. Pass it to `run` to execute it on a separate thread pool. */
 export interface Offload<A extends unknown[], R> {
   readonly name: string
   readonly '~run': (...args: A) => R

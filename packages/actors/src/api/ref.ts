@@ -81,7 +81,10 @@ export interface Ref<B> {
    * the handler ran.
    */
   readonly ask: Asks<ProtocolOf<B>>
-  /** The same ref with a deadline or an AbortSignal for its asks, or with a caller for its tells and asks. */
+  /**
+   * Returns a copy of this ref with a deadline or an AbortSignal for its asks, or with a caller identity for its tells
+   * and asks.
+   */
   with(options: AskOptions): Ref<B>
   /**
    * Moves the actor, with its state, mailbox, timers and watches, to another thread or node after its current turn.
@@ -90,8 +93,8 @@ export interface Ref<B> {
    */
   move(to: Place): Promise<void>
   /**
-   * Resolves when the actor has received all that was sent to it before, and its mailbox is at most half full. Await it
-   * now and then when you send a lot.
+   * Backpressure: resolves when the actor has received all messages sent to it before, and its mailbox is at most half
+   * full. Await it now and then when you send a lot.
    */
   ready(): Promise<void>
   /**
@@ -102,5 +105,5 @@ export interface Ref<B> {
 }
 /** The ref of a behavior's actors. */
 export type RefOf<B extends Behavior<any, any, any>> = Ref<ProtocolOf<B>>
-/** A ref to any actor. It has no methods to ask. */
+/** A ref to an actor of any behavior. Its type offers no methods to tell or ask. */
 export type AnyRef = Ref<{}>

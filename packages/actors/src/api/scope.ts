@@ -19,7 +19,7 @@ export interface Node {
   readonly node: string
   readonly thread?: number | undefined
 }
-/** Where an actor can run: a thread or a node. */
+/** A location where an actor can run: a thread or a node. */
 export type Place = Thread | Node
 /** A thread, as events name it. Without `node` it belongs to this process. */
 export interface Spot extends Thread {
@@ -55,14 +55,17 @@ export interface SpawnOptions {
    * @default `true` for an actor that was placed with `on` or moved by hand, otherwise `false`
    */
   pinned?: boolean
-  /** For authors of hosts (docs/hosting.md): the routed ref that the child has as `ctx.self`. @default none */
+  /**
+   * For authors of hosts (docs/hosting.md): a ref that the child uses as `ctx.self` in place of its own address, such
+   * as the ref of its key in a sharded group. @default none
+   */
   as?: AnyRef
 }
 /** The options of `system.spawn` for a behavior. */
 export interface RootSpawnOptions extends SpawnOptions {
   /**
-   * With `false`, the spawn does not wait for the start, so it costs no round trip between threads. Messages wait until
-   * the actor has started. A start that fails is a `fault` event, and no rejection.
+   * With `false`, the spawn does not wait for the actor to start, which saves a round trip between threads. Messages
+   * wait until it has started. A failed start then emits a `fault` event instead of rejecting the spawn.
    * @default true
    */
   wait?: boolean
@@ -72,9 +75,15 @@ export type SpawnArgs<Init extends unknown[], O = SpawnOptions> = [] extends Ini
   ? [init?: Init[0], options?: O]
   : [init: Init[0], options?: O]
 
-/** What a system, `ctx` and the context of a goroutine have in common: `channel`, `go`, `run`, `spawn` and `lookup`. */
+/**
+ * The operations that a system, `ctx` and the context of a goroutine share: `channel`, `go`, `run`, `spawn` and
+ * `lookup`.
+ */
 export interface Scope {
-  /** Makes a channel. Without a `capacity`, sender and receiver meet. Throws InvalidCall or SystemClosed. */
+  /**
+   * Makes a channel. Without a `capacity` it is unbuffered: each send waits for a receiver. Throws InvalidCall or
+   * SystemClosed.
+   */
   channel<T>(options?: ChannelOptions): Channel<T>
   /**
    * Starts a goroutine with copies of its arguments, and returns its task at once: `go(worker(jobs))`. Throws

@@ -12,7 +12,7 @@ export interface Case<R> {
   readonly '~won': R
 }
 type Flat<T> = T extends unknown ? { [K in keyof T]: T[K] } : never
-/** What `select` gives: the name of the case that happened, and its result. */
+/** The result of `select`: the name of the case that happened, and its result. */
 export type Won<C> = {
   [K in keyof C & string]: NonNullable<C[K]> extends Case<infer R>
     ? R extends unknown

@@ -8,7 +8,7 @@
 import type { Handler } from '../core/behaviors/definition.ts'
 import { InvalidCall, describeValue, Refusal, TroupeError } from '../core/errors.ts'
 
-/** What zod, valibot, arktype and others have in common (Standard Schema). */
+/** The Standard Schema interface, which validators such as zod, valibot and arktype implement. */
 export interface Schema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1
@@ -41,9 +41,9 @@ export interface Taking<C, S, A extends unknown[], R, G> {
 }
 
 /**
- * Declares the schemas of a handler's arguments, so that a door can expose it: `say: takes(z.string().max(500), (ctx,
- * text) => …)`. For several arguments, pass a list of schemas. `gives` is a schema of the reply: a door sends only the
- * output of that schema.
+ * Declares the schemas of a handler's arguments, so that a door (an endpoint for external callers) can expose and
+ * validate it: `say: takes(z.string().max(500), (ctx, text) => …)`. For several arguments, pass a list of schemas.
+ * `gives` is a schema of the reply: a door sends only the output of that schema.
  */
 export function takes<
   C,
@@ -90,7 +90,10 @@ export function copySchemas(handler: Handler, around: Handler): Handler {
 
 // ── bytes ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** A schema for raw bytes, which doors treat specially. */
+/**
+ * A schema for raw bytes, made by `bytes` or `chunks`. HTTP gateways recognize it, and accept a binary upload for that
+ * argument.
+ */
 export interface RawSchema {
   readonly '~raw': 'bytes' | 'chunks'
   /** The size limit, in bytes. */

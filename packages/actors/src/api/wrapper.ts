@@ -41,7 +41,9 @@ import {
 } from './behavior.ts'
 import { copySchemas } from './takes.ts'
 
-/** The call that `around` gets: `method`, `args`, and whether it is an `'ask'` or a `'tell'`. */
+/**
+ * The intercepted call that a wrapper's `around` gets: `method`, `args`, and whether it is an `'ask'` or a `'tell'`.
+ */
 export interface Call {
   /** The name of the method. */
   readonly method: string
@@ -74,7 +76,7 @@ export interface WrapperDefinition<State, Options, Names extends string, Extra> 
   readonly?: (method: string, options: Options) => boolean
   /**
    * Whether each replica of an `available` actor keeps its own, unshared state of this wrapper, as for a cache or a
-   * rate limit. Any other wrapper needs a state that merges there.
+   * rate limit. Otherwise a wrapper of such an actor needs a mergeable state.
    * @default `false`
    */
   perCopy?: boolean
@@ -194,7 +196,10 @@ function checkWrappable(name: string, inner: BehaviorValue): void {
     )
 }
 
-/** A wrapper around a behavior, or the behavior itself, with its part of a state. */
+/**
+ * One layer of a wrapped behavior (a wrapper, or the innermost behavior), with access to its part of the combined
+ * state.
+ */
 export class Layer {
   readonly name: string
   /** True if each replica of an `available` actor keeps its own state of this layer. */

@@ -117,7 +117,7 @@ async function replyOf(response: Response, signal: AbortSignal, request: AbortCo
   try {
     if (type === 'text/event-stream') {
       const values = valuesOf(response, signal, request)
-      await values.next() // a generator that has not started would skip its `finally`
+      await values.next() // start the generator, or an early `return` would skip its `finally`
       return values
     }
     if (type === 'application/octet-stream') return new Uint8Array(await response.arrayBuffer())

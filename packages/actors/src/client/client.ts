@@ -41,7 +41,10 @@ interface ClientDeps {
   readonly requests: Requests
   readonly feeds: Feeds
   readonly problem: (error: Error) => void
-  /** By actor path: a promise that resolves when the last queued tell has ended, with the time of the last progress. */
+  /**
+   * The tail of each actor's queue of tells, by path. It resolves when the last queued tell has ended, with the time of
+   * the last successful one, from which the next tell's deadline counts.
+   */
   readonly tells: Map<string, Promise<number>>
 }
 
@@ -49,7 +52,8 @@ interface ClientDeps {
 export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
 
 /**
- * Creates the remote for an actor or a group. It has the members of both; the door's type decides which are visible.
+ * Creates the client's handle (a remote) to the actor or group at `path`. It has the members of both kinds; the door's
+ * type decides which are visible.
  */
 function remote(deps: ClientDeps, path: string, options: CallOptions): object {
   const { requests, feeds, tells } = deps

@@ -19,7 +19,7 @@ export interface Feed {
   isLive?: boolean
   /** The id of the last received event. The feed resumes after that event. */
   last?: string | undefined
-  /** The text of the last message. The gateway may send an answer twice, and the listener gets it once. */
+  /** The text of the last message, to drop a duplicate: the gateway may send the same answer twice. */
   lastText?: string
   /** When the feed was last requested, by `performance.now()`. */
   askedAt: number

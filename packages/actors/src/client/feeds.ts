@@ -39,14 +39,14 @@ interface Connection {
 const BATCH_DELAY_MS = 20
 /** After this many WebSockets fail to open, the client uses event streams. A proxy may be blocking WebSockets. */
 const MAX_SOCKET_FAILURES = 2
-/** A proxy may hold an upgrade without answering it. */
+/** How long a WebSocket may take to open and deliver its first message. A proxy may never answer the upgrade. */
 const HANDSHAKE_TIMEOUT_MS = 5_000
 
 export class Feeds {
   readonly #requests: Requests
   readonly #options: ClientOptions
   readonly #feeds = new Map<number, Feed>()
-  /** Sent as `troupe-line`, so that the gateway knows which stream a new one replaces. */
+  /** This client's id, sent as `troupe-line`, so that the gateway closes the event stream that a new one replaces. */
   readonly #connectionId = newId()
   #count = 0
   #connection: Connection | undefined
@@ -257,7 +257,7 @@ export class Feeds {
   }
 }
 
-/** The `from` of a feed that is open. */
+/** The value of `Feed.from`, the time of the next request, for a feed that is open and so needs none. */
 const OPEN = Number.POSITIVE_INFINITY
 const isOpen = ({ from }: Feed): boolean => from === OPEN
 

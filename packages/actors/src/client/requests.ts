@@ -47,7 +47,7 @@ export interface PlainRequestInit extends RequestInit {
 
 /** The path at which all feeds of a client share one connection. */
 export const ALL_FEEDS = '/all.feeds'
-/** The codes of refusals that come without a problem document, by status. */
+/** The error code for each HTTP status with which a proxy, rather than the gateway, may refuse a request. */
 const CODES: Record<number, string> = {
   401: 'unauthorized',
   403: 'forbidden',
@@ -57,7 +57,7 @@ const CODES: Record<number, string> = {
 const SESSION_HEADER = 'troupe-session'
 /** The number of actors whose session tokens are remembered. */
 const MAX_SESSIONS = 1_000
-/** The characters kept of the tokens of one actor. Servers limit the size of headers. */
+/** The maximum length of the session tokens kept for one actor, because servers limit the size of headers. */
 const MAX_SESSION_LENGTH = 4_096
 
 /** The HTTP layer of a client: adds headers, tracks session tokens, and turns failures into CallErrors. */

@@ -43,7 +43,7 @@ export interface Platform {
   readonly leased?: (() => boolean) | undefined
   /**
    * On thread 0: true if another node has taken over the name registry. It turns true before this thread or any other
-   * node is notified.
+   * node is notified, so that two registries never answer at once.
    */
   readonly isReplaced?: (() => boolean) | undefined
   /** The number of concurrent threads in the system, including thread 0. A replacement thread gets a new, higher id. */
@@ -82,8 +82,8 @@ export interface Platform {
   /** Abandons a lost remote thread. The frames queued for it are handed back through `takeover.returned`. */
   abandonThread?(thread: number): void
   /**
-   * Sends a marker to a thread of a lost node. The marker returns to this thread after all earlier frames for that
-   * thread. If only other nodes know of the loss, the marker also informs the hub.
+   * Sends a marker to a thread of a lost node. The hub returns it after all earlier frames for that thread, which shows
+   * that they have all come back. If only other nodes know of the loss, the marker also informs the hub.
    */
   bounce?(thread: number, ticket: number): void
   /** Returns the number of frames that this thread has sent to a remote thread. */
@@ -113,7 +113,7 @@ export interface Platform {
   readonly isProbe?: true
   /** Yields to the event loop. Resolves after timers, sockets and other threads' frames have been served. */
   yieldToEventLoop(): Promise<void>
-  /** True if the event loop has been kept waiting for too long. */
+  /** True if this thread has run for so long without yielding that it should let the event loop run. */
   overdue(): boolean
   /** The number of channel operations between two checks of `overdue`; 64 by default. */
   readonly pace?: number
@@ -131,7 +131,10 @@ export interface Platform {
   readonly methods: Symbols
   readonly protocols: Symbols
   readonly codec: FrameCodec
-  /** This thread's vault. Thread 0 has none, because the process ends with it. */
+  /**
+   * This thread's vault: shared memory that holds its actors' checkpoints for a replacement thread. Thread 0 has none,
+   * because the process ends with it.
+   */
   readonly vault: Vault | undefined
   /** Reads the records in a lost thread's vault. Each call reads a new point-in-time view. */
   vaultOf(thread: number): Iterable<VaultRecord>
@@ -155,7 +158,8 @@ export interface SimulatedTime {
 }
 
 /**
- * Shared memory that only one thread writes. Other threads can read it after that thread is lost, even in mid-write.
+ * The shared memory in which one thread saves its actors, so that a replacement can revive them. It stays readable even
+ * if that thread is lost in mid-write.
  */
 export interface Vault {
   /**
@@ -216,8 +220,8 @@ export interface FrameCodec {
    */
   writeFlat(value: object, target: Uint8Array, at: number): number
   /**
-   * Writes a flat record and returns its end offset, or else packs the object. It reads the object once, before
-   * writing.
+   * Writes an object as a flat record and returns the end offset, or returns it as msgpack if it is not flat. Reads the
+   * object only once, before writing.
    */
   packInto(value: object, target: Uint8Array, at: number): number | Packed
   readFlat(bytes: Uint8Array, at: number): unknown

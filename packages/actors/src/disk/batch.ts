@@ -12,7 +12,7 @@ import { Packr } from 'msgpackr/pack'
 import type { DiskFile } from './disk.ts'
 
 const HEADER_BYTES = 16
-/** Copies decoded byte arrays, because a view would keep the whole read buffer in memory. */
+/** The msgpack codec of stored values. It copies decoded byte arrays, as a view would retain the whole read buffer. */
 const packr = new Packr({ useRecords: false, copyBuffers: true })
 export const packStored = (value: unknown): Uint8Array => packr.pack(value)
 export const unpack = (bytes: Uint8Array): unknown => packr.unpack(bytes)
@@ -21,12 +21,12 @@ export const unpack = (bytes: Uint8Array): unknown => packr.unpack(bytes)
 export interface LogMetadata {
   promised: unknown
   decided: number
-  /** The first slot of the replica's votes. `end` is the last one. */
+  /** The first slot for which the log holds a vote (an accepted Paxos entry). `end` is the last one. */
   first: number
   end: number
   /** The last slot that the snapshot covers, or 0 if there is no snapshot. */
   snapshot: number
-  /** True if a record may have been lost, so the replica may have promised more than is known. */
+  /** True if a record of this log may be lost, so the replica may have made a Paxos promise that is no longer known. */
   isLost: boolean
 }
 export type RecordKind = 'state' | 'votes' | 'snapshot' | 'forget'
@@ -35,7 +35,10 @@ export interface Record extends Readonly<LogMetadata> {
   /** The sequence number among this replica's records. A gap reveals a lost record. */
   readonly number: number
   readonly kind: RecordKind
-  /** For votes: the value holds the `count` slots starting at `from`, after `skip` other votes. */
+  /**
+   * For a `votes` record: it covers the `count` slots from `from` on, and the first `skip` votes of its value are
+   * ignored.
+   */
   readonly from: number
   readonly count: number
   readonly skip: number
@@ -51,7 +54,10 @@ export interface Batch {
   readonly records: readonly Record[]
   /** The file offset of the first value. */
   readonly values: number
-  /** True if only the batch's trailer was readable. If the next batch is torn, this one cannot be located any more. */
+  /**
+   * True if only the trailer, the second copy of the batch's header and directory, was readable. The trailer is found
+   * from the next batch, so if that one is torn, this batch is lost.
+   */
   readonly isDamaged: boolean
 }
 

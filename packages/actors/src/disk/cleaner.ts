@@ -10,7 +10,7 @@ import { clear } from './catalog.ts'
 import type { Segments } from './segments.ts'
 import type { JournalItem } from './journal.ts'
 
-/** The number of bytes that one batch rewrites. */
+/** The bytes of live values that compaction rewrites with each batch, so that it delays other writes little. */
 const REWRITE_BYTES_PER_BATCH = 1 << 18
 
 export class Cleaner {
@@ -24,7 +24,10 @@ export class Cleaner {
     this.#segments = segments
     this.#limit = limit
   }
-  /** Returns the next records to rewrite. All records that it has returned before must be on disk. */
+  /**
+   * Returns the next live records that compaction must rewrite, and deletes the oldest segment once it has none. All
+   * records that earlier calls returned must be on disk.
+   */
   take(): JournalItem[] {
     const victim = (this.#victim ??= this.#choose())
     if (victim === undefined) return []

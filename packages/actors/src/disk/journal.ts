@@ -18,7 +18,7 @@ export interface JournalItem {
   readonly kind: RecordKind
   readonly promised?: unknown
   readonly decided?: number
-  /** For votes: the first slot, the number of votes, and the votes to skip in the value. */
+  /** For a `votes` record: the first slot. `count` is the number of votes, after the first `skip` of the value. */
   readonly from?: number
   readonly count?: number
   readonly skip?: number
@@ -52,14 +52,14 @@ export class Journal {
   }
 
   /**
-   * Makes the end of the log durable after the store was opened or rolled back. Readable data may be only in the page
-   * cache.
+   * Makes the end of the log durable after the store was opened or rolled back, because data that is readable may still
+   * be only in the page cache.
    */
   begin(done: Done): void {
     this.#segments.storeIdentity(error => (error === undefined ? this.#resume(done) : done(error)))
   }
   #resume(done: Done): void {
-    const { last, unsyncedAt: unsure } = this.#segments
+    const { last, unsyncedAt } = this.#segments
     this.hasCommitMarker = false
     if (last === undefined || last.size === 0) {
       if (last !== undefined && last.file.size > 0) last.file.truncate(0)
@@ -69,12 +69,12 @@ export class Journal {
       if (error !== undefined || !this.#segments.isClosed) return done(error)
       this.append([], done)
     }
-    if (unsure !== undefined) {
+    if (unsyncedAt !== undefined) {
       // Only preallocated zeros follow the last batch.
       if (last.file.size > last.size) last.file.truncate(last.size)
       last.file.write(
-        [repairBatch(last.file.read(unsure, last.size - unsure), this.#segments.mark)],
-        unsure,
+        [repairBatch(last.file.read(unsyncedAt, last.size - unsyncedAt), this.#segments.mark)],
+        unsyncedAt,
         true,
         onSynced,
       )
@@ -111,7 +111,7 @@ export class Journal {
     this.hasCommitMarker = false
     this.#segments.writing = { at: at + front.length, values }
     const written: Done = error => {
-      // After an error, the catalog points to these values until it is rebuilt.
+      // After an error, `writing` stays set, because the catalog points to these values until it is rebuilt.
       if (error === undefined) this.#segments.writing = undefined
       done(error)
     }

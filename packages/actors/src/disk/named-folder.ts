@@ -32,7 +32,7 @@ export function namedFolder(parent: string, name: string): string {
   return folder
 }
 
-/** Does nothing if the name is refused, or if a folder differs from it only in case. */
+/** Creates a folder. Does nothing if the file system refuses the name, or takes it for one that differs in case. */
 function makeIfAllowed(folder: string): void {
   try {
     makeDirectory(folder)

@@ -17,7 +17,7 @@ export function markStore(dataDir: string, store: string, lineage: number): void
 export interface PendingRecovery {
   /** The start of the recovery, in ms since 1970. */
   readonly at: number
-  /** Call it when the converted store is synced. Until then each start finds the recovery pending. */
+  /** Marks the recovery as done. Call it once the converted store is synced; until then each start finds it pending. */
   finish(): void
 }
 /**

@@ -15,7 +15,7 @@ export const RECOVERY_FILE = 'recovery.json'
 const FORMAT = 1
 
 export interface RecoveryRecord {
-  /** When the latest recovery of the cluster began, in ms since 1970. Each recovery has a higher one. */
+  /** Identifies the cluster's latest recovery by its start, in ms since 1970. Each recovery has a higher lineage. */
   readonly lineage: number
   /** The ids of the recoveries that were made from this folder. */
   readonly ids: readonly string[]
@@ -38,12 +38,15 @@ export function writeRecovery(dataDir: string, record: RecoveryRecord): void {
   replaceFile(join(dataDir, RECOVERY_FILE), `${JSON.stringify({ format: FORMAT, ...record }, undefined, 2)}\n`)
 }
 
-/** Records in the `dataDir`, if there is one, that the node shares a cluster of this lineage with other nodes. */
+/**
+ * Records in the `dataDir`, if there is one, that the node has met other nodes of the cluster that the recovery
+ * `lineage` has created. That clears `alone`.
+ */
 export function storeLineage(dataDir: string | undefined, lineage: number): void {
   if (dataDir !== undefined) writeRecovery(dataDir, { lineage, ids: readRecovery(dataDir)?.ids ?? [], alone: false })
 }
 
-/** `'source'`: the cluster was recovered from this folder. `'joined'`: the folder was empty, and joined that cluster. */
+/** A folder's role in a recovery. `'source'`: the cluster was recovered from it. `'joined'`: it joined empty. */
 export type RecoveryRole = 'source' | 'joined'
 /** Returns the role of a `dataDir` in a recovery from one disk, or undefined if its cluster was never recovered. */
 export function recoveryRole(dataDir: string): RecoveryRole | undefined {

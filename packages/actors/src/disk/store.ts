@@ -20,7 +20,10 @@ import type { LogEffect, LogRemains } from './stored-log.ts'
 export interface StoreOptions {
   /** After how many bytes a new file begins. @default 16 MiB */
   readonly segment?: number
-  /** How many bytes are kept free for cleaning up when the disk is full. @default the value of `segment` */
+  /**
+   * The bytes reserved in a placeholder file, so that compaction can run when the disk is full.
+   * @default the value of `segment`
+   */
   readonly reserve?: number
 }
 type SyncCallback = (error?: StoreError) => void
@@ -71,8 +74,8 @@ export class Store {
     if (disk.isCopy === true) this.doubt()
   }
   /**
-   * Durably marks every log as restored from a copy, so that it may lack acknowledged writes. The mark stays until
-   * `trust`, or a write with `isSure`, removes it.
+   * Durably marks every log as restored from a copy, which means that it may lack acknowledged writes. The mark stays
+   * until `trust`, or a write with `isSure`, removes it.
    */
   doubt(): void {
     for (const replica of this.replicas) this.#queue.push({ replica: restoredMarkerOf(replica), kind: 'state' })
@@ -80,7 +83,8 @@ export class Store {
     this.#writeNextBatch()
   }
   /**
-   * The unique id of this store, which is part of members' names. It changes if the store may have lost a whole log.
+   * The store's unique id, which is part of its replicas' member names. It changes if the store may have lost a whole
+   * log, so that such a replica rejoins as a new member.
    */
   get id(): string {
     return this.#segments.id
@@ -177,7 +181,7 @@ export class Store {
     this.#forget(replica)
     this.trust(replica)
   }
-  /** Removes the mark that `doubt` has set: the log is known to be up to date. */
+  /** Removes the "restored from a copy" mark that `doubt` has set, once the log is known to be up to date. */
   trust(replica: string): void {
     this.#forget(restoredMarkerOf(replica))
     this.#writeNextBatch()
@@ -261,7 +265,8 @@ export class Store {
     if (isQuiet && !this.#journal.hasCommitMarker) this.#run(done => this.#journal.writeCommitMarker(done))
   }
   /**
-   * Runs a journal write. A synchronous failure is reported later, so that the writer can first register its callback.
+   * Runs a journal write. A synchronous failure is reported asynchronously, so that the caller can first register its
+   * `whenSynced` callback.
    */
   #run(write: (done: (error?: Error) => void) => void): void {
     this.#isBusy = true

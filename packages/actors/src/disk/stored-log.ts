@@ -9,7 +9,7 @@ export type LogEffect =
   | {
       readonly do: 'persist'
       readonly record: {
-        /** Replaces the stored promise. */
+        /** Replaces the stored Paxos promise, which is opaque to the store. */
         readonly promised?: unknown
         /** The number of the first entry in `votes`. These entries replace any with the same numbers. */
         readonly from?: number
@@ -22,7 +22,7 @@ export type LogEffect =
         readonly isSure?: boolean
       }
     }
-  /** Replaces the previous snapshot, and all entries below `first`. */
+  /** Stores a snapshot, which replaces the previous one and all entries below `first`. */
   | { readonly do: 'snapshot'; readonly snapshot: { readonly slot: number }; readonly first: number }
 
 /** The readable part of a log. */

@@ -7,7 +7,8 @@ import { ActorRef } from '../core/actors/ref.ts'
 import { groupOf } from '../core/groups/groups.ts'
 
 /**
- * The pseudo-method that `route` of a group's proxy receives for a census query. Its argument is a `CensusQuestion`.
+ * The pseudo-method by which a group's proxy is asked, through `route`, how many actors the group has or whether a key
+ * has one. Its argument is a `CensusQuestion`.
  */
 export const CENSUS = '~census'
 /**
@@ -17,7 +18,10 @@ export const CENSUS = '~census'
 export type CensusQuestion = 'count' | 'has'
 
 const censusProxyNames = new Set<string>()
-/** Declares that the group proxies with this behavior name answer `CENSUS`. Call it at module level. */
+/**
+ * Declares that the group proxies with this behavior name answer `CENSUS` queries about which actors exist. Call it at
+ * module level.
+ */
 export function answersCensus(name: string): void {
   censusProxyNames.add(name)
 }

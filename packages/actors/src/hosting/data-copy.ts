@@ -61,7 +61,7 @@ const dataReader = behavior(import.meta, {
       const handled = [...wholeFiles, `votes-${node}.`]
       return { stores, files, others: others.filter(path => !handled.some(name => path.startsWith(name))) }
     },
-    /** Takes an image of the store, and returns the names of its files. */
+    /** Takes a point-in-time image of one store for `read` to serve, and returns the names of its files. */
     async open(ctx, store: string): Promise<string[]> {
       const { state } = ctx
       if (!state.stores.includes(store)) throw new InvalidCall(`there is no store '${store}' in this node's dataDir`)

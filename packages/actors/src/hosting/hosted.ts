@@ -83,7 +83,7 @@ export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => 
 export interface HostOptions extends SpawnOptions {
   readonly key?: string | undefined
 }
-/** The host names that were passed to `hostedAs`. */
+/** The host names that were passed to `hostedAs`, by which `withKey` recognizes a host nested in another. */
 const hostNames = new Set<string>()
 /** Opens a hosted behavior in `system`. `spawned` holds the options of the spawn, whose `name` is the group's name. */
 type OpenHosted<Options> = (
@@ -186,7 +186,8 @@ export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): bo
   const { cell } = receiver(ctx)
   const group = cell?.extra?.group
   if (group === undefined) throw new InvalidCall('direct: only a gateway, which keyed() has made, names routers')
-  // A proxy calls this after each message, so with a backlog it must return before the pass over all routers.
+  // Return early if messages wait: a proxy calls this after each message, and mapping all routers each time would be
+  // slow.
   if (cell!.mailbox?.count) return false
   const destinations = routers.map(router => {
     if (router === undefined) return undefined

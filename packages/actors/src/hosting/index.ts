@@ -64,8 +64,10 @@ export {
   keepChildrenAvailable as merges,
   ONCE,
   remembersCalls,
+  // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
   replicasKnowKeys,
   replicasKnowSenders,
+  // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
   replicasTakeRuns,
   pinToNode,
   /** @deprecated Use `pinToNode`. */

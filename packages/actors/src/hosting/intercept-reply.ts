@@ -110,7 +110,10 @@ class Intercepted implements Asker, Reply {
   }
 }
 
-/** An ask that reports its outcome at once. Its promise would report it only after other turns have run. */
+/**
+ * The local ask through which an intercepted deferred reply passes. It reports its outcome by synchronous callbacks, as
+ * its promise would settle only after other turns have run.
+ */
 class Relay extends Ask {
   onValue!: (value: unknown) => void
   onError!: (error: TroupeError) => void

@@ -12,10 +12,10 @@ import { receiver, type Sends } from './host.ts'
 export { FLUSH } from '../core/behaviors/built-in.ts'
 
 /**
- * True if an actor has work in progress: messages, pipes, offloaded runs, goroutines, followers, pending replies, or a
- * child with any of these. Without `ref`, it checks the calling actor and ignores the current turn. Call it at regular
- * intervals, because work on other threads shows one call later. Returns false for an actor on another thread; use
- * `stopIfIdle` there.
+ * True if an actor has work in progress: messages, pipes, offloaded runs, goroutines, event subscribers, pending
+ * replies, or a child with any of these. Without `ref`, it checks the calling actor and ignores the current turn. Call
+ * it at regular intervals, because work on other threads shows one call later. Returns false for an actor on another
+ * thread; use `stopIfIdle` there.
  */
 export function isWorking(ctx: Sends, ref?: AnyRef): boolean {
   const { core, cell } = receiver(ctx)

@@ -32,7 +32,7 @@ export function holdMessage(ctx: Sends): (to: AnyRef, method: string, args: read
   return (to, method, args) => (to as unknown as ActorRef).sendForward(cell, from, isAsked, method, args)
 }
 
-/** The part of a context that needs no turn. */
+/** The members of an actor's context that work outside a turn: the result of `lastingScope`. */
 export type LastingScope = Pick<PublicContext, 'lookup' | 'log' | 'now'>
 
 /**

@@ -14,11 +14,14 @@ import { composed } from './hosted.ts'
 
 export const MEMBER = 'pooled'
 /**
- * The router's handler for backlog reports. It takes the backlog and, if `REPORT` caused the report, that call's
- * argument.
+ * The name of the pool router's handler that receives a member's backlog. If the router requested the report
+ * (`REPORT`), the second argument is its send count at that time.
  */
 export const BACKLOG = '~backlog'
-/** The member's handler that requests a backlog report. Its reply also confirms that the member has started. */
+/**
+ * The name of the pool member's handler by which the router requests a backlog report. Its reply also confirms that the
+ * member has started.
+ */
 export const REPORT = '~report'
 
 /**

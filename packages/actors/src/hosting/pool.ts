@@ -35,9 +35,15 @@ const MAX_SIZE = 10_000
 /** A pool stops if the failures of members within this time exceed both its size and `MIN_FAILURES_TO_STOP`. */
 const FAILURE_WINDOW_MS = 10_000
 const MIN_FAILURES_TO_STOP = 5
-/** A member reports nothing for a message that never gets a turn, so busy members are asked at this interval. */
+/**
+ * How often the router polls busy members for their backlog. Members report only after a turn, so a dropped message
+ * would otherwise stay counted.
+ */
 const REFRESH_INTERVAL_MS = 1_000
-/** After this many messages to one member, the router waits for room in its mailbox, for at most this long. */
+/**
+ * Backpressure: after each run of this many messages to one member, the router waits for room in its mailbox, for at
+ * most MAX_WAIT_MS.
+ */
 const MESSAGES_PER_WAIT = 256
 const MAX_WAIT_MS = 1_000
 
@@ -146,7 +152,8 @@ expendable('pool', [BACKLOG])
 expendable(MEMBER, [REPORT])
 
 /**
- * Returns the rules that the router's handler shares with the member's. The deadline applies only to the member's turn.
+ * Returns the options for the router's forwarding handler: those of the member's handler without the deadline, which
+ * applies only to the member's turn.
  */
 function routerRules({ deadline: _deadline, ...rules }: HandlerOptions = {}): HandlerOptions {
   return rules
@@ -231,7 +238,7 @@ function route(
     member.backlog++
     scheduleRefresh(ctx)
   }
-  // A member on this thread may begin a long turn next, and the messages for other threads must not wait for that.
+  // Flush messages to other threads now, as a member on this thread may begin a long turn next.
   if (core.scheduler.ready > 0) core.platform.flush?.()
   return ++member.sent % MESSAGES_PER_WAIT === 0 && waitsForRoom ? waitForRoom(ctx, member) : undefined
 }

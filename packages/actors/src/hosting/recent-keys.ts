@@ -5,7 +5,7 @@
 // - Two keys collide with a probability of 2^-53. A new key is then taken for a used one, never the reverse.
 // - The same calls produce the same content, so replicas agree.
 
-/** Keys are kept in buckets by their time, and a bucket is dropped as a whole. */
+/** The number of time buckets that span the TTL. Keys expire a whole bucket at a time. */
 const BUCKETS_PER_TTL = 10
 const INITIAL_SLOTS = 64
 
@@ -95,7 +95,7 @@ class HashSet {
   }
 }
 
-/** 53 bits, from two multiplicative hashes. Hashes are stored, so this function must not change. */
+/** Returns a non-zero 53-bit hash of a key. Hashes are stored, so this function must not change. */
 function hashOf(key: string): number {
   let low = 0x811c9dc5
   let high = 0x2545f491

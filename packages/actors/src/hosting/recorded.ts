@@ -149,7 +149,10 @@ export class RecordedActor {
   isReadonly(handler: string): boolean {
     return this.#actor.isReadonly(handler)
   }
-  /** A 32-bit hash of a call's answer and effects. It is the same on all nodes, and in all releases. */
+  /**
+   * Returns a 32-bit hash of a call's answer and effects, by which replicas detect divergence. It is the same on all
+   * nodes, and in all releases.
+   */
   hashOutcome({ answer, wanted }: Outcome): number {
     return this.#actor.hashOutcome({ answer, effects: wanted } as unknown as RecordedOutcome)
   }
@@ -192,12 +195,12 @@ export interface Surroundings {
 }
 /** Returns the caller's thread, its node, and the other nodes that are up. */
 export function environmentOf(by: Sends): Surroundings {
-  const { nodes, threadIds: places, platform } = receiver(by).core
+  const { nodes, threadIds, platform } = receiver(by).core
   const others = nodes.others.filter(({ state }) => state === 'up' || state === 'suspect')
   return {
     thread: platform.thread,
     threads: platform.threads,
-    node: places.self === '' ? undefined : nameOf(places.self),
+    node: threadIds.self === '' ? undefined : nameOf(threadIds.self),
     others: others.map(({ id }) => nameOf(id)),
     dataDir: platform.node?.dataDir,
   }

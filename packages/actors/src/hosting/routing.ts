@@ -34,8 +34,8 @@ export function sites(ctx: Sends, then?: string): Site[] {
  * recently joined first. `state` limits the result to the nodes in that state.
  */
 export function goneNodes(ctx: Sends, state?: 'down' | 'left'): string[] {
-  const { nodes, threadIds: places } = receiver(ctx).core
-  const liveNames = new Set([places.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
+  const { nodes, threadIds } = receiver(ctx).core
+  const liveNames = new Set([threadIds.self, ...nodes.others.map(({ id }) => id)].map(nameOf))
   const lastStates = new Map(nodes.all.map(node => [nameOf(node.id), node.state]))
   return [...lastStates]
     .flatMap(([name, lastState]) => (liveNames.has(name) || (state ?? lastState) !== lastState ? [] : [name]))
@@ -46,8 +46,8 @@ export function replicasKnowKeys(_ctx: Sends, _nodes?: readonly string[]): boole
   return true
 }
 /**
- * True if all nodes pass the sender of a `NumberedTell` to its handler. A replica of release 8 does not, so its state
- * would diverge.
+ * True if all nodes pass the sender of a `NumberedTell` to its handler. Until then the sender must be left out: a
+ * replica of release 8 would ignore it, and its state would diverge.
  */
 export function replicasKnowSenders(ctx: Sends): boolean {
   return sites(ctx).every(({ release }) => release >= RELEASE_9)
@@ -100,8 +100,8 @@ export function registerRouter(ctx: Sends, group: Keyed<AnyBehavior>): void {
 }
 
 /**
- * Discards the calling actor's pending pipes: they call no handler, and their loss is not a fault. It is for an actor
- * that has moved and restarts its unfinished work.
+ * Discards the calling actor's pending `ctx.pipe` promises: they call no handler, and their loss is not a fault. Meant
+ * for an actor that has moved and restarts its unfinished work.
  */
 export function unpipe(ctx: Sends): void {
   const { extra } = receiver(ctx).cell!
@@ -118,8 +118,9 @@ export function pinToNode(ctx: Sends): void {
 }
 
 /**
- * Lets the calling actor's children run while this node is cut off from the majority, when all other actors of keys
- * pause. It is for children whose replicas on other nodes merge later. Call it in each `started` of their parent.
+ * Lets the calling actor's children keep running while this node is cut off from the majority, when other keyed actors
+ * pause. Meant for children whose replicas merge their states after the partition. Call it in each `started` of their
+ * parent.
  */
 export function keepChildrenAvailable(ctx: Sends): void {
   receiver(ctx).cell!.ensureExtra().merges = true

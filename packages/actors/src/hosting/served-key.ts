@@ -7,7 +7,8 @@ import { receiver, type Sends } from './host.ts'
 export { routesOwnKeys } from '../core/actors/keys.ts'
 
 /**
- * Makes events about the calling actor carry the current result of `key`, unless that is empty. Call it in `started`.
+ * Tags the calling actor's faults and log lines with the entity key that `key()` returns, unless that is empty. Call it
+ * in `started`.
  */
 export function servesKey(ctx: Sends, key: () => string): void {
   const { cell } = receiver(ctx)

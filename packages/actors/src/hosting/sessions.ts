@@ -5,7 +5,7 @@
 import type { ActorRef } from '../core/actors/ref.ts'
 import { RoutedRef } from '../core/actors/keyed-ref.ts'
 
-/** The session method of each group proxy, by the name of the proxy's behavior. */
+/** By the name of a group proxy's behavior: the handler that takes calls with a causal context, for monotonic reads. */
 const methods = new Map<string, string>()
 
 /**
@@ -16,7 +16,10 @@ const methods = new Map<string, string>()
 export function keepsSessions(gateway: string, method: string): void {
   methods.set(gateway, method)
 }
-/** Returns the method that was declared with `keepsSessions` for the ref's group, or undefined if there is none. */
+/**
+ * Returns the handler through which the ref's group offers monotonic reads (see `keepsSessions`), or undefined if there
+ * is none.
+ */
 export function sessionMethod(ref: ActorRef): string | undefined {
   return ref instanceof RoutedRef ? methods.get(ref.group.protocol.name) : undefined
 }

@@ -9,23 +9,23 @@ import { countActors, hasActor, hasCensus } from '../hosting/census.ts'
 import { shortKey } from './limits.ts'
 import { Denied } from './problem.ts'
 
-/** How long a count is used, and how long the group may take to answer. */
+/** How long a count of a group's actors is reused, and (below) how long the group may take to count them. */
 const COUNT_MAX_AGE_MS = 1_000
 const CENSUS_TIMEOUT_MS = 2_000
-/** The share of the limit that a gateway admits before it begins to ask the group. */
+/** The share of the actor limit up to which a gateway admits new keys without asking the group for its count. */
 const UNCHECKED_SHARE = 0.1
 const UNCOUNTED_KEY_TTL_MS = 3_600_000
-/** A longer key counts as several actors, because it takes their memory. */
+/** A key counts against the limit as one actor per this many characters, because long keys take memory. */
 const KEY_LENGTH_PER_ACTOR = 1_024
 
 interface Count {
   readonly at: number
   readonly actors: Promise<number>
-  /** Keys admitted since `at`. */
+  /** The number of keys admitted since the count was requested, which it does not include. */
   added: number
 }
 interface Tally {
-  /** When each key was admitted, the oldest first. These need no further check. */
+  /** The admitted keys with their times, the oldest first. Calls to these keys skip the quota check. */
   readonly admitted: Map<string, number>
   count: Count | undefined
 }

@@ -21,11 +21,17 @@ import { closingDown, Denied, notFound, notRun } from './problem.ts'
 
 /** Matches the limit of Node.js on the head of a request. Other transports must not accept longer paths. */
 const MAX_PATH_LENGTH = 16_384
-/** The path of a longer target is copied, because a substring retains the whole string, and keys live long. */
+/**
+ * If the request target is longer, its path is copied: a substring retains the whole string, and the actor key taken
+ * from it lives long.
+ */
 const MAX_SHARED_TARGET_LENGTH = 512
 /** `.` or `..` as a segment. A URL resolves these, so `identify` would see another path than the one that is routed. */
 const DOT_SEGMENT = /[/\\](?:\.|%2e){1,2}(?:[/\\]|$)/i
-/** Characters that a URL drops, or that end its path. A request line cannot contain them, but a message could. */
+/**
+ * Characters that URL parsing drops, or that end a path, and so are refused. An HTTP request line cannot contain them,
+ * but a WebSocket or NATS message could.
+ */
 const NOT_IN_PATH = /[\t\n\r#]/
 
 /** A caller that `identify` has not refused. */
@@ -95,8 +101,8 @@ export class Admission {
   }
 
   /**
-   * Authenticates the caller. Rejects with Denied, an IdentifyRefusal if the application's `identify` returns a
-   * Response.
+   * Authenticates the caller. Rejects with Denied, which is an IdentifyRefusal if the application's `identify` has
+   * returned a Response.
    */
   async identify(incoming: Incoming): Promise<IdentifiedCaller> {
     if (this.isClosing) throw closingDown()

@@ -125,7 +125,10 @@ function streamedInput(
     },
   }
 }
-/** Passes the chunks on, and hashes the file and the fields. The multipart envelope differs between attempts. */
+/**
+ * Passes an upload's chunks on, and hashes the file and the fields, to recognize a retry of the same call. The
+ * multipart envelope is left out, because it differs between attempts.
+ */
 async function* withDigest(
   file: AsyncIterable<Uint8Array>,
   fields: Form['fields'],

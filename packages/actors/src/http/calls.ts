@@ -23,7 +23,7 @@ import type { Limiter } from './limits.ts'
 import { problemAnswer, SESSION_HEADER } from './problem.ts'
 import { deliver } from './tell.ts'
 
-/** A longer session token is not sent, because servers and proxies limit the size of headers. */
+/** The longest session token that a response carries. A longer one is omitted, as proxies limit header sizes. */
 const MAX_SESSION_LENGTH = 4_096
 /** A caller's default timeout, the longest timeout that it may request, and the timeout of an upload. */
 const DEFAULT_WAIT_MS = 5_000
@@ -51,7 +51,7 @@ export class Calls {
 
   async answer(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
     const { schemas, isRead } = request.handler!
-    // a read changes nothing, so its response is not worth caching
+    // a read is safe to repeat, so its Idempotency-Key is ignored
     const key = isRead ? undefined : incoming.header('idempotency-key')
     const input = await readInput(incoming, request.query, schemas, this.#limiter.limits.body, key !== undefined)
     return await (key === undefined ? this.#call(incoming, request, input) : this.#once(incoming, request, input, key))
@@ -65,7 +65,7 @@ export class Calls {
     const reportedAge = incoming.header('troupe-again')
     const address = who === undefined && !isRandomKey(key) ? limitKey : undefined
     const scope = [who, name, request.query?.has('tell') === true, key, ...(address === undefined ? [] : [address])]
-    // the first attempt may have come from another address, so the actor cannot prove that it has not run
+    // the key is scoped by address, which may have changed since the first attempt; '1' means that the age is unknown
     const age = reportedAge !== undefined && address !== undefined ? '1' : reportedAge
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
     const run = async (mayHaveRun: boolean): Promise<CallOutcome> => {
@@ -75,7 +75,7 @@ export class Calls {
         return { answer, isFinal: true }
       } catch (error) {
         const problem = this.#problem(callKey === undefined ? error : asDenied(error))
-        // an actor that deduplicates calls may know the outcome at the next attempt
+        // an unknown outcome is not cached if the actor deduplicates calls, because a retry may learn the real one
         const isFinal = problem.ran === 'yes' || (problem.ran === 'unknown' && callKey === undefined)
         return { answer: problemAnswer(problem), isFinal }
       }
@@ -100,7 +100,7 @@ export class Calls {
         upload?.abandonSoon()
         return { status: 202, headers: {} }
       }
-      // a short wait ends soon after a disconnect anyway, and a retry with a key may still need the reply
+      // cancel on disconnect only for a long wait without an Idempotency-Key, as a retry may still need the reply
       const isAbandonable = deadline > DEFAULT_WAIT_MS && incoming.header('idempotency-key') === undefined
       const signal = isAbandonable ? delayed(incoming.signal(), DEFAULT_WAIT_MS) : undefined
       const limits = { deadline, signal, caller: who }

@@ -95,7 +95,7 @@ export interface DoorOptions<H, R, C, E, K, U> {
    * @default everybody whom `allow` lets in may follow
    */
   enter?: TakesNothing<H>
-  /** Which actor of the group each caller reaches: `user.key(u => u.id)`. @default callers name the key */
+  /** Derives the actor's key from the caller's identity: `user.key(u => u.id)`. @default callers name the key */
   key?: K
   /**
    * Accepts arguments that no schema has checked. Use it only for programs that are compiled together with this one.
@@ -234,7 +234,7 @@ function exposedHandlersOf(
     const isRead = reads.includes(name)
     if (isRead && rules?.[name]?.readonly !== true)
       throw invalidDoor(to, `'${name}' is not readonly: say so in the options of its behavior, or list it in calls`)
-    // a wrapper's closure can have any number of parameters
+    // a handler with parameters besides `ctx` needs a schema; a wrapper can hide them, and then gets no arguments
     if (takes === undefined && !unchecked && handler.length > 1)
       throw invalidDoor(
         to,

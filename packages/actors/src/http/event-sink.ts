@@ -19,14 +19,14 @@ export interface FeedMessage {
 export const HEARTBEAT = ':\n\n'
 export const HEARTBEAT_INTERVAL_MS = 15_000
 
-/** A reader is behind if more messages than this are queued. */
+/** A client counts as behind if more messages than this are queued for it. It is then cut off if it stalls. */
 const BEHIND_MESSAGES = 256
-/** A reader is also behind if more characters than this are queued. */
+/** A client also counts as behind if more characters than this are queued for it. */
 const BEHIND_CHARS = 2 ** 20
 export const STALL_TIMEOUT_MS = 5_000
 /** A reader with more queued characters than this is cut off, once it has been behind for BURST_MS. */
 const MAX_CHARS = 2 ** 24
-/** How long a burst may exceed MAX_CHARS. */
+/** How long a client may be behind before a queue above MAX_CHARS gets it cut off. This lets bursts pass. */
 const BURST_MS = 1_000
 /** The approximate size of what `take` returns at once. Small chunks show the progress of a slow reader. */
 const CHUNK_CHARS = 2 ** 16
@@ -34,7 +34,7 @@ const CHUNK_CHARS = 2 ** 16
 export class EventSink implements AsyncIterable<string> {
   readonly #onEnd = new Set<() => void>()
   readonly #onDrain: (() => void)[] = []
-  /** Closes the connection. The code that writes to the connection sets it. */
+  /** Called to close the connection of a client that is cut off. The code that writes to the connection sets it. */
   onCut: (() => void) | undefined
   /** The text of a heartbeat on this connection. */
   readonly #heartbeatText: string
@@ -46,7 +46,10 @@ export class EventSink implements AsyncIterable<string> {
   /** The number of running calls whose replies go to this sink. */
   #running = 0
   #isEnding = false
-  /** The stall timer. It runs while the reader is behind, or has not read to the end. Each `take` restarts it. */
+  /**
+   * The timer that cuts off a stalled client. It runs while the client is behind, or the sink has ended with unread
+   * messages. Each `take` restarts it.
+   */
   #stall: NodeJS.Timeout | undefined
   #behindSince = 0
 

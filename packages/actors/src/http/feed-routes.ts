@@ -30,7 +30,7 @@ export interface FeedDeps {
   /** The path at which the gateway is mounted. */
   readonly base: string
   readonly feedLifetimeMs: number | undefined
-  /** The hash of the OpenAPI document. */
+  /** Returns the hash of the OpenAPI document, by which clients notice that the API has changed. */
   offer(): string
   /** Admits and answers a call, as if it were a request of its own. Rejects only with IdentifyRefusal. */
   answer(incoming: Incoming): Promise<HttpAnswer>
@@ -150,19 +150,22 @@ export class FeedRoutes {
     return await this.#feeds.follow(request, incoming, args, sink, send)
   }
 
-  /** If the answer is a streamed reply, counts it and watches its reader. Throws Denied. */
+  /**
+   * If the response is a streamed reply, counts it against the stream limits, and cuts it off if its client stops
+   * reading. Throws Denied over a limit.
+   */
   track({ body }: HttpAnswer, incoming: Incoming, request: AuthorizedRequest): void {
     if (body instanceof ReplyStream) this.#feeds.addReply(body, request, incoming.isLocal === true)
   }
-  /** Ends the feeds and streamed replies of these callers. */
+  /** Ends the feeds and streamed replies of the callers whose identity passes `test`. */
   dismiss(test: (who: Identity) => boolean): void {
     this.#feeds.dismiss(test)
   }
-  /** The door of each open feed. */
+  /** The door name of each open feed, for the metrics. */
   get followed(): readonly string[] {
     return this.#feeds.followed
   }
-  /** Tells all followers to reconnect. */
+  /** Asks all clients with open feeds to reconnect, because the gateway or its server is closing. */
   close(): void {
     this.#feeds.close()
   }

@@ -14,13 +14,16 @@ import { type ResumePoint, MAX_RETAINED_EVENTS, type FeedEvent } from '../core/f
 import { LiveAnswers, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 
-/** A feed gets a newer id after so many events of other names, so that its id is still known when it reconnects. */
+/**
+ * After this many events of names that a feed does not follow, it is sent the newest event id. Otherwise its last id
+ * could drop out of the retained history before it reconnects.
+ */
 const MAX_SKIPPED_EVENTS = MAX_RETAINED_EVENTS / 4
 
 interface Listener {
   readonly name: string
   readonly send: SendMessage
-  /** The number of events of other names since the last id that this listener got. */
+  /** The number of events with other names that were skipped since this listener was last sent an event id. */
   skipped: number
 }
 
@@ -28,7 +31,8 @@ export class FollowedActor {
   readonly live: LiveAnswers
   readonly pages: Pages
   /**
-   * How often the actor has called `dismiss`. A caller that was admitted before the last time must be checked again.
+   * How often the actor has called `dismiss` to evict followers. If this changes while a feed starts, the feed's caller
+   * is checked again.
    */
   dismissals = 0
   readonly #id: string
@@ -36,7 +40,7 @@ export class FollowedActor {
   readonly #following: Following
   readonly #problem: (error: unknown) => string
   readonly #onClose: () => void
-  /** The senders of all feeds, including those that are still starting. */
+  /** The send functions of all feeds of this actor, also those still starting. They keep the subscription open. */
   readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
   readonly #texts = new WeakMap<FeedEvent, string | undefined>()
@@ -62,7 +66,7 @@ export class FollowedActor {
     void this.#following.begin()
   }
 
-  /** Resolves when the actor has answered. Rejects if it cannot be followed. */
+  /** Resolves when the actor has confirmed the subscription. Rejects if it cannot be followed. */
   get ready(): Promise<void> {
     return this.#ready.promise
   }

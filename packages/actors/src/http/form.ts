@@ -41,7 +41,7 @@ export async function readForm(incoming: Incoming, maxFileBytes: number, maxOthe
   })
   parser.on('file', (name, stream, filename) => {
     stream.on('error', error => parser.destroy(error))
-    // a browser sends a part without a name for an input in which no file was chosen
+    // a browser sends a part with an empty file name for an input in which no file was chosen
     if (filename === '') return void stream.resume()
     if (file !== undefined) return fail('the form has more than one file')
     setField(name, filename ?? '')

@@ -27,7 +27,10 @@ const RECONNECT_WINDOW_MS = 1_000
 /** How long streamed replies and calls over WebSockets may go on after the gateway has closed. */
 const CLOSE_TIMEOUT_MS = 10_000
 
-/** Thrown when a read that is followed replies with a stream. The stream is sent as it is, not as a live answer. */
+/**
+ * Thrown when a caller subscribes to a read handler whose reply is a stream, which cannot be refreshed as a live
+ * answer. It carries the stream, so that the route can send or abandon it.
+ */
 export class ReplyIsStream extends Error {
   readonly values: Receiver<unknown>
   constructor(values: Receiver<unknown>) {
@@ -102,7 +105,7 @@ export class GatewayFeeds {
     this.#replies.set(reply, who)
     if (!isLocal) reply.watchReader()
   }
-  /** Tells the feeds of these callers to reconnect, and cuts off their streamed replies. */
+  /** Tells the feeds of the callers that pass `test` to reconnect, and cuts off their streamed replies. */
   dismiss(test: (who: Identity) => boolean): void {
     this.#dismissedAt = performance.now()
     for (const { who, send } of [...this.#open]) if (who !== undefined && test(who)) send({ event: 'again', data: '0' })
@@ -117,7 +120,7 @@ export class GatewayFeeds {
     this.#timer = undefined
   }
 
-  /** The door of each feed. */
+  /** The door name of each open feed, for the metrics. */
   get followed(): readonly string[] {
     return Array.from(this.#open, ({ door }) => door)
   }
@@ -155,14 +158,14 @@ export class GatewayFeeds {
       this.#open.add(open)
       cleanups.push(actor.hold(send), () => this.#open.delete(open))
       cleanups.push(sink.onEnd(stop))
-      // `identify` may have read a session that has been revoked since
+      // `dismiss` was called after `identify` began, so the session may be revoked: make the client reconnect
       if (who !== undefined && request.identifiedAt < this.#dismissedAt) send({ event: 'again', data: '0' })
       await actor.ready
       const { dismissals } = actor
       const start = isStopped ? undefined : await this.#prepare(actor, request, incoming, args)
       if (!isStopped && who !== undefined) {
         cleanups.push(actor.pages.add(sink, who, () => send({ event: 'again', data: '0' })))
-        // the actor did not know this page yet, so a dismissal since `enter` has not tested it
+        // the actor has dismissed followers before it knew this one, so ask its `enter` handler again
         if (actor.dismissals !== dismissals) await enter(request)
       }
       if (!isStopped) cleanups.push(start!(send))

@@ -129,9 +129,9 @@ export class OpenGateway implements ObservedGateway {
       observe: (incoming, startedAt, problem) => this.#observe(incoming, startedAt, problem),
     })
     this.#currentOpenapi()
-    const { all, endpoints: ways, listeners } = gatewaysOf(system)
+    const { all, endpoints, listeners } = gatewaysOf(system)
     all.add(this)
-    ways.add({ close: async () => this.#stopAdmitting() })
+    endpoints.add({ close: async () => this.#stopAdmitting() })
     this.#observers = listeners
   }
 
@@ -187,7 +187,8 @@ export class OpenGateway implements ObservedGateway {
   // ── one request ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Answers a request from a transport that cannot carry a Response of `identify`. Rejects only with IdentifyRefusal.
+   * Answers a request from a WebSocket or NATS. If `identify` refuses with its own Response, which these cannot carry,
+   * rejects with IdentifyRefusal. Any other failure becomes a response.
    */
   answer(incoming: Incoming): Promise<HttpAnswer> {
     return this.#respond(incoming, false, error => Promise.reject(error))
@@ -199,7 +200,7 @@ export class OpenGateway implements ObservedGateway {
     if (request === undefined) return await this.#respond(incoming, false)
     const answer = await this.#respond(incoming, this.#mounts.isClosing(request))
     if (isBodyPending(request)) await nextTurn() // a short body has arrived by then, so its connection can be reused
-    // a server that closes waits for each connection that is kept alive
+    // a closing server waits for each keep-alive connection, so ask the client to close this one
     if (request.httpVersionMajor === 1 && this.#isClosing(request)) answer.headers['connection'] = 'close'
     return answer
   }
@@ -239,8 +240,8 @@ export class OpenGateway implements ObservedGateway {
     if (startedAt === 0 || method === 'OPTIONS') return
     const [name = ''] = target.slice(this['~base'].length + 1).split(/[/?]/, 1)
     const door = this.#doors.has(name) ? name : ''
-    if (name === ALL_FEEDS && method === 'GET') return // a client's probe
-    if (door === '' && problem === undefined) return // a file, or a stream whose feeds are counted one by one
+    if (name === ALL_FEEDS && method === 'GET') return // a client's connectivity probe is not counted
+    if (door === '' && problem === undefined) return // nor is a static file, or a stream whose feeds count singly
     const answered = { door, ms: performance.now() - startedAt, problem }
     for (const listener of this.#observers) listener(answered)
   }

@@ -14,11 +14,14 @@ import { Denied } from './problem.ts'
 
 const KEY_TTL_MS = 300_000
 const MAX_ANSWERS = 10_000
-/** A Map finds its first entry slowly after many were deleted, so entries are removed in batches. */
+/**
+ * How many cached responses above MAX_ANSWERS are evicted at once. A Map finds its first entry slowly after many
+ * deletions, so single evictions would be slow.
+ */
 const TRIM_BATCH = 500
 const EXPIRE_INTERVAL_MS = 100
 const MAX_ANSWER_BYTES = 32 * 2 ** 20
-/** When the bytes run out, answers above this size are dropped first. All the small ones always fit. */
+/** When the cache exceeds MAX_ANSWER_BYTES, only responses above this size are evicted. The small ones always fit. */
 const SMALL_ANSWER_BYTES = 2_048
 
 /** Matches a UUID, 128 bits in hex, or a key from Troupe's client. */
@@ -60,9 +63,9 @@ export class Idempotency {
   readonly #now: () => number
   /** The running and answered calls by id, the oldest first. */
   readonly #entries = new Map<string, Entry>()
-  /** The ids of the entries with large answers. */
+  /** The ids of the entries whose responses exceed SMALL_ANSWER_BYTES, which are evicted when bytes run out. */
   readonly #large = new Set<string>()
-  /** The ids of the entries that were dropped before their time. */
+  /** The ids of the calls whose responses were evicted early. They are kept so that a retry is not taken for new. */
   readonly #dropped = new RecentKeys(KEY_TTL_MS)
   #bytes = 0
   #expiredAt = -Infinity

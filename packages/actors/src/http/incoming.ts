@@ -36,9 +36,9 @@ export interface Incoming {
 /** The host of a request that has no `Host` header. */
 const DEFAULT_HOST = 'localhost'
 
-/** A request line may name the whole URL (RFC 9112). */
+/** Matches the scheme and host of a request line that names the whole URL (RFC 9112), in order to strip them. */
 const ABSOLUTE_FORM = /^https?:\/\/[^/?#]*\/?/i
-/** A `Host` header that matches this would change the path of the URL. */
+/** Matches a `Host` header that is refused, because it would change the path of the URL built from it. */
 const NOT_IN_HOST = /[/\\?#@]|^$/
 
 /** A Request needs this option to accept a stream as body. */
@@ -167,7 +167,10 @@ export class WebIncoming implements Incoming {
 interface BunServer {
   requestIP?(request: Request): { readonly address: string } | null
 }
-/** Hono on Node.js passes the connection, Deno the address, and Bun its server. */
+/**
+ * The second argument that frameworks pass to `fetch`, from which the peer's address is read. Hono on Node.js passes
+ * the connection, Deno the address, and Bun its server.
+ */
 interface FrameworkContext extends BunServer {
   readonly incoming?: IncomingMessage
   readonly remoteAddr?: { readonly hostname?: string }

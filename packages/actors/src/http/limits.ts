@@ -16,7 +16,7 @@ export interface Limits {
   body?: number
   /** Calls per second of one caller. A burst may be twice as large. @default 100 */
   rate?: number
-  /** Keys that one caller may name in a minute, as each can start an actor. @default 300 */
+  /** Distinct actor keys that one caller may address in a minute, as each can start an actor. @default 300 */
   keys?: number
   /**
    * Actors in one group, beyond which callers cannot start more: a key without an actor gets the status 503. No actor
@@ -24,11 +24,11 @@ export interface Limits {
    * @default 100,000
    */
   actors?: number
-  /** Feeds of one caller, and of all. @default `[32, 10_000]` */
+  /** The maximum open feeds of one caller, and of all callers. @default `[32, 10_000]` */
   feeds?: readonly [each: number, all: number]
-  /** Streamed replies of one caller, and of all. @default `[1_000, 10_000]` */
+  /** The maximum open streamed replies of one caller, and of all callers. @default `[1_000, 10_000]` */
   streams?: readonly [each: number, all: number]
-  /** Calls that may wait for their reply. @default 10,000 */
+  /** The maximum number of calls, of all callers, that wait for their reply at once. @default 10,000 */
   waiting?: number
   /** Calls with an Idempotency-Key in 5 minutes. Each takes up to 32 bytes for that time. @default 5,000,000 */
   idempotencyKeys?: number
@@ -55,7 +55,7 @@ interface CallerUsage {
   feeds: number
 }
 const MINUTE_MS = 60_000
-/** Bounds the memory that an attacker can fill with invented callers. */
+/** The maximum number of callers whose usage is tracked. It bounds the memory that invented callers can fill. */
 const MAX_CALLERS = 100_000
 
 export class Limiter {
@@ -154,8 +154,8 @@ export class Limiter {
     this.#sweptAt = now
     // a full table evicts a tenth of its entries, or each new caller would cost a sweep
     const keep = this.#callers.size >= MAX_CALLERS ? 0.9 * MAX_CALLERS : MAX_CALLERS
-    for (const [callerKey, { refilledAt: at, feeds }] of this.#callers) {
-      if (feeds === 0 && (now - at > MINUTE_MS || this.#callers.size > keep)) this.#callers.delete(callerKey)
+    for (const [callerKey, { refilledAt, feeds }] of this.#callers) {
+      if (feeds === 0 && (now - refilledAt > MINUTE_MS || this.#callers.size > keep)) this.#callers.delete(callerKey)
     }
   }
 }

@@ -23,7 +23,7 @@ interface LiveAnswer {
   readonly ask: () => Promise<string>
   readonly subscribers: Set<SendMessage>
   answer: string
-  /** The number of changes that had been reported when the read for this answer started. */
+  /** The actor's count of change notices when this answer's read started. If the count has grown, it is stale. */
   version: number
   askedAt: number
   /** The refresh timer. It stays set from when a read is scheduled until the read has replied. */

@@ -37,7 +37,10 @@ export class Pages {
     return this.#pages.size === 0
   }
 
-  /** Adds a feed, which `end` ends if its page is dismissed. Returns the function that removes it. */
+  /**
+   * Adds a feed to the caller's page on this connection, creating the page if needed. `end` is called to end the feed
+   * if the actor dismisses the page. Returns the function that removes the feed.
+   */
   add(connection: object, identity: Identity, end: () => void): () => void {
     const who = toJson(identity)
     const callerPages = [...(this.#pages.get(who) ?? [])]
@@ -64,7 +67,10 @@ export class Pages {
   dismiss(test: (number: number) => boolean): void {
     for (const page of this.#all()) if (test(page.number)) this.#remove(page)
   }
-  /** Ends the feeds of the pages with higher numbers. The pages stay, so the next dismissal knows them. */
+  /**
+   * Ends the feeds of the pages numbered above `number`, which the actor's dismissal has not tested, so that their
+   * clients reconnect and are checked again. The pages stay, so the next dismissal tests them.
+   */
   interruptAbove(number: number): void {
     for (const page of this.#all()) if (page.number > number) for (const end of [...page.feeds]) end()
   }

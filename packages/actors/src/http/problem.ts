@@ -12,7 +12,10 @@ import { toJson } from '../client/value.ts'
 import { ActorStopped, type Ran, Refusal, SpawnFailed, TroupeError } from '../core/errors.ts'
 import type { HttpAnswer } from './answer.ts'
 
-/** The header with the session token, which records what a caller has seen of an available actor. */
+/**
+ * The header with the session token. It records which state of an `available` (eventually consistent) actor a caller
+ * has seen, so that no later reply shows an older one.
+ */
 export const SESSION_HEADER = 'troupe-session'
 
 /** An error with which the gateway itself rejects a request, permanently or for now. */
@@ -51,7 +54,7 @@ const CLIENT_ERROR_STATUSES = new Map([
   ...Object.entries(STATUS_CODES)
     .filter(([status]) => status.startsWith('4'))
     .map(([status, phrase]) => [phrase!.toLowerCase().replaceAll(/\W+/g, '-'), Number(status)] as const),
-  // the current names of these two (RFC 9110)
+  // the RFC 9110 names of two statuses, for which Node.js may have older ones
   ...([['content-too-large', 413], ['unprocessable-content', 422]] as const), // prettier-ignore
 ])
 /** The codes of transient errors, with the text that callers get. */

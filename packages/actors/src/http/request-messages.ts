@@ -45,7 +45,7 @@ export function parseRequestMessage(
   if (args !== undefined && !Array.isArray(args)) throw badRequest('args must be a list')
   return { of: of as number, path, headers: headers as Record<string, string>, ...(args !== undefined && { args }) }
 }
-/** Parses the list of feeds that an event stream is to carry. Throws Denied. */
+/** Parses the list of feeds that a client requests on one event stream. Throws Denied. */
 export function parseSubscriptions(list: unknown): readonly RequestMessageWire[] {
   if (!Array.isArray(list) || list.length > MAX_FEEDS_PER_STREAM)
     throw badRequest(`this is a list of at most ${MAX_FEEDS_PER_STREAM} feeds`)

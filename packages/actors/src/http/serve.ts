@@ -56,7 +56,7 @@ export async function serve(api: Fetching, port: number = 3000, host?: string): 
     else void forwardToFetch(api, request, response)
   }
   gateway?.open()
-  // an offer of h2c then stays a plain request, and its connection is kept alive
+  // upgrade only to WebSockets, so that an offer of h2c stays a plain request on a keep-alive connection
   const shouldUpgradeCallback = (request: IncomingMessage): boolean => gateway !== undefined && isWebSocket(request)
   const isMisdirected = (request: IncomingMessage): boolean => host === undefined && !hasLoopbackHost(request)
   const server = createServer(

@@ -52,7 +52,7 @@ export class ReplyStream implements AsyncIterable<string> {
   #isUnread = false
   /** Called once, when the reply has ended in any way. */
   onEnd: (() => void) | undefined
-  /** Closes the connection. The code that writes to the connection sets it. */
+  /** Called to close the connection of a caller that is cut off. The code that writes to the connection sets it. */
   onCut: (() => void) | undefined
 
   constructor(values: Receiver<unknown>, problem: (error: unknown) => string) {
@@ -68,7 +68,7 @@ export class ReplyStream implements AsyncIterable<string> {
     else this.leave()
     return message
   }
-  /** From now on, a caller that does not take a message in time is cut off. */
+  /** Starts the timer that cuts off a caller who leaves a message unread for READ_TIMEOUT_MS. */
   watchReader(): void {
     this.#readTimer = setTimeout(() => this.#isUnread && this.cut(), READ_TIMEOUT_MS).unref()
   }

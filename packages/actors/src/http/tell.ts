@@ -16,7 +16,7 @@ import { discardReply } from './streamed-reply.ts'
 
 /** How long the message may wait in the mailbox before it becomes a dead letter. */
 const MAILBOX_TIMEOUT_MS = 3_600_000
-/** How long to wait for a rejection from a group that cannot confirm a message. */
+/** For a group that cannot confirm that a tell has arrived: how long to wait for a rejection before the 202. */
 const UNCONFIRMED_WAIT_MS = 250
 
 export interface Tell {

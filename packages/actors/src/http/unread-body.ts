@@ -9,7 +9,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpAnswer } from './answer.ts'
 
-/** How long a caller that goes on sending has to read the answer. */
+/** How long the connection stays open after an early response, so that a caller who is still sending can read it. */
 const LINGER_MS = 1_000
 
 /** Returns true if a part of an HTTP/1 request's body has not arrived yet. */
@@ -28,7 +28,7 @@ export function closeIfBodyPending(request: IncomingMessage, socket: Socket, ans
   // Node.js calls this after the last response of a connection
   socket.destroySoon = () => {
     socket.end()
-    // after a reply the handler may still read, but after a failure only stuck readers are left
+    // after a failure, detach the body's stalled readers so that it drains; after a success the handler may still read
     if (answer.problem !== undefined) request.removeAllListeners('readable').removeAllListeners('data')
     request.on('data', () => {}).resume()
     setTimeout(() => socket.destroy(), LINGER_MS).unref()

@@ -84,10 +84,10 @@ function closeSoon(socket: Duplex): void {
   socket.once('close', () => clearTimeout(timer)).resume()
 }
 
-/** From this version on, Node.js parses the body of an upgrade request. Earlier ones leave it on the socket. */
+/** True on Node.js 26 and later, which parse the body of an upgrade request. Earlier ones leave it on the socket. */
 const PARSES_UPGRADE_BODY = Number.parseInt(process.versions.node) >= 26
 
-/** Passes the request to the server's request listeners, which would have received it without an upgrade listener. */
+/** Ignores an offer to upgrade to a protocol such as h2c, and passes the request to the server's request listeners. */
 function ignoreOffer(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
   if (!PARSES_UPGRADE_BODY) {
     const { method, url, httpVersion, rawHeaders } = request

@@ -12,7 +12,7 @@ import type { System } from '../system/system.ts'
 import { Denied } from './problem.ts'
 
 const READ_AHEAD_CHUNKS = 4
-/** How long a handler that has replied may go on reading. */
+/** How long a handler may go on reading its uploaded file after it has replied. */
 const READ_AFTER_REPLY_MS = 60_000
 
 export class Upload {
@@ -51,8 +51,8 @@ export class Upload {
 }
 
 /**
- * Sends the reason of a failed upload. The handler may never read it, so this is a function outside the class, which
- * retains nothing else.
+ * Sends the handler the reason why its upload has failed. The send may stay pending for ever, so this function is
+ * outside the class, and does not keep the Upload in memory.
  */
 async function interrupt(channel: Channel<unknown>, reason: string): Promise<void> {
   try {

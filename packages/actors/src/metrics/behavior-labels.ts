@@ -4,10 +4,10 @@
 import type { Attributes } from '@opentelemetry/api'
 import { displayBehavior } from '../core/actors/display-names.ts'
 
-/** The display name of each behavior name met so far. Every span needs one, and the program's code bounds them. */
+/** Caches the display name of each behavior, as every span needs one. The program's behaviors bound its size. */
 const displayNames = new Map<string, string>()
 
-/** Returns the labels of a behavior. Only a behavior whose display name differs from its name has both. */
+/** Returns the metric labels of a behavior: its name, and also its display name if that differs. */
 export function behaviorLabels(name: string): Attributes {
   const display = displayNameOf(name)
   return display === name

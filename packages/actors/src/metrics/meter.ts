@@ -12,7 +12,7 @@ import type { Cell } from '../core/turns/cell.ts'
 import { receiver } from '../hosting/host.ts'
 import { pinToNode } from '../hosting/routing.ts'
 
-/** The number of actors that are scanned before the meter yields. They take about 0.2 ms. */
+/** The number of actors that the meter scans, in about 0.2 ms, before it yields to the event loop. */
 const SCAN_BATCH_ACTORS = 2_000
 
 /** The statistics of one behavior on one thread. */

@@ -96,7 +96,7 @@ class ThreadReader {
       this.#onSample(figures)
       return figures
     } catch (error) {
-      // a meter lost with its thread is revived, so keep it once; after a second loss or another error, spawn a new one
+      // after a first thread loss keep the ref, as the meter is revived; after a second or any other error, respawn
       this.#isLost = isLoss(error) && !this.#isLost
       if (!this.#isLost) this.#meter = undefined
       return undefined

@@ -49,7 +49,8 @@ export class TracedCore extends Core {
   /** The trace context of the message that is being sent or received right now. */
   carried: MessageTrace | undefined = undefined
   /**
-   * The trace context of the message whose turn starts. `withdrawn` is that of a message removed for another reason.
+   * The trace context of the message that was just taken from a mailbox to start a turn. `withdrawn` is that of a
+   * message taken out without a turn, for example to be sent on as a frame.
    */
   taken: MessageTrace | undefined = undefined
   withdrawn: MessageTrace | undefined = undefined
@@ -79,7 +80,7 @@ export class TracedCore extends Core {
     const { traceparent, tracestate, baggage } = toHeaders(context.active())
     return { ...(traceparent && { traceparent }), ...(tracestate && { tracestate }), ...(baggage && { baggage }) }
   }
-  /** Exports this thread's last spans. A worker ends without `beforeExit`, so the application's handlers would not. */
+  /** Exports this thread's pending spans before it ends. A worker gets no `beforeExit`, so the application cannot. */
   override async flushSpans(): Promise<void> {
     const global = trace.getTracerProvider() as Flushable
     const provider = global.getDelegate?.() ?? global
@@ -177,7 +178,7 @@ class TracedMailbox extends Mailbox {
   }
 
   override push(head: number, from: From, argument: unknown, bytes: number): void {
-    // the actor's own calls count no bytes, and use the active trace: a piped promise settles in its turn's context
+    // an actor's calls to itself, such as piped results, have 0 bytes and continue the active trace
     const carried = this.#core.carried ?? (bytes === 0 ? activeTrace() : undefined)
     if (carried !== undefined) this.#traces.set(this.#pushed, carried)
     this.#pushed++

@@ -73,7 +73,7 @@ export class TracedOutbound extends Outbound {
   }
   #behindTrace(at: number, write: (at: number) => void): void {
     const trace = this.#trace
-    this.#trace = undefined // messages that user code sends during encoding set their own
+    this.#trace = undefined // cleared first, as encoding may run user code that sends messages
     if (trace === undefined) return write(at)
     const tail = tailOf(trace)
     write(at + frame.TRACE_WORDS * 4 + ((tail.length + 3) & ~3))

@@ -29,7 +29,7 @@ export interface PacketRoute {
   isConnected(): boolean
   /** Returns how many unconfirmed bytes may be in flight. */
   windowBytes(): number
-  /** The maximum size of one message. */
+  /** The maximum payload of one NATS message. Larger writes are split. */
   readonly maxBytes: number
   /** Called when the connection has ended. */
   onEnd(): void
@@ -178,7 +178,8 @@ export class NatsNodeConnection implements Connection {
   // ── the end ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Ends the connection because of the peer or the route, and emits `ended`. Never call it from within a user's call.
+   * Ends the connection because of the peer or NATS, and emits `ended`. That calls the connection's owner back, so
+   * never call this from within the owner's call, such as `write`.
    */
   end(reason: ConnectionEnd['reason'], message: string): void {
     if (this.#hasEnded) return

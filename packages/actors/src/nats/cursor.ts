@@ -18,7 +18,10 @@ const PULL_EXPIRES_MS = 30_000
 const TAKE_BYTES = 512 * 1024
 const TAKE_MESSAGES = 256
 const HEARTBEAT_MS = 2_000
-/** The heartbeats that may be missed. Behind a leaf node they may queue behind a large message on a slow link. */
+/**
+ * The JetStream heartbeats that may be missed before the cursor fails. A remote stream gets more, because its
+ * heartbeats may queue behind a large message on a slow link.
+ */
 const MAX_MISSED_HEARTBEATS = { local: 2, remote: 60 } as const
 /** The server removes a consumer that has had no pull request for this long. */
 const INACTIVE_MS = 300_000
@@ -62,7 +65,7 @@ export class TooLarge extends Error {}
 export class Interrupted extends Error {}
 
 export class Cursor {
-  /** All messages before this sequence have arrived. */
+  /** The next expected stream sequence. All messages before it have arrived. */
   nextSeq: number
   readonly #endpoint: JetStreamEndpoint
   readonly #consumer: ConsumerInfo

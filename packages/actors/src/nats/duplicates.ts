@@ -10,7 +10,10 @@
 // entry.
 import type { Labels, Span } from './labels.ts'
 
-/** Release 8 writes no log time, so the server's clock is used instead. It may be this far behind the log's clock. */
+/**
+ * For a message from release 8, which has no log time, the duplicate check uses the NATS server's clock instead. That
+ * clock may be this far behind the log's.
+ */
 const MAX_CLOCK_SKEW_MS = 2_000
 
 export interface EmittingTurn {
@@ -29,7 +32,7 @@ export interface SentBody extends SentMessage {
   /** When the message was stored, by the server's clock, in ms since 1970. */
   readonly storedAt: number
 }
-/** Returns the sender's first message from that sequence on. */
+/** Looks up the sender's first stored message at or after the stream sequence `seq`. */
 export type SenderHistory = (seq: number) => Promise<SentBody | undefined>
 
 /** Returns how many turns at the head of a sender's queue are stored already. After a result above 0, call it again. */
@@ -85,7 +88,9 @@ async function search(history: SenderHistory, number: number, from: number, to: 
   return first
 }
 
-/** Returns the span label for the message that stores these turns after `last`. */
+/**
+ * Returns the `Troupe-Span` header for the message that stores these turns after `last`. Undefined without log times.
+ */
 export function nextSpan(turns: readonly EmittingTurn[], last: SentMessage): Span | undefined {
   if (turns.at(-1)!.logTime === undefined) return undefined
   const times = [...new Set(turns.flatMap(({ logTime }) => logTime ?? []))]

@@ -14,7 +14,7 @@ export function doorSubject(cluster: string, door: string, from: string): string
   return `troupe.${token(cluster)}.x.${door}.${from}`
 }
 
-/** The head of a request. The names are fixed. Without a path, it only checks that the door exists. */
+/** The head of a request to another cluster, with fixed names. A request without `path` only checks for the door. */
 export interface RequestHeadWire extends TraceHeaders {
   readonly path?: string
   /** The content type of the body, which is encoded as for HTTP. */

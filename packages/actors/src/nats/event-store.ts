@@ -26,7 +26,7 @@ import { identityOf } from './server.ts'
 import { senderOf, type StoredMessageWire, streamAt, type StreamName, streamOf, Streams } from './streams.ts'
 import { type WaitingTurn, Writer, type WriterDeps } from './writer.ts'
 
-/** The method of the store that starts a feeder for a reader. */
+/** The event store's method that starts a feeder, which delivers a stream's events to a reader. */
 export const FEED = '~feed'
 /** The method that returns a page of unhandled events. */
 export const UNHANDLED = '~unhandled'
@@ -34,7 +34,7 @@ export const UNHANDLED = '~unhandled'
 export const REMOVE = '~remove'
 /** The method that loads an unhandled event from its original stream. */
 export const LOAD = '~load'
-/** When there are this many writers, the idle ones are dropped. */
+/** With this many writers on a thread, the idle ones are dropped before another is added. */
 const MAX_WRITERS = 1_000
 /** A page of unhandled events ends once it has this many bytes. */
 const PAGE_BYTES = 256 * 1024
@@ -61,7 +61,7 @@ class ThreadEventStore {
     this.#ctx = ctx
     const { node, thread } = receiver(ctx).core.platform
     this.#cluster = node!.cluster!
-    // its numbers start at 1, so it shares no name with an earlier store of this thread
+    // turn numbers restart at 1 in each store, so its sender id must differ from those of earlier stores
     this.#self = `${node!.id}/${thread}/${randomUUID()}`
     this.#settings = node!.over!.options as NatsSettings
     this.#writerDeps = {
@@ -91,7 +91,8 @@ class ThreadEventStore {
     return ++this.#turns
   }
   /**
-   * Queues a turn's events for storage. `from` is the replicated actor that has numbered the turn, or else this store.
+   * Queues a turn's events for storage. `from` names the sender that has numbered the turn: a replicated actor, or by
+   * default this store.
    */
   write(event: string, turn: WaitingTurn, from = this.#self): void {
     const key = `${event} ${from}`
@@ -243,7 +244,7 @@ const store = behavior(import.meta, {
     written() {},
     ended: (ctx, reader: string) => ctx.state.way?.ended(reader),
   },
-  // a new leader resends all that its log still holds at once, and none of that may be dropped
+  // a new leader resends all unconfirmed turns of its log at once, and none of them may be dropped
   mailbox: { capacity: 2 ** 30, bytes: 2 ** 40 },
   stopping: ctx => ctx.state.way?.close(),
 })

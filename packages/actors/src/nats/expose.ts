@@ -59,9 +59,9 @@ export async function expose(api: Gateway<unknown>): Promise<Exposed> {
     throw error instanceof InvalidCall ? error : new InvalidCall(`expose: ${error.message}`, { cause: error })
   })
   const doors = new Doors(nc, gateway, self.cluster)
-  const { endpoints: ways } = gatewaysOf(system)
-  const close = (): Promise<void> => doors.close().finally(() => ways.delete(doors))
-  ways.add(doors)
+  const { endpoints } = gatewaysOf(system)
+  const close = (): Promise<void> => doors.close().finally(() => endpoints.delete(doors))
+  endpoints.add(doors)
   try {
     if (core.closing) throw new SystemClosed('expose: the system is closed')
     await doors.open(names)

@@ -40,7 +40,7 @@ export interface ReadProgressWire extends ReaderPositionWire {
   readonly messages: number
   readonly handled: number
   readonly failed?: EventFailureWire
-  /** Set if this feeder belongs to an earlier incarnation of the reader, and must stop. */
+  /** Set if the calling feeder belongs to an earlier incarnation of the reader, and so must stop. */
   readonly isOver?: true
 }
 export interface EventFailureWire {
@@ -69,7 +69,7 @@ export interface EventReferenceWire {
    * True if the feeder could not fetch the message. If false, the event is only too large to be stored a second time.
    */
   readonly wasOmitted: boolean
-  /** True if the number of events in the message was unknown, so this record stands for all of them. */
+  /** True if the number of events in the message was unknown, so one unhandled record stands for all of them. */
   readonly isWholeMessage: boolean
 }
 
@@ -81,7 +81,10 @@ const MAX_ATTEMPTS = 5
 const RETRY_DELAY_MS = 100
 /** How long to pause while another feeder serves the reader. */
 const STANDBY_DELAY_MS = 1_000
-/** How long requests may go unanswered before that is logged. The link to another cluster fails more often. */
+/**
+ * How long JetStream may leave requests unanswered before the feeder logs it: for this cluster's stream, and for
+ * another cluster's, whose link fails more often.
+ */
 const GRACE_MS = { own: 5_000, other: 10_000 } as const
 
 export class Feeder {
@@ -98,8 +101,8 @@ export class Feeder {
   readonly #ending = new AbortController()
   #isStopped = false
   /**
-   * The reader's last known position. `#generation` identifies the stream that is being read, and `#previousGeneration`
-   * is the one that the reader had when this feed started.
+   * The reader's last known position. `#generation` numbers the stream being read, and grows when the stream is
+   * replaced or loses messages. `#previousGeneration` is the one that the reader had when this feed started.
    */
   #position: StreamPosition = [0, 0]
   #generation = 0
@@ -182,8 +185,8 @@ export class Feeder {
     }
   }
   /**
-   * Builds a message of empty events, which no reader can decode. The reader fails on each, and records it as
-   * unhandled.
+   * Builds a stand-in for a message that could not be fetched. Its events are empty, so the reader fails on each, and
+   * the feeder records each as unhandled.
    */
   #placeholder({ seq, time, events = 1 }: OmittedMessage): StoredMessageWire {
     return { seq, time, bytes: this.#pack(Array.from({ length: events }, () => new Uint8Array(0))) }

@@ -42,7 +42,7 @@ export interface Part {
   /** The sequence of the first part, or 0 if this is the first. */
   readonly firstSeq: number
 }
-/** Whether more parts must follow before the message counts. */
+/** Returns true if the message is a part of a split body, and not the last one. Only the last part completes it. */
 export const isUnfinished = ({ part }: Labels): boolean => part !== undefined && part.end < part.total
 
 export function writeLabels(headers: MsgHdrs, sender: string, attempt: string, labels: Labels): MsgHdrs {

@@ -13,7 +13,7 @@ import { NatsTransport } from './transport.ts'
 export async function open(options: unknown, self: NodeIdentity, onWait: (why: string) => void): Promise<Carrier> {
   const settings = options as NatsSettings
   const nc = await connectTo(settings, self, onWait)
-  // servers advertise each other
+  // the server may advertise other servers of its cluster, to which the client can also fail over
   const hasOtherServers = settings.servers.length > 1 || (nc.info?.connect_urls?.length ?? 0) > 1
   const transport = new NatsTransport(nc, self, hasOtherServers)
   await transport.check()

@@ -13,16 +13,19 @@ export type StreamPosition = readonly [message: number, events: number]
 /** The position that a reader reports. It is sent between nodes, so the names are fixed. */
 export interface ReaderPositionWire {
   readonly at: StreamPosition
-  /** The generation of the stream that `at` refers to, or 0 if the reader has not read anything yet. */
+  /**
+   * The generation of the stream that `at` refers to, or 0 if the reader has not read anything yet. A stream gets a
+   * greater generation when it is replaced or has lost messages.
+   */
   readonly made: number
-  /** When the message at that position was stored, in ms since 1970. 0 if unknown. */
+  /** When the message at the position `at` was stored, in ms since 1970. 0 if unknown. */
   readonly time?: number
 }
 export interface StreamResumePoint {
   /** The sequence of the first message to read. */
   readonly from: number
   readonly generation: number
-  /** A warning to log after the reader's id. */
+  /** Set if messages were deleted or lost: the warning that the feeder logs, prefixed with the reader's id. */
   readonly warning?: string
 }
 

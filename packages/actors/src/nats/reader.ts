@@ -35,10 +35,13 @@ import type { StoredMessageWire } from './streams.ts'
 
 /** The state that a reader adds to that of the wrapped behavior. It is stored and moved, so the names are fixed. */
 interface ReaderStateWire {
-  /** A random id of this incarnation. Only feeders with the same id are served. Undefined for a replicated reader. */
+  /**
+   * A random id of the reader's incarnation. Feeders with another id are told to stop. Undefined if it is replicated.
+   */
   by: number | undefined
   /**
-   * The position by handler. `made` has the generation of each stream, and `time` when the message there was stored.
+   * The stream position by handler. `made` has each stream's generation (position.ts), and `time` when the message at
+   * that position was stored.
    */
   readonly at: Record<string, StreamPosition>
   readonly made: Record<string, number>
@@ -126,10 +129,10 @@ type ReadArgs = [
   made: number,
   messages: readonly StoredMessageWire[],
   aside: string | undefined,
-  /** The generation that `made` replaces. The reader switches only if that is still its own. */
+  /** The stream generation that `made` replaces. The reader switches to `made` only if it is still at this one. */
   before?: number,
 ]
-/** The arguments of `~retry`. An undefined `event` discards the event instead. */
+/** The arguments of `~retry`. If `event` is undefined, the unhandled event is discarded instead of retried. */
 type RetryArgs = [handler: string, number: string, event: Uint8Array | undefined]
 
 class ReadTurn {
@@ -309,7 +312,7 @@ export type ReadBy<Handlers, Events> = {
 
 /** The options of `reader`. */
 export interface ReaderOptions {
-  /** The cluster whose events it reads, or several of them. @default its own cluster */
+  /** The cluster whose events the reader gets, or several of them. @default its own cluster */
   from?: string | readonly string[]
 }
 

@@ -15,10 +15,10 @@ export interface Diagnosis {
   readonly reason: string
 }
 
-/** Thrown when Troupe itself cannot continue for now. The message gives the reason, and is logged at once. */
+/** Thrown when Troupe itself, not the server, cannot store an event for now. It is logged at once, and retried. */
 export class Blocked extends Error {}
 
-/** Codes of nats-server's errors.json that ordinary operation causes. The next attempt usually succeeds. */
+/** JetStream error codes (errors.json of nats-server) that ordinary races cause. The next attempt usually succeeds. */
 const RACES: ReadonlySet<number> = new Set([
   10014, // consumer not found
   10054, // message size exceeds maximum allowed: the writer reads the stream's limit again
@@ -27,7 +27,7 @@ const RACES: ReadonlySet<number> = new Set([
   10071, // wrong last sequence: the writer asks for its last message
   10164, // wrong last sequence, while another message is in flight
 ])
-/** Codes with status 400 that can clear without a change of settings. */
+/** JetStream error codes with status 400 that can clear without a change of settings, and so are retried. */
 const TEMPORARY: ReadonlySet<number> = new Set([
   10002, // resource limits exceeded for account
   10005, // no suitable peers

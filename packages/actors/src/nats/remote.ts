@@ -38,9 +38,9 @@ import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
 
-/** The name of the group, with which the ids of these refs begin. */
+/** The name of the group that holds the refs to other clusters. It is the prefix of their ids. */
 const GROUP = 'remote'
-/** The pseudo-method that checks whether the door exists. */
+/** The pseudo-method with which `lookup` checks that the other cluster exposes a door. */
 const CHECK_DOOR = '~isThere'
 /** The longest timeout of a call. No gateway lets one run for longer. */
 const MAX_CALL_TIMEOUT_MS = 30_000
@@ -59,7 +59,7 @@ class RemoteClusterClient {
   readonly #settings: NatsSettings
   #connection: Promise<NatsConnection> | undefined
   #isConnected = true
-  /** The reject functions of the requests in flight. */
+  /** The reject functions of the requests in flight, to fail them when the NATS server is lost. */
   readonly #waiting = new Set<(lost: Error) => void>()
 
   constructor(ctx: Context) {

@@ -9,10 +9,10 @@ const FIRST_DELAY_MS = 50
 /** The backoff limits. A restored link is noticed within a second, whereas a refusal usually waits for an operator. */
 const MAX_DELAY_MS = { unanswered: 1_000, refused: 5_000, permanent: 5_000 } as const
 const REMINDER_MS = 300_000
-/** Bounds the remembered reasons, which may all differ if they contain numbers. */
+/** The maximum number of failure texts that a FailureLog remembers. They may all differ if they contain numbers. */
 const MAX_REASONS = 100
 
-/** Logs each text once, and again as a reminder. All writers of a thread share one, as they fail alike. */
+/** Logs each failure text once, and again after REMINDER_MS. A thread's writers share one log, as they fail alike. */
 export class FailureLog {
   readonly #log: (text: string) => void
   readonly #loggedAt = new Map<string, number>()
@@ -45,7 +45,7 @@ export class Retries {
     this.#log = log
     this.#graceMs = graceMs
   }
-  /** Returns the ms to wait before the next attempt. */
+  /** Records a failure, logs it if that is due, and returns the ms to wait before the next attempt. */
   failed(kind: Diagnosis['kind'], text: string, now = performance.now()): number {
     if (this.#failures === 0) this.#firstFailureAt = now
     if (kind !== 'unanswered' || now - this.#firstFailureAt >= this.#graceMs) {

@@ -27,8 +27,8 @@ const PING_INTERVAL_MS = 200
 /** The longest wait for the reply to a ping, after which the client reconnects. */
 const MAX_PING_TIMEOUT_MS = 5_000
 /**
- * The first such wait if there are several servers. It is short enough that other nodes do not declare this one lost.
- * It doubles after each reconnect, because the machine may just be busy.
+ * The initial ping timeout if there are several servers: short enough to switch servers before other nodes declare this
+ * one lost. It doubles after each reconnect, because the machine may just be busy.
  */
 const FAILOVER_PING_TIMEOUT_MS = 300
 /** The extra wait after a ping has timed out, in which a thread that was busy can read the reply. */
@@ -146,7 +146,9 @@ export interface ServerEvents {
   onDisconnect(): void
   /** Called when the connection is restored. */
   onReconnect(): void
-  /** Called when nothing could be received for `ms`. */
+  /**
+   * Called when this node was cut off from its server for `ms`, so that other nodes are not blamed for that silence.
+   */
   onGap(ms: number): void
   /** Called when the server reports an error, such as a missing permission. */
   onError(error: Error): void
@@ -155,7 +157,7 @@ export interface ServerEvents {
 /** Reports the state of a connection until it is closed. `isUrgent` shortens the time before a switch of servers. */
 export function watchServer(nc: NatsConnection, events: ServerEvents, isUrgent = false): void {
   let lastContactAt = performance.now()
-  // report a gap while it lasts: of two nodes the older one decides alone, and would not wait for the server
+  // report a gap while it lasts, or the older of two nodes, which decides alone, would declare the other lost
   const reportGap = (): void => {
     const gap = performance.now() - lastContactAt - 2 * PING_INTERVAL_MS
     if (gap <= 0) return

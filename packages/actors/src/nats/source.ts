@@ -14,7 +14,8 @@ export const MAX_MESSAGE_BYTES = 60 * 2 ** 20
 /** The bytes that a pull request counts besides the body: headers and subjects. */
 const MAX_OVERHEAD_BYTES = 2_048
 /**
- * After this many interruptions before one large message, it is assumed to exceed the limit of a server on the route.
+ * After this many interruptions in a row at one large message, the message is assumed to exceed the `max_payload` of a
+ * server on the route, and is omitted.
  */
 const MAX_LOSSES = 3
 const MIN_SUSPECT_BYTES = 40 * 1024
@@ -27,7 +28,10 @@ export interface OmittedMessage {
   readonly events: number | undefined
   readonly reason: string
 }
-/** The sequence at which reading was last interrupted, and how often in a row. The feeder keeps it across sources. */
+/**
+ * The sequence at which reading was last interrupted, and how often in a row. The feeder keeps it across restarts of
+ * the reading, to detect a message that always breaks the link.
+ */
 export interface ReadInterruptions {
   seq: number
   count: number
@@ -128,7 +132,7 @@ export class EventSource {
       } catch (error) {
         if (error instanceof Interrupted) countLoss(losses, cursor.nextSeq)
         const large = error instanceof TooLarge ? await this.#peek(cursor.nextSeq) : undefined
-        // the large one may be deleted
+        // rethrow unless the next message is really too large: the one that was may have been deleted since
         if (large === undefined || sizeOf(large) + MAX_OVERHEAD_BYTES < maxBytes) throw error
         const reason = suspect === undefined ? this.#exceeds(sizeOf(large)) : neverArrives(sizeOf(large))
         if (!isUnfinished(readLabels(large.headers))) yield [omitted(large, reason)]

@@ -26,7 +26,8 @@ const MIN_BYTES_PER_MS = 250
 /** The part of `max_payload` that is reserved for headers and subjects, or a quarter if that is less. */
 const PAYLOAD_RESERVE_BYTES = 16 * 1024
 /**
- * The maximum size of a batch of turns, or of a part. In a JetStream domain, it may pass a server with a lower limit.
+ * The maximum size of a message that batches turns, or of one part of a split message. The limit is lower in a
+ * JetStream domain, where a message may pass through a server with a smaller `max_payload`.
  */
 const BATCH_BYTES = { local: 256 * 1024, domain: 32 * 1024 } as const
 
@@ -106,7 +107,7 @@ export class Streams {
   /** Resolves when the server is reachable again. Undefined while connected. */
   #reconnected: PromiseWithResolvers<void> | undefined
   readonly #cursors = new Set<Cursor>()
-  /** The reject functions of the requests in flight. */
+  /** The reject functions of the requests in flight, to fail them when the NATS server is lost. */
   readonly #inFlight = new Set<(error: Error) => void>()
 
   private constructor(deps: Deps) {
@@ -200,7 +201,8 @@ export class Streams {
     return this.#nc.info?.max_payload ?? 2 ** 20
   }
   /**
-   * Reads `max_payload` over a new connection. After a reload of its configuration, a server reports it only to those.
+   * Reads the current `max_payload` over a temporary connection, because a server that has reloaded its configuration
+   * reports the new value only to new connections.
    */
   async #probeMaxPayload(): Promise<number> {
     const fresh = await this.#deps.connect().catch(() => undefined) // then the known limit stays in force
@@ -261,7 +263,8 @@ export class Streams {
     return this.#manager.streams.getMessage(name, { seq, next_by_subj: subject } as { seq: number })
   }
   /**
-   * Stores a message only if `last` is still the sender's last one. After a rejection, it may still have been stored.
+   * Stores a message only if `last` is still the sender's last one. If this rejects, the message may still have been
+   * stored.
    */
   async send(
     { subject }: StreamName,

@@ -26,13 +26,16 @@ const TOTAL_WINDOW_BYTES = 16 * KiB * KiB
 const MIN_WINDOW_BYTES = 256 * KiB
 /** The maximum size of a message, unless the server's limit is lower. Larger ones would delay other traffic. */
 const MAX_PACKET_BYTES = 128 * KiB
-/** The interval between hellos while this node starts. */
+/** The interval between hellos, the broadcasts that discover other nodes, while this node starts. */
 const HELLO_INTERVAL_MS = 100
-/** The interval between hellos afterwards. */
+/** The interval between discovery broadcasts (hellos) once this node has started. */
 const IDLE_HELLO_INTERVAL_MS = 5_000
 /** How long discovery waits for other nodes to answer. */
 const DISCOVERY_TIMEOUT_MS = 3_000
-/** The consecutive "no responders" that prove this node is alone. Subscriptions take time to spread between servers. */
+/**
+ * After this many "no responders" in a row, discovery concludes that this node is alone. One is not enough, because
+ * subscriptions take time to spread between servers.
+ */
 const ALONE_CONFIRMATIONS = 3
 
 /**
@@ -90,7 +93,7 @@ export class NatsTransport implements Carrier {
     })
     this.#timer = setInterval(() => this.#sendHello(), IDLE_HELLO_INTERVAL_MS)
   }
-  /** Subscribes to a subject. An error in `take` ends the thread, because the client would swallow it. */
+  /** Subscribes to a subject. An error in `take` is rethrown to end the thread, as the client would swallow it. */
   #subscribe(subject: string, take: (message: Msg) => void): void {
     const callback = (error: Error | null, message: Msg): void => {
       try {

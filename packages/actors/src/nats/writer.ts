@@ -21,14 +21,17 @@ const MAX_EVENTS_PER_BATCH = 1_000
 /** The maximum bytes that msgpack adds for each event in a list. */
 const EVENT_OVERHEAD_BYTES = 5
 const MIN_PART_BYTES = 128
-/** A larger turn is stored in parts even if it fits: a request for a message's headers returns its body, too. */
+/**
+ * A turn with more bytes of events is stored in parts even if it fits one message, because reading a message's headers
+ * downloads its body, too.
+ */
 const MAX_WHOLE_BYTES = 8 * 2 ** 20
 /** How long requests may go unanswered before that is logged. It is less than the default deadline of an ask. */
 const GRACE_MS = 2_000
 
 export interface WaitingTurn extends EmittingTurn {
   stored(): void
-  /** Fails the turn's call. Undefined for a replicated actor. */
+  /** Fails the call that caused the turn. Undefined for a replicated actor, whose caller has its reply already. */
   readonly fail: ((why: Error) => void) | undefined
 }
 export interface WriterDeps {
@@ -156,7 +159,8 @@ const describe = ({ bytes, setting }: SizeLimit): string =>
   `the ${setting === 'max_payload' ? 'NATS server' : 'stream'} takes ${bytes} (${setting})`
 
 /**
- * Returns the first turn and the following ones that fit. A repeated turn, from a re-elected leader, ends the batch.
+ * Returns the queued turns to store as one message: the first, and the following ones that fit. A turn that a
+ * re-elected leader has sent again ends the batch.
  */
 function batchOf(waiting: readonly EmittingTurn[], maxBytes: number): readonly EmittingTurn[] {
   let [count, bytes, events] = [1, sizeOf(waiting[0]!), waiting[0]!.events.length]

@@ -32,7 +32,7 @@ export interface LiveResult<Answer> extends FeedResult {
 export interface EventsResult<Event> extends FeedResult {
   /** The events so far, oldest first. */
   readonly events: readonly Event[]
-  /** Whether events may be missing among these. */
+  /** True if the list may have gaps, as after a long disconnect or a restart of the actor. */
   readonly missed: boolean
 }
 /** The options of `useEvents`. */

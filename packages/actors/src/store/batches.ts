@@ -1,8 +1,9 @@
-// How a batch is applied to tables that can be reached without waiting. The stores in memory and in SQLite share this;
-// PostgreSQL runs the same steps in a procedure.
+// Applies a batch to tables with synchronous access. The in-memory and SQLite stores share this code; PostgreSQL runs
+// the same steps in a procedure. An operation's verdict is its result: the key's epoch, 0 if there is none, or FENCED.
 //
-// Invariants: the caller makes it one transaction. A batch that writes is recorded with its verdicts, and a repeat only
-// reads. A verdict is the epoch of an operation's key, 0 where it has none, or FENCED.
+// Invariants:
+// - The caller wraps a batch in one transaction.
+// - A batch that writes is recorded with its verdicts, so a retry of it only reads.
 import {
   type ActorKey,
   type StoreAnswer,
@@ -31,12 +32,12 @@ export interface WriterRecord {
   readonly seen: number
 }
 
-/** What a store can read of one key. */
+/** The reads of one persistent actor's data that a store's tables provide. */
 export interface KeyReader {
   state(key: ActorKey): Omit<StoredState, 'epoch'> | null
-  /** By `ready`, then by name. */
+  /** Returns the key's messages of that kind that are ready at `now`, ordered by `ready`, then by name. */
   readyMessages(key: ActorKey, kind: MessageKind, now: number): Iterable<StoredMessage>
-  /** Those that have not expired, by name. */
+  /** Returns the key's unexpired receipts, ordered by name. */
   receipts(key: ActorKey, now: number): Iterable<Receipt>
   receipt(key: ActorKey, name: string, now: number): JsonText | null
   row(key: ActorKey, name: string): JsonText | null
@@ -45,9 +46,9 @@ export interface KeyReader {
 export interface Tables extends KeyReader {
   writer(id: string): WriterRecord | undefined
   record(id: string, record: WriterRecord): void
-  /** Returns the verdict. */
+  /** Gives the key a new epoch, which fences its earlier owners. Returns that epoch, or 0 if the key is not stored. */
   claim(key: ActorKey, now: number): number
-  /** Returns the verdict. */
+  /** Stores the commit and returns the key's epoch. Returns FENCED, and stores nothing, if its epoch is stale. */
   commit(commit: Commit, now: number): number
 }
 
@@ -92,7 +93,7 @@ function answerTo(tables: KeyReader, operation: StoreOperation, verdict: number,
   }
 }
 
-/** Each kind has its own limit, so that a flood of tells does not hold up a reminder. */
+/** Reads a key's ready messages. Each kind has its own limit, so that a flood of tells does not delay a reminder. */
 function inboxOf(tables: KeyReader, key: ActorKey, now: number): Inbox {
   const pages = INBOX_ORDER.map(kind =>
     pageOf(tables.readyMessages(key, kind, now), MAX_INBOX_MESSAGES, ({ body }) => body.length),

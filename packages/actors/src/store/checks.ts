@@ -1,16 +1,17 @@
-// What no store takes. All stores reject the same operations, so a program that passes in simulation passes on a database.
+// Validates operations before they are stored. All stores reject the same operations, so a program that passes in
+// simulation also passes on a database.
 //
-// Invariant: an operation that passes has only names and numbers that every store holds unchanged. A driver would turn
-// half a surrogate pair into U+FFFD, and so write to another key.
+// Invariant: a valid operation has only names and numbers that every store holds unchanged. A driver would turn half a
+// surrogate pair into U+FFFD, and so write to another key.
 import type { Commit, MessageChange, StoreOperation } from './contract.ts'
 import { isName, MAX_GROUP_BYTES, MAX_NAME_BYTES } from './names.ts'
 
-/** The most characters in one commit. It must fit one statement, and one frame between threads. */
+/** The maximum characters in one commit, which must fit one SQL statement and one frame between threads. */
 const MAX_COMMIT_CHARS = 48 * 2 ** 20
-/** What a name, a value or a tell costs beside its text. */
+/** The estimated overhead of each item of an operation, such as a row or a tell, in addition to its text. */
 const ITEM_CHARS = 32
 
-/** About how many characters the operation has. */
+/** Estimates an operation's size in characters, for the limits on commits and batches. */
 export function sizeOf(operation: StoreOperation): number {
   let size = ITEM_CHARS + operation.group.length + operation.key.length
   if (operation.kind !== 'commit') return size
@@ -28,7 +29,7 @@ export function sizeOf(operation: StoreOperation): number {
   return size
 }
 
-/** Why a store rejects these operations, or undefined if it takes them. */
+/** Returns the reason why the first invalid operation is rejected, or undefined if all are valid. */
 export function rejectionOf(operations: readonly StoreOperation[]): string | undefined {
   for (const operation of operations) {
     const problem = keyProblem(operation.group, operation.key) ?? contentProblem(operation)

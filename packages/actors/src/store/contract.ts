@@ -1,30 +1,32 @@
-// The contract of a store for persistent actors. Memory, SQLite and PostgreSQL keep it; README.md has the reasons.
+// The contract of a store for persistent actors, implemented in memory, SQLite and PostgreSQL. README.md has the
+// reasons.
 //
-// Invariants: a batch is one transaction, and takes effect once however often it is sent. A commit is stored only if it
-// names the key's latest epoch. Arguments and results are plain data, so they can cross threads. The caller supplies
-// the time, in whole ms since 1970. Names are ordered by their UTF-8 bytes (`compareNames`), and must pass `checkName`.
-// Any method may throw while the store cannot be reached, and may then be called again.
+// Invariants:
+// - A batch is one transaction, and takes effect once however often it is sent.
+// - A commit is stored only if it names the key's latest epoch, which is its owner's fencing token.
+// - Arguments and results are plain data, so they can cross threads. The caller supplies the time, in whole ms since
+//   1970.
+// - Names are ordered by their UTF-8 bytes (`compareNames`), and must pass `checkName`.
+// - Any method may throw while the store is unreachable, and may then be called again.
 
-/** A value as `encode` writes it. A store returns the text unchanged. */
+/** A value as JSON text, written by `encode` (values.ts). A store returns the text unchanged. */
 export type JsonText = string
 
-/** How long the sweep leaves a key alone that it has returned. */
+/** After `sweep` has returned a key to be woken for a message, it waits this long before it does so again. */
 export const WAKE_AGAIN_MS = 5_000
-/** How long a new tell or event waits for the sweep. Its sender is expected to wake the key sooner. */
+/** How long `sweep` ignores a new tell or event, because its sender is expected to wake the receiving actor sooner. */
 export const WAKE_GRACE_MS = 2_000
-/** How long a key without state keeps its epoch after its last claim or commit, so that no late owner can create it. */
+/** How long a key without state keeps its epoch after its last claim or commit, so that a stale owner stays fenced. */
 export const EMPTY_KEY_RETENTION_MS = 86_400_000
-/** How long a receipt is kept by default. */
-export const RECEIPT_RETENTION_MS: number = 7 * 86_400_000
-/** How long the store remembers a writer's last batch. */
+/** How long the store remembers a writer's last batch, in order to recognize a retry of it. */
 export const WRITER_RETENTION_MS: number = 7 * 86_400_000
-/** The most messages of each kind in one inbox. */
+/** The maximum number of messages of each kind that one read of an inbox returns. */
 export const MAX_INBOX_MESSAGES = 100
-/** The most receipts that come with a claim. */
+/** The maximum number of receipts (stored outcomes of idempotent calls) that are loaded when a key is claimed. */
 export const MAX_CLAIM_RECEIPTS = 64
-/** A list of messages, receipts or rows ends with the item that takes its values to about this many bytes. */
+/** The approximate size limit of a page of messages, receipts or rows. The item that reaches it is the page's last. */
 export const MAX_PAGE_BYTES: number = 4 * 2 ** 20
-/** A time that never comes, and that every store can hold. */
+/** A timestamp that means "never", and that every store can hold. */
 export const NEVER: number = 2 ** 52
 
 /** Names one persistent actor. */
@@ -44,7 +46,7 @@ export interface Claim extends ActorKey {
   readonly kind: 'claim'
 }
 
-/** Reads the key's messages that are ready. */
+/** Reads the stored tells, reminders and events of a key that are ready to be handled. */
 export interface ReadInbox extends ActorKey {
   readonly kind: 'inbox'
 }
@@ -56,33 +58,36 @@ export interface ReadValue extends ActorKey {
 }
 
 /**
- * What some turns of one key have changed. All of it is stored, or nothing. The fields are applied in the order in
- * which they stand here, and each list in its own order, so a name may occur twice. Leave out empty lists: a commit of
- * state alone takes a shorter path.
+ * The changes from one or more turns of a persistent actor, stored atomically. The fields are applied in the order of
+ * their declaration, and each list in its own order, so a name may occur twice. Leave out empty lists: a commit of
+ * state alone takes a faster path.
  */
 export interface Commit extends ActorKey {
   readonly kind: 'commit'
-  /** From the claim, or from the last commit. With 0 the key is created, if it is still not stored. */
+  /** The owner's fencing token, from its claim or last commit. With 0 the key is created, if it is still not stored. */
   readonly epoch: number
   /** Deletes the key's state, rows and reminders. Its receipts and events stay, and so do tells to it. */
   readonly forget?: boolean | undefined
-  /** Replaces the state, with `version` and `status`. Without it all three stay. Only keys with state are listed. */
+  /**
+   * Replaces the state, together with `version` and `status`. If absent, all three stay. `keys` lists only keys with
+   * state.
+   */
   readonly state?: JsonText | undefined
   /** The version of the code that wrote `state`: a 32-bit integer, 0 by default. */
   readonly version?: number | undefined
-  /** What the key is listed and counted by, such as the status of a workflow's run. */
+  /** A label by which `keys` filters and `counts` groups the actors, such as the status of a workflow's run. */
   readonly status?: string | undefined
-  /** A value of null deletes the row. */
+  /** The named rows to write, which the actor stores beside its state. A value of null deletes the row. */
   readonly rows?: readonly (readonly [name: string, value: JsonText | null])[] | undefined
   readonly receipts?: readonly Receipt[] | undefined
   readonly messages?: readonly MessageChange[] | undefined
-  /** Appended to the inboxes of their receivers, which need not be stored yet. */
+  /** Outgoing tells. Each is appended to the inbox of its receiver, which need not be stored yet. */
   readonly tells?: readonly StoredTell[] | undefined
-  /** Durable events. They appear in this key's own inbox until a later commit deletes them, once they are published. */
+  /** Durable events to publish (an outbox). They stay in this key's own inbox until a later commit deletes them. */
   readonly events?: readonly JsonText[] | undefined
 }
 
-/** The outcome of a call under an idempotency key. Receipts and rows have separate names. */
+/** The stored outcome of a call with an idempotency key, for retries. Receipts and rows have separate namespaces. */
 export interface Receipt {
   readonly name: string
   readonly value: JsonText
@@ -100,29 +105,35 @@ export interface SetReminder {
   readonly kind: 'remind'
   readonly name: string
   readonly body: JsonText
-  /** From when it is in the inbox. */
+  /** The time from which the reminder appears in its actor's inbox. */
   readonly due: number
-  /** From when the sweep returns its key; `due` by default, and no later. With `due: NEVER` it only wakes the key. */
+  /**
+   * The time from which `sweep` returns the key, so that its actor is activated: `due` by default, and no later. With
+   * `due: NEVER`, the actor is only woken, and gets no message.
+   */
   readonly wake?: number | undefined
-  /** How it repeats. The store only compares this text. */
+  /** The reminder's recurrence rule. The store does not interpret it, and only compares it for `keepTime`. */
   readonly rule?: string | undefined
-  /** If a reminder of this name and `rule` is stored, only its body is replaced. */
+  /** If true, and a reminder with this name and `rule` is stored, it keeps its times and only its body is replaced. */
   readonly keepTime?: boolean | undefined
 }
 
-/** Deletes a message of any kind: it is handled, published or cancelled. */
+/** Deletes a stored tell, reminder or event, once it has been handled, published or cancelled. */
 export interface DeleteMessage {
   readonly kind: 'delete'
   readonly name: string
 }
 
-/** Records a fault of the message's handler, if the message is still stored. It leaves the inbox until `retryAt`. */
+/**
+ * Records that a message's handler has failed, and hides the message from the inbox until `retryAt`. Does nothing if
+ * the message is no longer stored.
+ */
 export interface FailMessage {
   readonly kind: 'fail'
   readonly name: string
-  /** How often it has failed in all: at least 1. */
+  /** The total number of failed attempts at this message: at least 1. */
   readonly tries: number
-  /** For operators. Any string will do: the store keeps its start, and replaces what is not valid text. */
+  /** The error's text, for operators. The store truncates it, and replaces characters that are not valid text. */
   readonly error: string
   readonly retryAt: number
 }
@@ -140,26 +151,29 @@ export type AnswerTo<O extends StoreOperation> = O extends Claim
 
 export interface Claimed {
   readonly kind: 'claimed'
-  /** Greater than every earlier epoch of this key, even after `forget`. 0: the key is not stored. */
+  /**
+   * The new owner's fencing token: greater than all earlier epochs of the key, even after `forget`. 0 if it is not
+   * stored.
+   */
   readonly epoch: number
-  /** Null for a key that is new or forgotten. Its version is then 0, and its status null. */
+  /** The actor's state, or null if the key is new or forgotten. `version` is then 0, and `status` null. */
   readonly state: JsonText | null
   readonly version: number
   readonly status: string | null
   readonly inbox: Inbox
-  /** Receipts that have not expired, by name. */
+  /** The key's unexpired receipts, ordered by name, up to the limits of one page. */
   readonly receipts: readonly Receipt[]
-  /** Whether there may be more. Then a receipt that is not among these needs a `ReadValue`. */
+  /** True if the key may have more receipts. One that is not in `receipts` must then be looked up with `ReadValue`. */
   readonly moreReceipts: boolean
 }
 
 export interface Committed {
   readonly kind: 'committed'
-  /** The commit's own epoch, or a new one if that was 0. */
+  /** The epoch for the next commit: the one that this commit has named, or a new one if it has created the key. */
   readonly epoch: number
 }
 
-/** The key has another owner. Nothing of the commit is stored. */
+/** The answer to a commit with a stale epoch: the key has another owner, and nothing of the commit is stored. */
 export interface Fenced {
   readonly kind: 'fenced'
 }
@@ -171,7 +185,7 @@ export interface Inbox {
    * have failed come behind the others. Reminders are in the order in which they became ready.
    */
   readonly messages: readonly StoredMessage[]
-  /** Whether more may be ready. Read again when these are deleted. */
+  /** True if more messages may be ready. Read the inbox again once these are deleted. */
   readonly more: boolean
 }
 
@@ -179,13 +193,13 @@ export type MessageKind = 'event' | 'reminder' | 'tell'
 
 export interface StoredMessage {
   readonly kind: MessageKind
-  /** The store names tells and events: `~` and 19 digits, unique in the store. */
+  /** A reminder's own name, or for a tell or event a name that is unique in the store: `~` and 19 digits. */
   readonly name: string
   readonly body: JsonText
   /** When a reminder was due, or when a tell or event was stored. A failure does not change it. */
   readonly due: number
   readonly rule: string | null
-  /** How often its handler has failed. */
+  /** The number of failed attempts to handle this message. */
   readonly tries: number
 }
 
@@ -195,29 +209,39 @@ export interface Value {
 }
 
 // ── batches ─────────────────────────────────────────────────────────────────────────────────────────────────
-/** `GroupCommit` builds these. A writer has one batch under way, and repeats it unchanged until it has a result. */
+/**
+ * The operations that a store applies in one transaction. `GroupCommit` builds batches. Each writer has one batch in
+ * flight, and resends it unchanged until it has a result.
+ */
 export interface StoreBatch {
-  /** Unique among all that ever write to this store. */
+  /**
+   * The id of the batch's sender, a lane of a `GroupCommit`. It is unique among all writers that this store ever has.
+   */
   readonly writer: string
-  /** Grows with each batch of this writer, from 1. */
+  /** The batch's sequence number, by which the store recognizes a retry. It starts at 1 for each writer. */
   readonly number: number
-  /** The writer's last batch that was `recorded`, or 0. A store that does not know it has lost confirmed commits. */
+  /**
+   * The number of this writer's last `recorded` batch, or 0. A store that lacks that batch has lost confirmed commits.
+   */
   readonly after: number
   readonly now: number
-  /** At most one for each key. They are sorted by key, so that all nodes take their locks in one order. */
+  /** The operations, at most one per key. They are sorted by key, so that all nodes take their locks in one order. */
   readonly operations: readonly StoreOperation[]
 }
 
 export type BatchResult =
   /** One answer for each operation. `recorded` is false if the batch had nothing to write. */
   | { readonly kind: 'applied'; readonly answers: readonly StoreAnswer[]; readonly recorded: boolean }
-  /** The store will never take this batch, and has written nothing. */
+  /** The batch is invalid, so a retry would fail too. The store has written nothing of it. */
   | { readonly kind: 'rejected'; readonly reason: string }
   /** The store has lost confirmed commits, as when a backup is restored. It has written nothing of this batch. */
   | { readonly kind: 'rewound' }
 
 // ── queries ─────────────────────────────────────────────────────────────────────────────────────────────────
-/** At most `limit` items. If `more` is set, ask again behind the last one; that page may turn out empty. */
+/**
+ * One page of a query's results, with at most `limit` items. If `more` is set, query again after the last item; that
+ * page may be empty.
+ */
 export interface Page<T> {
   readonly items: readonly T[]
   readonly more: boolean
@@ -225,12 +249,12 @@ export interface Page<T> {
 
 export type Row = readonly [name: string, value: JsonText]
 
-/** The rows of one key whose names lie within all bounds that are given. */
+/** A query for the rows of one key whose names lie within all the given bounds. */
 export interface RowQuery extends ActorKey {
   readonly prefix?: string | undefined
   readonly after?: string | undefined
   readonly before?: string | undefined
-  /** Starts at the last name. The next page then lies `before` the last item. */
+  /** Lists the rows in descending order. For the next page, pass the last item's name as `before`. */
   readonly reverse?: boolean | undefined
   readonly limit: number
 }
@@ -265,16 +289,16 @@ export interface MessageId extends ActorKey {
   readonly name: string
 }
 
-/** A message as operators see it. */
+/** A stored message with its retry status, as `messages` lists it for operators. */
 export interface ListedMessage extends StoredMessage, MessageId {
-  /** From when it is in the inbox: 0 for a tell or event that has not failed. */
+  /** The time from which the message appears in its inbox: 0 for a tell or event that has not failed. */
   readonly ready: number
   readonly error: string | null
 }
 
 export interface MessageQuery {
   readonly group?: string | undefined
-  /** Needs `group`. */
+  /** Lists only the messages of this key. Requires `group`. */
   readonly key?: string | undefined
   /** Lists only messages that have failed. */
   readonly failing?: boolean | undefined
@@ -284,20 +308,22 @@ export interface MessageQuery {
 
 export interface GroupStatistics {
   readonly group: string
-  /** The `due` of the oldest message that is due and has not failed, or null. */
+  /**
+   * The `due` time of the group's oldest message that is due and has not failed, or null. It shows the backlog's age.
+   */
   readonly oldestDue: number | null
   /** How many messages have failed and are still stored. */
   readonly failing: number
 }
 
-/** What is known of an open store, as plain data. */
+/** The identity and the settings of an open store, as plain data. */
 export interface StoreInfo {
-  /** Random, and created with the tables. Nodes whose stores differ in it must not form a cluster. */
+  /** The store's random id, created with its tables. Nodes whose stores have different ids must not form a cluster. */
   readonly id: string
   readonly kind: 'memory' | 'sqlite' | 'postgres'
-  /** For logs: a path, or a URL without its password. */
+  /** The store's location, for logs: a path, or a URL without its password. */
   readonly location: string
-  /** How many batches a `GroupCommit` should have under way at once. */
+  /** How many batches a `GroupCommit` should have in flight at once. */
   readonly lanes: number
 }
 
@@ -305,47 +331,49 @@ export interface StateStore {
   readonly info: StoreInfo
 
   /**
-   * Applies the batch in one durable transaction. If this throws, the outcome is unknown: send the same batch again.
-   * A repeat gets the same epochs and verdicts, and reads again. Many writers may call this at once.
+   * Applies the batch in one durable transaction. If this throws, the outcome is unknown: send the same batch again. A
+   * retry writes nothing twice: it gets the same epochs and commit results, and fresh reads. Many writers may call this
+   * at once.
    */
   exchange(batch: StoreBatch): Promise<BatchResult>
 
   /**
-   * The keys that have a message to wake for, each once; it looks at `limit` messages of each group, the longest waiting
-   * first. No node gets a key again for the same message within WAKE_AGAIN_MS. With `more`, sweep again soon.
+   * Returns the keys whose actors must be woken for a stored message, each once. It takes up to `limit` messages of
+   * each group, the longest waiting first. No node gets a key again for the same message within WAKE_AGAIN_MS. If
+   * `more` is set, sweep again soon.
    */
   sweep(groups: readonly string[], now: number, limit: number): Promise<Page<ActorKey>>
 
   /**
-   * Deletes expired receipts, keys without state, and old writers: at most `limit` of each. Returns how many. Call it
-   * about once a minute, and again at once while it returns `limit` or more.
+   * Deletes expired receipts, expired keys without state, and old writer records: at most `limit` of each. Returns the
+   * total. Call it about once a minute, and again at once while it returns `limit` or more.
    */
   expire(now: number, limit: number): Promise<number>
 
-  /** Rows by name. */
+  /** Returns a page of one key's rows, ordered by name. */
   rows(query: RowQuery): Promise<Page<Row>>
 
-  /** The keys of a group that have state, by key. */
+  /** Returns a page of a group's keys that have state, ordered by key. */
   keys(query: KeyQuery): Promise<Page<ListedKey>>
 
-  /** The state of a key, without claiming it. Null if it has none. */
+  /** Reads a key's state without claiming it, so its owner is not fenced. Returns null if it has no state. */
   peek(key: ActorKey): Promise<StoredState | null>
 
   /** Counts the keys that have state, by group and status (null first). It reads an index entry for each of them. */
   counts(group?: string): Promise<KeyCount[]>
 
-  /** Figures for metrics, one for each of `groups`. Messages that are not yet due cost nothing. */
+  /** Returns the backlog and failure statistics of each group, for metrics. Messages that are not due add no cost. */
   statistics(groups: readonly string[], now: number): Promise<GroupStatistics[]>
 
-  /** Messages by group, key and name, whether they are due or not. */
+  /** Returns a page of stored messages for operators, due or not, ordered by group, key and name. */
   messages(query: MessageQuery): Promise<Page<ListedMessage>>
 
-  /** Makes a failing message ready at `now`; the sweep then wakes its key. False if there is no such failing message. */
+  /** Makes a message whose handler has failed ready at `now`, so that `sweep` wakes its key. False if there is none. */
   retry(message: MessageId, now: number): Promise<boolean>
 
-  /** Deletes a failing message. False if there is none. An attempt that is under way may still take effect. */
+  /** Deletes a message whose handler has failed. False if there is none. A running attempt may still take effect. */
   discard(message: MessageId): Promise<boolean>
 
-  /** Calls that are under way may throw. Later ones do. */
+  /** Closes the store. Calls in flight may throw, and all later calls do. */
   close(): Promise<void>
 }

@@ -1,10 +1,12 @@
-// Which store a system uses, as plain data: the store is opened on another thread than the one that names it.
+// Describes a system's store as plain data, because the store is opened on another thread than the one that configures
+// it.
 //
-// Invariants: a description is checked when it is made, so a mistake shows in the user's own stack. No error repeats a
-// URL, which may hold a password.
+// Invariants:
+// - A description is validated when it is created, so a mistake shows in the user's own stack trace.
+// - No error quotes a URL, which may contain a password.
 import { InvalidCall } from '../core/errors.ts'
 
-/** Says where persistent actors are kept. `sqlite()` and `postgres()` make one. */
+/** The configuration of the database that stores persistent actors. `sqlite()` and `postgres()` create one. */
 export type StoreDescription = SqliteDescription | PostgresDescription
 
 export interface SqliteDescription {
@@ -34,7 +36,7 @@ export interface PostgresOptions {
    */
   readonly lanes?: number | undefined
   /**
-   * After how many ms a silent connection is replaced. The time doubles while calls keep running out of it.
+   * After how many ms a silent connection is replaced. The timeout doubles while calls keep exceeding it.
    * @default 3000
    */
   readonly timeout?: number | undefined
@@ -85,7 +87,7 @@ export function postgres(url: string, options: PostgresOptions = {}): PostgresDe
   return { kind: 'postgres', url, schema: checkSchema(schema), lanes, timeout, migrate }
 }
 
-/** The name of a schema is the only text of a user's that becomes part of SQL, so it may hold nothing to escape. */
+/** Returns the schema's name, or throws InvalidCall. It is spliced into SQL, so it may contain nothing to escape. */
 export function checkSchema(schema: string): string {
   if (typeof schema === 'string' && /^(?!pg_)[a-z_][a-z\d_]{0,62}$/.test(schema)) return schema
   throw new InvalidCall(

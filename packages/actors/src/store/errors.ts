@@ -1,11 +1,11 @@
-// The errors of stores. Their codes survive the way to another thread, and their classes do not: compare `code`.
+// The errors of stores. An error that crosses threads keeps its code but not its class, so compare `code`.
 //
-// Invariant: no message holds a password.
+// Invariant: no message contains a password.
 import { TroupeError } from '../core/errors.ts'
 
-/** A value cannot be stored, as it would not come back equal. */
+/** Thrown when a value cannot be stored, because it would not be read back equal. */
 export class NotStorable extends TroupeError {
-  /** Where it is in the value, such as `.items[3].fn`. */
+  /** The path of the offending part within the value, such as `.items[3].fn`. */
   readonly path: string
   constructor(root: string, path: string, what: string) {
     super('not-storable', `${root}${path} is ${what}, which cannot be stored`)
@@ -20,14 +20,19 @@ export class StoreUnavailable extends TroupeError {
   }
 }
 
-/** The store cannot be used until somebody acts: its format is newer, its file is damaged, or it refuses the login. */
+/**
+ * The store cannot be used until an operator acts: its format is newer, its file is damaged, or it refuses the login.
+ */
 export class StoreUnusable extends TroupeError {
   constructor(message: string) {
     super('store-unusable', message)
   }
 }
 
-/** The message of whatever was thrown. A failed connection to several addresses has only the errors of its attempts. */
+/**
+ * Returns the message of a thrown value. For an AggregateError without one, as from a failed connection to several
+ * addresses, joins the messages of its errors.
+ */
 export function reasonOf(error: unknown): string {
   if (error instanceof AggregateError && error.message === '') return error.errors.map(reasonOf).join('; ')
   return error instanceof Error ? error.message : String(error)

@@ -1,23 +1,24 @@
-// One node's connection to a store, with the faults of a real one: down, full, slow, lost answers and late batches.
+// One node's simulated connection to a store, with injectable faults: down, full, slow, lost answers and late batches.
 //
-// Invariants: a fault happens only when it is asked for, and time passes only through the timer that is given, so a seed
-// replays a run. Closing the connection leaves the store open for other nodes, and for this node's next start.
+// Invariants:
+// - A fault happens only on request, and time passes only through the injected timer, so a seed replays a run.
+// - Closing the connection leaves the store open for other nodes, and for this node's next start.
 import type { StoreBatch, BatchResult, StateStore, StoreInfo } from './contract.ts'
 import { StoreUnavailable } from './errors.ts'
 
 export class FaultyStore implements StateStore {
   readonly info: StoreInfo
-  /** Every call fails. One that has reached the store takes effect, and its answer is lost. */
+  /** While true, every call fails. A call that has already reached the store takes effect, but its answer is lost. */
   isDown = false
-  /** Calls that would write fail, and reads work: a full disk, or a database that only reads. */
+  /** While true, writes fail and reads work, as with a full disk or a read-only database. */
   isFull = false
-  /** How long a call takes, half on the way there and half on the way back. */
+  /** The simulated latency of a call: half before it reaches the store, and half after. */
   delayMs = 0
 
   readonly #store: StateStore
   readonly #setTimer: (ms: number, run: () => void) => unknown
   #answersToLose = 0
-  /** For each of the next batches, how late it arrives. */
+  /** The delays with which the next batches reach the store, as queued by `deliverLate`. */
   readonly #lateMs: number[] = []
   #isClosed = false
 
@@ -27,12 +28,15 @@ export class FaultyStore implements StateStore {
     this.#setTimer = setTimer
   }
 
-  /** The next `count` batches take effect, and their sender gets an error. */
+  /** Makes the next `count` batches take effect but fail for their sender, as if the answers were lost. */
   loseAnswers(count = 1): void {
     this.#answersToLose += count
   }
 
-  /** The next batch fails for its sender, and still reaches the store `ms` later, even if this is closed by then. */
+  /**
+   * Makes the next batch fail for its sender, yet reach the store `ms` later, even if this connection is closed by
+   * then.
+   */
   deliverLate(ms: number): void {
     this.#lateMs.push(ms)
   }
@@ -42,7 +46,7 @@ export class FaultyStore implements StateStore {
     return this.#call(writes, async () => {
       const lateMs = this.#lateMs.shift()
       if (lateMs !== undefined) {
-        // nobody waits for this copy, and the store refuses it if a later batch has come first
+        // no caller awaits this delayed copy, and the store refuses it if a later batch has arrived first
         this.#setTimer(lateMs, () => void this.#store.exchange(batch).catch(() => {}))
         throw new StoreUnavailable('the connection to the store is silent')
       }

@@ -1,8 +1,10 @@
-// Gathers the operations of many keys into batches, and repeats each batch until the store answers.
+// Group commit: collects the operations of many keys into batches, and retries each batch until the store answers.
 //
-// Invariants: a key always takes the same lane, and a lane has one batch under way, so a key's operations take effect in
-// the order of `submit`. What gathers meanwhile is the next batch; no timer delays it. A batch is repeated unchanged,
-// under its number, so it counts once. Each operation that was made gets exactly one outcome.
+// Invariants:
+// - A key always uses the same lane, which has one batch in flight, so its operations apply in the order of `submit`.
+// - The operations that queue up meanwhile form the next batch. No timer delays it.
+// - A batch is retried unchanged, with the same number, so it takes effect once.
+// - Each operation that `make` has returned gets exactly one outcome.
 import { SystemClosed } from '../core/errors.ts'
 import { sizeOf } from './checks.ts'
 import {
@@ -19,48 +21,54 @@ import { reasonOf } from './errors.ts'
 import { compareKeys, idOf } from './names.ts'
 
 export const MAX_BATCH_OPERATIONS = 512
-/** A batch ends with the operation that takes it to this many characters. */
+/** The size limit of a batch, in characters. The operation that reaches it is the batch's last. */
 export const MAX_BATCH_CHARS: number = 2 ** 20
 const FIRST_RETRY_DELAY_MS = 10
 const MAX_RETRY_DELAY_MS = 500
-/** A writer is replaced after idling this long, and a batch is given up. Both together stay within the retention. */
+/**
+ * A lane that has been idle this long takes a new writer id, and a batch that is unanswered this long is given up. Both
+ * periods together stay below the time for which the store remembers a writer.
+ */
 const MAX_WRITER_IDLE_MS = WRITER_RETENTION_MS / 3
 
-/** What a group commit needs of the world. The simulation supplies its own. */
+/** The clock, randomness and scheduling that `GroupCommit` needs. The simulation supplies deterministic ones. */
 export interface CommitPlatform {
-  /** Milliseconds since 1970. */
+  /** Returns the wall-clock time, in ms since 1970. */
   wall(): number
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1), for the jitter of retries. */
   random(): number
-  /** A string that no other call returns, in any process: a UUID, say. */
+  /** Returns a writer id that is unique across all processes, such as a UUID. */
   uniqueId(): string
-  /** Calls `run` once the work at hand is done, as `setImmediate` does. What is submitted until then shares a batch. */
+  /** Calls `run` after the current work, as `setImmediate` does. Operations submitted until then share a batch. */
   defer(run: () => void): void
   /** Calls `run` after `ms`. Returns a function that cancels it. */
   setTimer(ms: number, run: () => void): () => void
 }
 
 export type StoreEvent =
-  /** A call has failed, and is repeated. `error` is the first one; `lastError` has the latest. */
+  /** A call to the store has failed, and is being retried. `error` is the first error; `lastError` has the latest. */
   | { readonly kind: 'down'; readonly error: string }
-  /** All calls that had failed have succeeded. `error` is the last one that they met. */
+  /** The store is back: no call is being retried any more. `error` is the last error of the outage. */
   | { readonly kind: 'up'; readonly error: string; readonly downMs: number }
-  /** The store has lost confirmed commits. Drop all epochs and loaded state at once: the store may reuse those epochs. */
+  /** The store has lost confirmed commits, and may reuse epochs. The listener must drop all epochs and loaded state. */
   | { readonly kind: 'rewound' }
 
-/** The outcome of an operation that has no answer. */
+/** The outcome of an operation for which the store has returned no answer. */
 export interface Failed {
   readonly kind: 'failed'
-  /** With `'unknown'` it may be stored: it was under way at `close`, or for days. With the others it is not. */
+  /**
+   * The cause. With `'unknown'` the operation may be stored: it was in flight at `close`, or unanswered for days. With
+   * any other cause it is not stored.
+   */
   readonly why: 'rejected' | 'rewound' | 'closed' | 'unknown'
   readonly reason: string
 }
 
 export interface GroupCommitOptions {
-  /** The store's `info.lanes`. */
+  /** The number of batches that may be in flight at once. Pass the store's `info.lanes`. */
   readonly lanes: number
   readonly onEvent?: ((event: StoreEvent) => void) | undefined
-  /** For metrics: a batch was applied, `ms` after it was first sent. */
+  /** Called for metrics when a batch was applied, with the ms since it was first sent. */
   readonly onBatch?: ((operations: number, ms: number) => void) | undefined
 }
 
@@ -72,18 +80,18 @@ interface Submitted {
 
 interface Entry {
   readonly operation: StoreOperation
-  /** Undefined once it has been called. */
+  /** The callback for the operation's outcome. Cleared when it is called, so that it runs only once. */
   done: Submitted['done'] | undefined
-  /** Whether the store may have applied it. */
+  /** True once the operation was sent, so that the store may have applied it. */
   isSent: boolean
 }
 
 class Lane {
   writer = ''
   number = 0
-  /** The last batch that the store has recorded. */
+  /** The number of this lane's last batch that the store has recorded, or 0. */
   after = 0
-  /** When that batch was made, or else the writer. */
+  /** When the lane's last recorded batch was built, or else its writer id was created. An idle lane takes a new id. */
   activeAt = Number.NEGATIVE_INFINITY
   queue: Submitted[] = []
   underWay: readonly Entry[] = []
@@ -98,19 +106,21 @@ const REWOUND: Failed = { kind: 'failed', why: 'rewound', reason: 'the store has
 export class GroupCommit {
   /** Totals, for metrics. `retries` counts failed calls to the store. */
   readonly counts = { batches: 0, operations: 0, retries: 0, fenced: 0, rejected: 0, rewinds: 0 }
-  /** The latest error of the store, also after it has come back. */
+  /** The text of the store's latest error. It is kept after the store has recovered. */
   lastError: string | undefined
 
   readonly #store: Pick<StateStore, 'exchange'>
   readonly #platform: CommitPlatform
   readonly #options: GroupCommitOptions
   readonly #lanes: Lane[]
-  /** Each ends the pause of a call that waits for its next attempt. */
+  /** The functions that end the backoff of each waiting call early, when the store recovers or `close` is called. */
   readonly #pauses = new Set<() => void>()
   readonly #drainWaiters: (() => void)[] = []
-  /** Calls that have failed and not yet succeeded. Reads that work do not hide writes that do not. */
+  /**
+   * The number of calls being retried. The store counts as up only at 0, so working reads do not hide failing writes.
+   */
   #failingCalls = 0
-  /** Set from the event `down` to the event `up`. */
+  /** When the current outage began. Undefined while the store is up. */
   #downSince: number | undefined
   #isClosed = false
 
@@ -127,8 +137,8 @@ export class GroupCommit {
   }
 
   /**
-   * Queues an operation on `key`. `make` is called when its batch leaves, so it can include all that has happened until
-   * then. If it returns undefined, nothing is sent and `done` is not called. Neither is called during `submit`.
+   * Queues an operation on `key`. `make` builds it only when its batch is sent, so it can include all changes until
+   * then. If `make` returns undefined, nothing is sent and `done` is not called. Neither is called during `submit`.
    */
   submit<O extends StoreOperation>(
     key: ActorKey,
@@ -143,14 +153,15 @@ export class GroupCommit {
     this.#platform.defer(() => void this.#run(lane))
   }
 
-  /** `submit`, for an operation that is complete. */
+  /** Submits an operation that is already built, and resolves with its outcome. */
   send<O extends StoreOperation>(operation: O): Promise<AnswerTo<O> | Failed> {
     return new Promise(resolve => this.submit(operation, () => operation, resolve))
   }
 
   /**
-   * Repeats any other call to the store until it succeeds, with the pauses and events of a batch. Rejects with
-   * SystemClosed after `close`, with the store's error once `isWanted` returns false, and at once with an InvalidCall.
+   * Retries a call to the store until it succeeds, with backoff and the events `down` and `up`. Rejects with
+   * SystemClosed after `close`, with the store's error once `isWanted` returns false, and at once if the call throws
+   * InvalidCall.
    */
   async retrying<T>(call: () => Promise<T>, isWanted: () => boolean = () => true): Promise<T> {
     let failures = 0
@@ -176,13 +187,13 @@ export class GroupCommit {
     }
   }
 
-  /** Resolves when nothing is queued or under way. While the store is down, only `close` brings that about. */
+  /** Resolves when no operation is queued or in flight. While the store is down, that happens only on `close`. */
   drained(): Promise<void> {
     if (this.#lanes.every(lane => !lane.isBusy)) return Promise.resolve()
     return new Promise(resolve => this.#drainWaiters.push(resolve))
   }
 
-  /** Fails all operations, now and later. It does not close the store. */
+  /** Fails all pending and future operations. The store itself stays open. */
   close(): void {
     this.#isClosed = true
     for (const end of this.#pauses) end()
@@ -207,7 +218,7 @@ export class GroupCommit {
 
   #take(lane: Lane): Entry[] {
     const { queue } = lane
-    lane.queue = [] // `make` may submit
+    lane.queue = [] // a new queue, because `make` may call `submit`
     const entries: Entry[] = []
     const postponed: Submitted[] = []
     const taken = new Set<string>()
@@ -252,7 +263,7 @@ export class GroupCommit {
         lane.activeAt = Number.NEGATIVE_INFINITY
         this.counts.rewinds++
         this.#emit({ kind: 'rewound' })
-        // the other half of a split batch has epochs from before, too
+        // fail the other half of a split batch too, as its epochs also predate the loss
         return this.#settleAll(lane.underWay, REWOUND)
       case 'rejected':
         return this.#rejected(lane, entries, result.reason)
@@ -261,7 +272,7 @@ export class GroupCommit {
 
   #nextBatch(lane: Lane, entries: readonly Entry[]): StoreBatch {
     const now = Math.floor(this.#platform.wall())
-    // a store that has deleted an idle writer would take that writer's next batch for a sign of lost commits
+    // the store deletes idle writers, and would then answer `rewound`, so an idle lane takes a new writer id
     if (now - lane.activeAt > MAX_WRITER_IDLE_MS) {
       Object.assign(lane, { writer: this.#platform.uniqueId(), number: 0, after: 0, activeAt: now })
     }
@@ -280,7 +291,7 @@ export class GroupCommit {
     }
   }
 
-  /** Halves the batch until the bad operation is alone, so that its neighbours are stored. */
+  /** Handles a rejected batch by bisecting it, so that only the invalid operation fails and the others are stored. */
   async #rejected(lane: Lane, entries: readonly Entry[], reason: string): Promise<void> {
     if (entries.length === 1) {
       this.counts.rejected++
@@ -323,7 +334,7 @@ export class GroupCommit {
   }
 
   #noteSuccess(hadFailed: boolean): void {
-    // Other calls may still be in a long pause, and the store is probably back for them, too.
+    // the store is probably back for the other failed calls too, so end their backoff
     if (hadFailed) for (const end of this.#pauses) end()
     if (this.#downSince === undefined || this.#failingCalls > 0 || this.#isClosed) return
     const downMs = Math.max(0, this.#platform.wall() - this.#downSince)
@@ -331,7 +342,7 @@ export class GroupCommit {
     this.#emit({ kind: 'up', error: this.lastError!, downMs })
   }
 
-  /** The pause doubles, and is spread by chance so that nodes do not return together. */
+  /** Waits before a retry, with exponential backoff, and jitter so that nodes do not retry together. */
   #pause(failures: number): Promise<void> {
     if (this.#isClosed) return Promise.resolve()
     const ms = Math.min(MAX_RETRY_DELAY_MS, FIRST_RETRY_DELAY_MS * 2 ** (failures - 1))
@@ -350,7 +361,7 @@ export class GroupCommit {
     this.#guarded(() => this.#options.onEvent?.(event))
   }
 
-  /** An error in one caller's function must not stop the lane for all keys. It is thrown again on its own. */
+  /** Runs a caller's callback. An error is rethrown asynchronously, so that it does not stop the lane for all keys. */
   #guarded<T>(run: () => T): T | undefined {
     try {
       return run()

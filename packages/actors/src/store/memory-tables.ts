@@ -1,7 +1,9 @@
-// The tables of the store in memory, and the writes of a batch on them.
+// The tables of the in-memory store, and the writes that a batch makes to them.
 //
-// Invariants: records are replaced, never changed, so a copy of the maps is a snapshot. No write throws, so a batch needs
-// no rollback. A key that has nothing left has no entry.
+// Invariants:
+// - Records are replaced, never mutated, so a copy of the maps is a snapshot.
+// - No write throws, so a batch needs no rollback.
+// - A key without any data has no entry.
 import { FENCED, type Tables, type WriterRecord } from './batches.ts'
 import {
   type ActorKey,
@@ -26,7 +28,7 @@ export interface MessageRecord extends StoredMessage {
 interface ActorRecord {
   readonly epoch: number
   readonly state: Omit<StoredState, 'epoch'> | null
-  /** Counts only while there is no state. */
+  /** When `expire` may delete this record. It applies only while `state` is null. */
   readonly expires: number
 }
 
@@ -42,7 +44,7 @@ export const byName = (a: { name: string }, b: { name: string }): number => comp
 export class MemoryTables implements Tables {
   readonly keys: Map<string, KeyRecords> = new Map()
   readonly writers: Map<string, WriterRecord> = new Map()
-  /** The last number that became an epoch or a message's name. */
+  /** The counter from which epochs and the names of tells and events are drawn. It holds the last number used. */
   #counter = 0
 
   copy(): MemoryTables {

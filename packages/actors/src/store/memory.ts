@@ -1,7 +1,9 @@
-// A store in memory, for simulations. Nodes share one, and each reaches it through a `FaultyStore` of its own.
+// An in-memory store for simulations. All nodes share one, and each reaches it through its own `FaultyStore`. Queries
+// scan all keys, so it is not meant for millions of them.
 //
-// Invariants: it has no clock and no randomness, so a seed replays it. A call takes effect before it returns its promise.
-// Queries look at every key: it is not meant for millions.
+// Invariants:
+// - The store has no clock and no randomness, so a seed replays a run.
+// - A call takes effect before it returns its promise.
 import { applyBatch } from './batches.ts'
 import { rejectionOf } from './checks.ts'
 import {
@@ -38,7 +40,7 @@ export class MemoryStore implements StateStore {
     this.info = { id, kind: 'memory', location: 'memory', lanes }
   }
 
-  /** Takes a backup. The function that it returns restores it, and so loses all later commits. */
+  /** Takes a backup, and returns a function that restores it, which discards all later commits. */
   backup(): () => void {
     const saved = this.#tables.copy()
     return () => void (this.#tables = saved.copy())

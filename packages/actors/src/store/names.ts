@@ -1,4 +1,4 @@
-// Which strings can name a group, a key, a row or a message, and in which order stores list them.
+// Validates and orders the names of groups, keys, rows and messages in a store.
 //
 // Invariant: every store orders names by their UTF-8 bytes, which is the order of their code points. JavaScript's `<`
 // compares UTF-16 units instead, and differs from U+E000 on.
@@ -7,7 +7,9 @@ import type { ActorKey } from './contract.ts'
 
 /** The longest key, and the longest name of a row, receipt or reminder, in bytes of UTF-8. */
 export const MAX_NAME_BYTES = 1_000
-/** The longest group and status. With a key and a name, they fit PostgreSQL's 2,704 bytes for an index entry. */
+/**
+ * The longest group name or status, in bytes. With a key and a name, it fits a PostgreSQL index entry (2,704 bytes).
+ */
 export const MAX_GROUP_BYTES = 250
 const MAX_ERROR_CHARS = 2_000
 
@@ -32,13 +34,15 @@ export function isName(name: string, maxBytes: number = MAX_NAME_BYTES): boolean
   return name.length <= maxBytes && isText(name) && (name.length * 3 <= maxBytes || utf8Length(name) <= maxBytes)
 }
 
-/** Returns the name, or throws InvalidCall. `what` says what it names, such as `a key`. */
+/**
+ * Returns the name if a store can hold it, or throws InvalidCall. `what` describes it in the error, such as `a key`.
+ */
 export function checkName(what: string, name: string, maxBytes: number = MAX_NAME_BYTES): string {
   if (isName(name, maxBytes)) return name
   throw new InvalidCall(`${what} must be well-formed text of at most ${maxBytes} bytes, without NUL`)
 }
 
-/** Throws InvalidCall unless all strings among a query's values are text. A driver would read another key instead. */
+/** Throws InvalidCall if a string in a query has a NUL or half a surrogate pair: a driver would read another key. */
 export function checkQuery(values: readonly unknown[]): void {
   if (values.every(value => typeof value !== 'string' || isText(value))) return
   throw new InvalidCall('a name in a query must be well-formed text, without NUL')
@@ -58,7 +62,7 @@ export function compareKeys(a: ActorKey, b: ActorKey): number {
   return a.group === b.group ? compareNames(a.key, b.key) : compareNames(a.group, b.group)
 }
 
-/** One string for a key, for maps. */
+/** Joins an actor's group and key into one string, for use as the key of a Map. */
 export function idOf({ group, key }: ActorKey): string {
   return `${group}\0${key}`
 }
@@ -68,12 +72,12 @@ export function messageName(number: number): string {
   return `~${String(number).padStart(19, '0')}`
 }
 
-/** What a store keeps of an error's text. */
+/** Truncates an error's text, and replaces the characters that a database cannot hold. */
 export function storedError(text: string): string {
   return text.slice(0, MAX_ERROR_CHARS).toWellFormed().replaceAll('\0', '\uFFFD')
 }
 
-/** The first name behind all that start with `prefix`, or undefined if there is none. */
+/** Returns the exclusive upper bound of the names that start with `prefix`, or undefined if there is none. */
 export function endOfPrefix(prefix: string): string | undefined {
   const points = Array.from(prefix, char => char.codePointAt(0)!)
   while (points.at(-1) === 0x10ffff) points.pop()

@@ -1,6 +1,6 @@
-// How a store ends a list: at its limit of items, or with the item that takes it to MAX_PAGE_BYTES.
+// Splits query results into pages. A page ends at its item limit, or with the item that reaches MAX_PAGE_BYTES.
 //
-// Invariant: a page has at least one item if there is any, so a reader always gets on.
+// Invariant: a page has at least one item if any is left, so a reader always makes progress.
 import { type ActorKey, MAX_PAGE_BYTES, type Page, type RowQuery } from './contract.ts'
 import { checkQuery, compareNames, endOfPrefix, idOf } from './names.ts'
 
@@ -17,16 +17,16 @@ export function pageOf<T>(source: Iterable<T>, limit: number, bytesOf: (item: T)
   return { items, more: false }
 }
 
-/** The result of a sweep, from the keys of the messages that it took in each group. */
+/** Builds the result of `sweep` from the keys of each group's due messages, without duplicates. */
 export function sweptKeys(byGroup: readonly (readonly ActorKey[])[], limit: number): Page<ActorKey> {
   const unique = new Map(byGroup.flat().map(({ group, key }) => [idOf({ group, key }), { group, key }]))
   return { items: [...unique.values()], more: byGroup.some(keys => keys.length >= limit) }
 }
 
-/** The names that a query asks for: `from` is the first of them, and `to`, if there is one, the first behind them. */
+/** Converts a row query's bounds into a range of names: `from` is inclusive, and `to` exclusive or undefined. */
 export function rangeOf({ prefix = '', after, before }: RowQuery): { from: string; to: string | undefined } {
   checkQuery([prefix, after, before])
-  // no name has a NUL, so none lies between `after` and this one
+  // names contain no NUL, so this is the smallest name greater than `after`
   const next = after === undefined ? '' : `${after}\u0001`
   const end = endOfPrefix(prefix)
   return {

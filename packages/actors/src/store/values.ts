@@ -1,10 +1,12 @@
-// Stored values as JSON text, in the form that doors use: {"$date": …}, $map, $set, $bigint, $bytes, $number and
-// $undefined. Stores add $text and $object for strings that a database cannot hold, $codec for users' classes, $native
-// for the other built-in kinds, and $ref.
+// Encodes stored values as JSON text, with the tags that doors use: {"$date": …}, $map, $set, $bigint, $bytes, $number
+// and $undefined. Stores add $text and $object for strings that a database cannot hold, $codec for users' classes,
+// $native for the other built-in types, and $ref.
 //
-// Invariants: a value comes back as a message would deliver it, with its keys in order, except that an object which
-// occurs twice comes back as two. Anything else is refused with its path. The text holds no NUL and no half of a
-// surrogate pair, not even escaped, so PostgreSQL can cast it to `jsonb`. This is a stored format: only add to it.
+// Invariants:
+// - A value is read back as a message would deliver it, with its keys in order, except that an object which occurs
+//   twice becomes two. Anything else is refused with its path.
+// - The text has no NUL and no half of a surrogate pair, not even escaped, so PostgreSQL can cast it to `jsonb`.
+// - This is a stored format: only add to it.
 import { InvalidCall } from '../core/errors.ts'
 import { nameOn, partsOf } from '../core/values/names.ts'
 import { localPrototypeOf, type Native, nativeOf, nativeTagged } from '../core/values/natives.ts'
@@ -14,45 +16,45 @@ import type { JsonText } from './contract.ts'
 import { NotStorable } from './errors.ts'
 import { isText } from './names.ts'
 
-/** The longest text of one value. */
+/** The maximum length of one stored value's JSON text. */
 export const MAX_VALUE_CHARS: number = 16 * 2 ** 20
-/** A level takes up to three in JSON, and SQLite's JSON functions read 1,000. */
+/** The maximum nesting of a value. One level takes up to three in JSON, and SQLite's JSON functions accept 1,000. */
 const MAX_DEPTH = 256
-/** Of a longer path, an error shows only so many steps. */
+/** The maximum number of steps that a NotStorable error shows of the path to the offending part. */
 const MAX_SHOWN_STEPS = 24
-/** As many bytes as a call safely takes arguments. */
+/** The bytes passed to one call of `String.fromCharCode`. It stays below the limit on a function's arguments. */
 const BASE64_CHUNK_BYTES = 0x8000
 
 /** Lets values hold refs to persistent actors and their groups. */
 export interface RefHooks {
-  /** The strings that name this object for ever, such as `[group, key]`; undefined if it is no such ref. */
+  /** Returns the permanent name of a ref to a persistent actor or group, such as `[group, key]`, or else undefined. */
   nameOf(value: object): readonly string[] | undefined
-  /** The ref that those strings name. */
+  /** Rebuilds a ref from the name that `nameOf` has returned. */
   refTo(name: readonly string[]): unknown
 }
 
-/** Throws NotStorable. `root` is what its message calls the value, such as `state`. */
+/** Encodes a value for storage. Throws NotStorable, whose message calls the value `root`, such as `state`. */
 export function encode(value: unknown, refs?: RefHooks, root = 'value'): JsonText {
   const encoder = new Encoder(refs, root)
   encoder.write(value)
   return encoder.text
 }
 
-/** Throws InvalidCall if the text needs a codec, a ref or a form that this program lacks. */
+/** Decodes a stored value. Throws InvalidCall if it needs a codec, ref hooks or a tag that this program lacks. */
 export function decode(text: JsonText, refs?: RefHooks): unknown {
   const value: unknown = JSON.parse(text)
-  // an operator's `jsonb` functions may have changed the spaces, so only the quote and the $ are looked for
+  // skip the walk if there is no tag; match only `"$`, as an operator's `jsonb` functions may have changed the spacing
   return text.includes('"$') ? revive(value, refs) : value
 }
 
-/** A property, an index, or a function that writes the step when an error needs it. */
+/** One step of the path in an error message: a property, an index, or a function that formats the step on demand. */
 type Step = string | number | (() => string)
 
 class Encoder {
   text = ''
   readonly #refs: RefHooks | undefined
   readonly #root: string
-  /** The objects that are being written, outermost first, and the step that leads on from each. */
+  /** The stack of objects being encoded, outermost first. `#steps` has the path step from each to its current child. */
   readonly #holders: object[] = []
   readonly #steps: Step[] = []
 
@@ -101,7 +103,7 @@ class Encoder {
     if (name !== undefined) return this.#tagged('$ref', () => this.#list(value, name, () => ''))
     const kind = serializerOf(value)
     if (kind !== undefined) {
-      // the system's own kinds (other refs, channels, late replies) end with their process
+      // Troupe's own types (other refs, channels, deferred replies) end with their process, so they cannot be stored
       if (codecNamed(kind.tag) !== kind)
         throw this.#refusal(`${describe(value)} that lasts only as long as its process`)
       return this.#tagged('$codec', () => this.#list(value, [kind.tag, kind.pack(value, undefined)], () => ''))
@@ -124,7 +126,7 @@ class Encoder {
     this.text += '{'
     for (let at = 0; at < keys.length; at++) {
       const key = keys[at]!
-      // an only key that starts with $ gets one more, so that it is not taken for a tag
+      // a sole key that starts with $ is escaped with another $, so that it is not mistaken for a tag
       const written = keys.length === 1 && key.startsWith('$') ? `$${key}` : key
       this.text += `${at === 0 ? '' : ','}${JSON.stringify(written)}:`
       this.#child(record, key, record[key])
@@ -206,7 +208,7 @@ class Encoder {
     this.#steps.pop()
   }
 
-  /** An error is stored whatever hangs on it, such as a socket. As in a message, such a part becomes undefined. */
+  /** Writes a property of an Error. As in a message, one that cannot be stored, such as a socket, becomes undefined. */
   #optionalChild(holder: object, value: unknown): void {
     const { text } = this
     const depth = this.#steps.length
@@ -221,7 +223,10 @@ class Encoder {
     }
   }
 
-  /** A cycle runs into one of the limits. Looking for it only then costs other values nothing. */
+  /**
+   * Returns the error for a circular reference, if there is one. It is called only once the depth or size limit is hit,
+   * which every cycle does, so other values pay nothing for the check.
+   */
   #cycle(): NotStorable | undefined {
     const depth = this.#holders.findIndex((holder, at) => this.#holders.indexOf(holder) < at)
     if (depth < 0) return undefined
@@ -257,7 +262,9 @@ function fromBase64(base64: string): Uint8Array {
   return bytes
 }
 
-/** Changes the tree in place, as it has just been parsed. */
+/**
+ * Replaces the tags in a parsed JSON tree by their values. It mutates the tree, which `JSON.parse` has just created.
+ */
 function revive(value: unknown, refs: RefHooks | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) {
@@ -315,7 +322,7 @@ function fromNative([tag, ...parts]: [string, ...unknown[]]): object {
   return native.deep ? native.fill(native.empty?.(parts, String), parts) : native.make(parts)
 }
 
-// Read as a plain object, it would be stored again as one, and the value would be lost.
+// The error for an unknown tag. Read as a plain object instead, the value would be stored again as one, and lost.
 function unknownForm(form: string): InvalidCall {
   return new InvalidCall(`a stored value has the form ${JSON.stringify(form)}, which needs a newer Troupe or Node.js`)
 }

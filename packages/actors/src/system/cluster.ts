@@ -36,8 +36,9 @@ export interface Health {
   /** Whether the program has called `drain`, `leave` or `close`. */
   readonly leaving: boolean
   /**
-   * The replicated groups whose replica on this node has been without a majority for some seconds, 100 at most. Absent if
-   * there are none. Raise an alarm for it, and fail no probe: a restart brings no replica back.
+   * The replicated groups whose replica on this node has been without a majority for some seconds, 100 at most. Absent
+   * if there are none. Alert on it, but do not fail a liveness probe: restarting this node brings no missing replica
+   * back.
    */
   readonly groupsWithoutMajority?: readonly string[]
 }
@@ -68,11 +69,11 @@ export interface Linked {
 }
 
 /** Returns the health of a process that is not a cluster node. */
-export function standaloneHealth({ isClosed: over }: Core, isClosing: boolean): Health {
-  return { member: !over, majority: !over, leaving: isClosing }
+export function standaloneHealth({ isClosed }: Core, isClosing: boolean): Health {
+  return { member: !isClosed, majority: !isClosed, leaving: isClosing }
 }
 
-/** The main thread's handle on the hub's thread. */
+/** The main thread's handle on the hub, the thread that runs this node's connections and cluster membership. */
 export interface HubHandle {
   joined(timeoutMs: number, remainingMs: number): Promise<boolean>
   order(order: HubCommand): void
@@ -86,7 +87,8 @@ export class Cluster {
   readonly #emit: (event: string, data: unknown) => void
   readonly #onExpelled: () => void
   /**
-   * Runs the last handoff before the program learns that this node was expelled. Returns undefined if there is none.
+   * Lets packages hand off data that only this node has (`whenExpelled`), before the program learns that the node was
+   * expelled. Returns undefined if no handoff is to run.
    */
   readonly #lastHandoff: (others: readonly string[]) => Promise<void> | undefined
   readonly #members = new Map<string, MemberState>()
@@ -157,9 +159,9 @@ export class Cluster {
 
   /** Returns this node's health. `isClosing` is true if the system is closing, for any reason. */
   health(isClosing: boolean): Health {
-    const { threadIds: places, platform, isClosed: over } = this.#core
-    const state = this.#members.get(places.self)
-    const isMember = !over && !this.#isExpelled && (state === 'up' || state === 'leaving')
+    const { threadIds, platform, isClosed } = this.#core
+    const state = this.#members.get(threadIds.self)
+    const isMember = !isClosed && !this.#isExpelled && (state === 'up' || state === 'leaving')
     return {
       member: isMember,
       majority: isMember && platform.leased!(),
@@ -174,16 +176,19 @@ export class Cluster {
     return this.#pendingMeasurement.promise
   }
   nodes(): Member[] {
-    const { nodes, threadIds: places } = this.#core
+    const { nodes, threadIds } = this.#core
     const zones = new Map(nodes.all.map(({ id, zone }) => [id, zone]))
-    zones.set(places.self, places.zone)
+    zones.set(threadIds.self, threadIds.zone)
     const all = [...this.#members].map(([id, state]) => {
-      return { node: nameOf(id), id, state, zone: zones.get(id) ?? '', self: id === places.self }
+      return { node: nameOf(id), id, state, zone: zones.get(id) ?? '', self: id === threadIds.self }
     })
     return all.toSorted((a, b) => Number(b.self) - Number(a.self) || (a.id < b.id ? -1 : 1))
   }
 
-  /** Handles this node's expulsion: runs the last handoff, emits `expelled`, and closes the system. */
+  /**
+   * Handles this node's expulsion: lets packages hand off data that only this node has, emits `expelled`, and closes
+   * the system.
+   */
   #handleExpulsion(by: string | undefined, why: string, error: Error, others: readonly string[] = []): void {
     this.#isExpelled = true
     const over = (): void => {

@@ -17,7 +17,7 @@ export interface AnsweredRequest {
 export interface ObservedGateway {
   /** The number of calls that wait for their reply. */
   readonly waiting: number
-  /** The door of each feed that is open. */
+  /** One door name for each open event subscription (feed), so that metrics can count them by door. */
   readonly followed: readonly string[]
   /** Counts the open connections of the servers that `serve` has started for this gateway. */
   connections(): Promise<number>

@@ -4,7 +4,10 @@
 // entry.
 import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../hosting/group-majority.ts'
 
-/** A node may have thousands of keys without a majority, and a probe's answer should stay small. */
+/**
+ * The most groups without a majority that `system.health()` lists. A node may have thousands, and a probe's answer
+ * should stay small.
+ */
 const MAX_LISTED_GROUPS = 100
 
 export class GroupHealth {

@@ -18,8 +18,8 @@ export interface NodeOptions {
   /** The name of the cluster. Nodes of other clusters are refused. @default `'troupe'` */
   cluster?: string
   /**
-   * Where this node listens: `'unix:/path'`, `'tcp://host:port'`, or several. With `over`, only threads that talk much
-   * listen there.
+   * The addresses on which this node listens: `'unix:/path'`, `'tcp://host:port'`, or several. With `over`, they serve
+   * only direct connections between threads that exchange many messages.
    * @default a Unix socket named after the node, which only processes of the same user can reach
    */
   listen?: string | readonly string[]
@@ -53,16 +53,16 @@ export interface NodeOptions {
   /** Allows TCP without TLS. It works only on addresses of this machine, and with a `secret`. @default `false` */
   insecure?: boolean
   /**
-   * A thread that often sends to a thread of another node gets a connection of its own for that. An ask then wakes two
-   * threads instead of six. `true` allows this between machines, too: each thread then opens a TCP port. `false` forbids
-   * it.
+   * Whether a thread that often sends to a thread of another node gets a direct connection to it. An ask then wakes two
+   * threads instead of six. `true` allows this between machines, too: each thread then opens a TCP port. `false`
+   * forbids it.
    * @default on one machine only; `true` with `over` and `listen`
    */
   paths?: boolean
   /**
-   * Carries the cluster over a server instead of sockets between the nodes: `nats({ servers })` from
+   * Sends the cluster's traffic through a server instead of sockets between the nodes: `nats({ servers })` from
    * `@troupe/actors/nats`. The nodes then find each other without `join`, and `secret`, `tls` and `insecure` cannot be
-   * used. `listen` opens a shorter way beside the server.
+   * used. With `listen`, busy threads also connect directly, bypassing the server.
    * @default none
    */
   over?: NodeTransport

@@ -30,8 +30,9 @@ export interface LimitOptions {
   /** The largest packed state of an actor that moves or has a checkpoint, in bytes. @default 256 MiB */
   snapshot?: number
   /**
-   * How many bytes each host thread may use for what its successor needs if the thread is lost: the spawns and
-   * checkpoints of its actors (docs/lost-threads.md). This is reserved address space; memory is taken as it is used.
+   * How many bytes each host thread may use to keep its actors' spawn records and checkpoints, from which a replacement
+   * thread revives them if the thread is lost (docs/lost-threads.md). This is reserved address space; memory is taken
+   * as it is used.
    * @default 1 GiB
    */
   vault?: number
@@ -82,8 +83,8 @@ export interface ThreadOptions {
    */
   blockedAfter?: number
   /**
-   * After how many ms a blocked host thread is ended, and is lost. Long computations belong in `run`, as they cannot be
-   * told from an endless loop. 0 or Infinity: never.
+   * After how many ms a blocked host thread is terminated and treated as lost. Long computations belong in `run`, as
+   * they cannot be told from an endless loop. 0 or Infinity: never.
    * @default 10,000
    */
   endBlockedAfter?: number
@@ -154,7 +155,8 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
    */
   resourceLimits?: ResourceLimits
   /**
-   * Whether blocked threads are ended even while a debugger is attached, which may be what holds them.
+   * Whether blocked threads are terminated even while a debugger is attached, in which case they may only be paused at
+   * a breakpoint.
    * @default `false`
    */
   endWhileInspected?: boolean

@@ -82,7 +82,10 @@ export class Printer {
     }
   }
 
-  /** Prints a full vault once per thread, because the next actors there would repeat the message. */
+  /**
+   * Prints that a thread's vault (the memory for reviving its actors) is full, only once per thread, as each further
+   * actor would repeat the message.
+   */
   #vaultFull({ actor, key, thread, bytes }: Events['vaultFull']): void {
     if (this.#fullVaults.has(thread)) return
     this.#fullVaults.add(thread)

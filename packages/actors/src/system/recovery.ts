@@ -28,8 +28,8 @@ export interface PreparedNode {
 }
 
 /**
- * Starts the recovery that the options request, unless it has run before, and returns the node's lineage. Throws
- * InvalidCall.
+ * Starts the recovery from one disk that the options request, unless it has run before. Returns the node's lineage,
+ * which identifies the cluster's last recovery, so that disks from before it are refused. Throws InvalidCall.
  */
 export async function prepareNode({ name, recover }: NodeOptions, dataDir: string | undefined): Promise<PreparedNode> {
   if (recover !== undefined) checkRecover(recover)
@@ -59,13 +59,14 @@ function checkRecover(recover: NonNullable<NodeOptions['recover']>): void {
 async function beginRecovery(dataDir: string, name: string, id: string): Promise<void> {
   const { lineage: before = BLANK, ids = [] } = readRecovery(dataDir) ?? {}
   if (ids.includes(id)) return
-  // With a wrong path or a replaced disk, the new, empty cluster would lock out the nodes that have the data.
+  // Refuse an empty folder: with a wrong path or a replaced disk, the new, empty cluster would lock out the nodes that
+  // have the data.
   if (!(await hasData(dataDir, name)))
     throw new InvalidCall(
       `createSystem: node: recover: ${dataDir} has no data to recover from: check dataDir, or remove recover`,
     )
-  // If the node still runs, this start would fail, and its next ordinary start would carry out the recovery
-  // unexpectedly.
+  // Refuse if the node still runs: this start would fail after marking the folder, and the next ordinary start would
+  // carry out the recovery unexpectedly.
   const unlock = await tryLock(join(dataDir, `votes-${name}.lock`))
   if (unlock === undefined)
     throw new InvalidCall(`createSystem: node: recover: node ${name} still runs with ${dataDir}: stop all nodes first`)

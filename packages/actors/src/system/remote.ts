@@ -8,7 +8,7 @@ import { InvalidCall, describeValue } from '../core/errors.ts'
 import type { NodeTransport } from '../core/peers/node-settings.ts'
 import type { Sends } from '../hosting/host.ts'
 
-/** Another cluster on the same NATS: what `system.remote('eu')` returns. */
+/** A handle on another cluster that uses the same NATS server, as returned by `system.remote('eu')`. */
 export interface RemoteCluster {
   /**
    * Finds the actor behind a door of that cluster, or the one with this `key` if the door leads to a group. The ref

@@ -102,9 +102,12 @@ const NO_LOGICAL_THREADS = { lines: [] } as unknown as LogicalThreads
 const JOIN_TIMEOUT_MS = 10_000
 /** The default time limit for moving all actors off this node. */
 const DRAIN_TIMEOUT_MS = 30_000
-/** The drain deadline of the temporary node that rejoins for a last handoff. */
+/** The drain deadline of the temporary node as which an expelled process rejoins the cluster to hand off its data. */
 const HANDOFF_DRAIN_TIMEOUT_MS = 1_000
-/** The events that the temporary node suppresses, because they would be printed. */
+/**
+ * The events that are not printed for the temporary node as which an expelled process rejoins the cluster to hand off
+ * its data.
+ */
 const SUPPRESSED_EVENTS = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
 /** How long host threads get to exit by themselves after their actors have stopped. */
 const THREAD_EXIT_TIMEOUT_MS = 1_000
@@ -242,7 +245,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     remainingMs: number,
   ): Promise<boolean> {
     const emit = (event: string, data: unknown): void => this.#emit(event, data)
-    // The program has not called this close, so it cannot catch its error.
+    // After an expulsion the system closes itself, so the program cannot catch an error of that close; report it as an
+    // event.
     const report = (error: unknown): void => emit('unhandledRejection', { actor: undefined, thread: 0, error })
     const expelled = (): void => void this.close().catch(report)
     this.#cluster = new Cluster(this.#core, emit, expelled, others => {
@@ -267,8 +271,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     }
   }
   /**
-   * Rejoins the cluster as a temporary node for the last handoff. That node listens on no address, and prints no
-   * events.
+   * After an expulsion, rejoins the cluster as a temporary node, so that packages can hand off data that only this node
+   * has. That node listens on no address, and prints no events.
    */
   async #rejoin(Hub: typeof HubThread, join: readonly string[]): Promise<RejoinedNode> {
     if (join.length === 0 && this.#settings.node!.over === undefined) throw new NodeRefused('no other node is known')

@@ -7,9 +7,9 @@ import type { SystemLimits } from '../core/platform.ts'
 import { Core } from '../core/thread/core.ts'
 import type { ThreadPlatform } from '../core/thread/platform.ts'
 
-/** What `createSystem({ tracing })` takes: the `tracing` of `@troupe/actors/metrics`. */
+/** The type of the `tracing` option of `createSystem`. Pass the `tracing` export of `@troupe/actors/metrics`. */
 export interface Tracing {
-  /** The URL of the module that each thread loads for it. */
+  /** The URL of the module that each thread loads to enable tracing. */
   readonly module: string
 }
 

@@ -13,7 +13,7 @@ import { coreMaker } from './tracing.ts'
 
 export async function host({
   thread,
-  replaces: inherits,
+  replaces,
   quarantined,
   upgrades,
   parts,
@@ -34,10 +34,11 @@ export async function host({
     core.onEnd = done
     platform.start(core, wakePort && new WakePorts().add(0, wakePort))
     void core.upgrades.begin(upgrades)
-    core.takeover.begin(inherits, quarantined)
+    core.takeover.begin(replaces, quarantined)
   })
   await core.flushSpans()
   platform.close()
-  // Never return: the pool would reuse this worker, which has loaded old code. The main thread terminates it.
+  // After an orderly end, never return: the pool would reuse this worker, which may have loaded old code. The main
+  // thread terminates it.
   if (inOrder) await new Promise<never>(() => {})
 }

@@ -21,7 +21,9 @@ export type CallOf<B> = {
   [M in keyof ProtocolOf<B> & string]: readonly [method: M, ...args: ArgumentsOf<B, M>]
 }[keyof ProtocolOf<B> & string]
 
-/** Two replicas of the behavior would not agree. */
+/**
+ * Thrown by `assertDeterministic` if two runs of the same calls differ, so two replicas of the behavior would diverge.
+ */
 export class NotAlike extends TroupeError {
   constructor(message: string) {
     super('not-alike', message)

@@ -75,13 +75,15 @@ export class ProbePlatform implements ThreadPlatform {
     return false
   }
   watch(): void {}
-  /** A probe has no vault, because nothing outlives its test. */
+  /**
+   * A probe has no vault (the memory that keeps checkpoints when a thread is lost), because it never loses its thread.
+   */
   readonly vault = undefined
   vaultOf(): [] {
     return []
   }
   emptyVault(): void {}
-  /** Empty, because a probe's selects never wait on another thread. */
+  /** The shared memory by which a select picks one case across threads. Empty, because a probe has only one thread. */
   readonly claims = new Int32Array(0)
   readonly slot = 0
   readonly offloading = new OffloadingInPlace(() => Promise.resolve())

@@ -35,14 +35,14 @@ export interface Probe<B> {
   readonly tell: Tells<ProtocolOf<B>>
   /** The live state. You can read and change it. */
   readonly state: StateOf<B>
-  /** What the actor has sent to other actors, oldest first. A test may empty it. */
+  /** The messages that the actor has sent to other actors, oldest first. A test may empty the list. */
   readonly sent: Sent[]
   /**
    * Makes a channel between the test and the actor. Pass it, or an end of it, as an argument or in the state. Throws
    * InvalidCall if an option is wrong.
    */
   channel<T>(options?: ChannelOptions): Channel<T>
-  /** Moves the clock forward. Timers that come due run, and what the actor awaits continues. */
+  /** Moves the clock forward. Timers that come due run, and turns that were waiting for them continue. */
   advance(ms: number): Promise<void>
 }
 /** A message that a probed actor has sent: `to`, `method` and `args`. */

@@ -12,7 +12,7 @@ import type { Cell } from '../core/turns/cell.ts'
 import { ActorFault, type ActorId, InvalidCall, NotSendable, TroupeError, UnknownMethod } from '../core/errors.ts'
 import { Extra } from '../core/turns/extra.ts'
 import type { Core } from '../core/thread/core.ts'
-import { travel, type TravelKind } from '../core/values/copy.ts'
+import { serializerKey, type Serializer } from '../core/values/copy.ts'
 import type { Ref } from '../api/ref.ts'
 
 /** The answers of a stub, by method. A method that is left out ignores `tell` and rejects `ask`. */
@@ -22,7 +22,7 @@ export type Answers<P> = {
 
 type AnyAnswers = Readonly<Record<string, ((...args: unknown[]) => unknown) | undefined>>
 
-/** A ref that answers in the test itself: `stub<Reader>({ get: () => 3 })`. */
+/** Makes a fake ref for tests, whose methods run the given functions inline: `stub<Reader>({ get: () => 3 })`. */
 export function stub<P>(answers: Answers<P>): Ref<P> {
   return new StubRef(answers, new StubAddress(), undefined) as unknown as Ref<P>
 }
@@ -38,8 +38,9 @@ let stubCount = 0
 class StubAddress extends Address {
   constructor() {
     super(undefined as never, -1, -1, ++stubCount)
-    const more = new Extra()
-    this.cell = { more, extra: more } as unknown as Cell
+    const extra = new Extra()
+    const cell: Pick<Cell, 'extra' | 'ensureExtra'> = { extra, ensureExtra: () => extra }
+    this.cell = cell as Cell
   }
   override get id(): ActorId {
     return `stub#${this.serial}` as ActorId
@@ -136,7 +137,7 @@ class StubRef extends ActorRef {
   }
 }
 
-const stubTravel: TravelKind<StubRef> = {
+const stubSerializer: Serializer<StubRef> = {
   tag: '',
   copy: (ref, to) => StubRef.bound(ref, to as RefReceiver),
   pack() {
@@ -146,7 +147,7 @@ const stubTravel: TravelKind<StubRef> = {
     throw new Error('a stub is never packed')
   },
 }
-Object.defineProperty(StubRef.prototype, travel, { value: stubTravel })
+Object.defineProperty(StubRef.prototype, serializerKey, { value: stubSerializer })
 
 // Properties that tools read on any object to detect its kind, and that must not look like methods.
 const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])

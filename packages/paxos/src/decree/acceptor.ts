@@ -7,7 +7,7 @@
 import { type Ballot, compareBallots } from '../ballot.ts'
 import type { Answer, Request, Vote } from './messages.ts'
 
-/** What a member of a single decision must have on disk. */
+/** The state that an acceptor of single-decree Paxos must keep on disk: its promise and its last vote. */
 export interface AcceptorState<Value> {
   readonly promised?: Ballot
   readonly vote?: Vote<Value>
@@ -30,7 +30,8 @@ export function handleRequest<Value>(state: AcceptorState<Value>, request: Reque
     const next = hasVoted ? state : { promised: ballot, vote: { ballot, value: request.value } }
     return { state: next, answer: { kind: 'accepted', ballot } }
   }
-  // the proposer is past phase 1, and the earlier vote that a promise must report has been overwritten
+  // a late `prepare` for a ballot already voted in gets no answer: its proposer is past phase 1, and the earlier vote
+  // that a promise must report is overwritten
   if (hasVoted) return { state, answer: undefined }
   return { state: order === 0 ? state : { ...state, promised: ballot }, answer: { kind: 'promise', ballot, vote } }
 }

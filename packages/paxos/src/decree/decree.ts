@@ -12,12 +12,15 @@ import { PaxosError } from '../paxos-error.ts'
 import { handleAnswer, startBallot, newProposer, type ProposerStep, type ProposerState } from './proposer.ts'
 import type { Quorums } from '../quorum.ts'
 
-/** What the host of a `Decree` does after a call: store, send, learn the decided value, or call again later. */
+/**
+ * An action that the host of a `Decree` must carry out after a call: store, send, learn the decided value, or call
+ * again later.
+ */
 export type Effect<Value> =
   | { readonly do: 'persist'; readonly state: AcceptorState<Value> }
   | { readonly do: 'send'; readonly to: string; readonly message: Message<Value> }
   | { readonly do: 'decided'; readonly value: Value }
-  /** Call `hurry` after so many ms, unless it is decided by then. */
+  /** Asks the host to call `hurry` after `ms`, unless a value is decided by then. */
   | { readonly do: 'wake'; readonly ms: number }
 
 /**

@@ -40,13 +40,17 @@ export class Store extends LogStore {
     return { ...stored, ...(remains.isCopy ? { isCopy: true } : {}) }
   }
   /**
-   * Stores a small value under its own name. It is kept as the promise of a log, so reading it needs no disk access.
+   * Stores a small metadata value (a note) under `name`. It is written as the `promised` field of an empty log, which
+   * the store keeps in memory, so reading it needs no disk access.
    */
   setNote(name: string, note: object): void {
     if (this.outline(name) === undefined) this.forget(name) // a damaged note would otherwise stay lost
     super.write(name, [{ do: 'persist', record: { promised: note, decided: 0 } }])
   }
-  /** Returns a note, or undefined if it is absent or lost. A note that is not synced yet may not be visible. */
+  /**
+   * Returns the value stored by `setNote`, or undefined if it is absent or damaged. A value that is not synced yet may
+   * not be visible.
+   */
   note(name: string): unknown {
     return this.outline(name)?.promised
   }

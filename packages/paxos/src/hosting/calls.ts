@@ -23,7 +23,10 @@ export interface PendingWrite extends WaitingCall {
   command: Sealed | undefined
   /** True if the call has been sent to the current leader. */
   isSent: boolean
-  /** How many sends of this call may still be applied. Undefined if the call was never sent. */
+  /**
+   * How many transmissions of this call a leader may still apply, which decides whether a failure can report that it
+   * did not run. Undefined if the call was never sent.
+   */
   open?: number
   /** True for a tell from another group. The proxy never abandons such a tell, and the group drops duplicates. */
   readonly isNumbered?: boolean
@@ -38,7 +41,10 @@ export interface NumberedBatch {
   readonly arrived: Later<void>
 }
 interface PendingRead extends WaitingCall {
-  /** True if the read only checks that the group has a state (numbered-tells.ts). */
+  /**
+   * True if the read only checks that the group's state has been initialized, before tells from other groups are
+   * forwarded (numbered-tells.ts).
+   */
   readonly isProbe?: true
   readonly query: Sealed
   readonly isStale: boolean
@@ -73,7 +79,7 @@ export interface ProxyState {
   /** Numbers of the deferred replies that have arrived. The proxy acknowledges them, so the group can drop them. */
   receivedReplies: number[]
   isFlushScheduled: boolean
-  /** True if calls wait in the proxy because the window is full. */
+  /** True if calls wait in the proxy because the limit of calls in flight to the leader (the window) is reached. */
   isHeld: boolean
   isSearching: boolean
   /** When the last search for replicas began. The next waits `searchDelayMs`. `size` is the expected replica count. */
@@ -95,15 +101,24 @@ export interface ProxyState {
   /** How many calls were refused for overload or have timed out. `refusal` caches the overload error. */
   refused: number
   refusal: GroupRefused | undefined
-  /** True if a warning about stalled numbered tells was logged, and no write has been answered since. */
+  /**
+   * True if the proxy has warned that tells from other groups are stalled, and no write has been answered since.
+   * Prevents repeated warnings.
+   */
   isStallLogged: boolean
-  /** Numbered tells that wait until the group is known to have a state. Undefined once that is known. */
+  /**
+   * Tells from other groups that wait until this group's state is known to be initialized. Undefined once that is
+   * known.
+   */
   early: NumberedBatch[] | undefined
 }
 type Names = 'flush' | 'look' | 'sought' | 'ended'
 export type ProxyContext = Context<ProxyState, Names>
 
-/** Microtasks to wait before a flush: slightly more than a caller needs from a reply to its next call. */
+/**
+ * Microtasks to wait before sending queued calls, so that callers that just got replies can add their next calls to the
+ * same batch.
+ */
 const FLUSH_DELAY_MICROTASKS = 16
 
 export function initialProxyState(group: string): ProxyState {

@@ -19,7 +19,10 @@ import { ReportQueue } from './reports.ts'
 export type Divergence =
   /** A hash differs, caused by one of `handlers`. `version` is that of the behavior that answered the calls. */
   | { readonly kind: 'result' | 'state'; readonly slot: number; readonly handlers: string[]; readonly version: number }
-  /** The replay matches the answers of an earlier version, but `upgrade` would change that state. */
+  /**
+   * Replaying the log reproduces the replies of an earlier `version` of the behavior, but the `upgrade` hook would
+   * change that state, and has no snapshot to run on.
+   */
   | { readonly kind: 'upgrade'; readonly slot: number; readonly version: number }
   /** This code cannot load the state: the code is older than the state, or a hook has thrown. */
   | { readonly kind: 'unreadable'; readonly slot: number; readonly reason: string; readonly version?: number }
@@ -32,15 +35,18 @@ interface Turn {
 
 /** A state with at most this many values is cheap to hash, so every checksum covers it. */
 const SMALL_STATE_VALUES = 500
-/** The share of time that hashing a large state may take. */
+/** The fraction of elapsed time that a leader may spend hashing a large state for checksums. */
 const HASHING_MS_PER_MS = 0.02
-/** How long hashing may run before that share applies. */
+/** The burst allowance: how many ms of hashing may be spent before HASHING_MS_PER_MS limits it. */
 const HASHING_MS_BURST = 50
 /** The minimum hashing cost charged per value, because a simulated clock does not advance during hashing. */
 const MIN_MS_PER_VALUE = 0.000_05
-/** Limits the turns that wait for a checksum. They pile up under a leader of release 8. */
+/**
+ * Limits the handler results kept for comparison with the leader's next checksum. They pile up under a leader of
+ * release 8, which sends none.
+ */
 const MAX_UNCHECKED_TURNS = 20_000
-/** Limits the checksums that wait for verification. They pile up during a divergence. */
+/** Limits the leader's checksums that wait for verification. They pile up while this replica's state has diverged. */
 const MAX_EXPECTED_CHECKSUMS = 10_000
 
 export class CheckedMachine implements Machine<Sealed, Sealed> {
@@ -56,11 +62,17 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
    */
   isAuthor = false
   readonly reports = new ReportQueue(() => this.isAuthor)
-  /** Why the state cannot be stored, as reported by a checksum after the last snapshot. */
+  /**
+   * Why the leader could not snapshot the state, as reported by a checksum after the last snapshot. Quoted when the
+   * group refuses to open.
+   */
   unstorable: string | undefined = undefined
   /** Called with the reason when a snapshot first fails. */
   onUnstorable: ((reason: string) => void) | undefined = undefined
-  /** Why the last snapshot failed on this replica. The next field is true once a checksum has recorded that. */
+  /**
+   * Why the last snapshot failed on this replica. The next field is true once a checksum has put that reason into the
+   * log.
+   */
   #snapshotError: string | undefined = undefined
   #isSnapshotErrorRecorded = false
   /** The time in ms that the last hash of a large state took. */
@@ -81,7 +93,10 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #stateHash: number | undefined = undefined
   /** The handlers that have run since the last checksum of the state. */
   readonly #unhashed = new Set<string>()
-  /** The handlers whose effect on the state a checksum has covered since the group was last idle. */
+  /**
+   * The handlers that have been followed by a hash of the state since the group was last idle. A turn of any other
+   * handler forces such a hash.
+   */
   readonly #covered = new Set<string>()
   #hasNewHandler = false
   readonly #hashing = new Budget(HASHING_MS_PER_MS, HASHING_MS_BURST)
@@ -93,14 +108,15 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#timed = timed
     group.onTurn = (handler, hash) => this.#noteTurn(handler, hash)
     group.onReport = (report, isChecked) => {
-      // without a checksum, nothing shows whether an earlier leader has published this report
+      // a follower queues the report only if a checksum will cover the turn; otherwise it could not tell whether a
+      // leader has already published it
       if (this.isAuthor || (isChecked && this.divergence === undefined)) this.reports.add(this.#slot, report)
     }
   }
 
   apply(command: Sealed, at: { readonly slot: number; readonly time: number }): Sealed {
     this.#slot = at.slot
-    // there is no state to apply the command to; the placeholder reply never leaves the replica
+    // this code could not load the state, so return the command as a placeholder reply, which never leaves the replica
     if (this.divergence?.kind === 'unreadable') return command
     const reply = this.#timed.apply(command, at)
     if (this.#group.logged.length > 0 && !this.isAuthor && this.reports.wasReported(at.slot)) this.#group.logged = []
@@ -172,11 +188,17 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   get hasUnrecordedState(): boolean {
     return this.#unhashed.size > 0
   }
-  /** Whether a handler has run that no checksum of the state has covered since the group was last idle. */
+  /**
+   * True if a handler has run for the first time since the group was last idle, so the next checksum must include a
+   * hash of the state.
+   */
   get hasNewHandler(): boolean {
     return this.#hasNewHandler
   }
-  /** Makes every handler count as new again, so that its next turn causes a checksum of the state. */
+  /**
+   * Forgets which handlers have run, so that the next turn of each forces a checksum with a hash of the state. Called
+   * when the group is idle.
+   */
   forgetHandlers(): void {
     this.#covered.clear()
     this.#hasNewHandler = false
@@ -217,7 +239,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   #sums(from: number, to: number): Map<string, number> {
     const sums = new Map<string, number>()
     for (const { slot, handler, hash } of this.#turns) {
-      // an odd factor for each slot, so that two results cannot trade places
+      // weight each hash by its slot, so that swapping two results changes the sum
       if (slot >= from && slot <= to) sums.set(handler, ((sums.get(handler) ?? 0) + Math.imul(hash, slot * 2 + 1)) | 0)
     }
     return sums
@@ -239,7 +261,10 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     if (this.divergence !== undefined || this.#expected.length > 0) return false
     return this.isAuthor || !this.#expectsChecksums || this.lastTurn <= this.#trusted
   }
-  /** Stops waiting for checksums after a long gap: the leader is unreachable, or runs release 8. */
+  /**
+   * Lets the state count as verified without the leader's checksums, when they are long overdue: the leader is
+   * unreachable, or runs release 8.
+   */
   stopWaiting(): void {
     this.#expectsChecksums = false
   }

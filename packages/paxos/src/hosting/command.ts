@@ -22,7 +22,10 @@ export type Command =
        * (replica-driver.ts).
        */
       key?: string,
-      /** A hash of the arguments, kept with the key's answer. Release 8 ignores it. */
+      /**
+       * A hash of the arguments, stored with the reply to detect an idempotency key reused for other arguments. Release
+       * 8 ignores it.
+       */
       digest?: string | undefined,
     ]
   /** A tell that may be resent. Numbers grow for each sender `from`, so the group can drop duplicates. */
@@ -43,8 +46,8 @@ export type Command =
   /** Records that the group's outgoing messages up to this number have been delivered. */
   | readonly ['arrived', upTo: number]
   /**
-   * Acknowledges the deferred replies with these numbers. A leader also sends its checksum in this command, with no
-   * numbers, because release 8 then ignores it.
+   * Records that clients have received the deferred replies with these numbers, so the group can drop them. A leader
+   * also sends its checksum in this command, with no numbers, because release 8 then ignores it.
    */
   | readonly ['heard', late: readonly number[], checksum?: Checksum]
 

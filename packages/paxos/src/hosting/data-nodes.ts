@@ -10,9 +10,15 @@ import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 /** The nodes that may have replicas on disk. Stored and sent to other nodes, so the field names are fixed. */
 export interface DataNodes {
   readonly nodes: readonly string[]
-  /** Nodes that founded groups before this list existed. Their replicas may have been replaced long ago. */
+  /**
+   * The founding nodes of groups that were created before this list was introduced. They may or may not still have
+   * replicas.
+   */
   readonly founders: readonly string[]
-  /** For each group that was founded with vacancies, the nodes that were present. Only they may know of that group. */
+  /**
+   * For each group that was created while some of its nodes were down: the nodes that were up. Only they may know of
+   * that group.
+   */
   readonly majorities: readonly (readonly string[])[]
   /** True once all groups have regained their replicas after a recovery from one disk (regrowth-watch.ts). */
   readonly isRegrown?: true

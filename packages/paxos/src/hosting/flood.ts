@@ -10,7 +10,7 @@
 
 /** The length of a period in which refusals and answers are counted. */
 const PERIOD_MS = 150
-/** This many consecutive periods start or end a flood. */
+/** This many consecutive overloaded periods start a flood (sustained overload), and as many without refusals end it. */
 const PERIODS_TO_SWITCH = 2
 /** A period is overloaded if it has more than this many refusals per answer. */
 const OVERLOAD_REFUSAL_RATIO = 1 / 4
@@ -23,7 +23,10 @@ export class Flood {
   #refused = 0
   /** Consecutive periods with many refusals, up to PERIODS_TO_SWITCH. */
   #overloadedPeriods = 0
-  /** Consecutive periods without refusals. One is not enough, as a stalled thread also refuses nothing. */
+  /**
+   * Consecutive periods without refusals, counted to detect the end of a flood. One is not enough, as a stalled thread
+   * also refuses nothing.
+   */
   #quietPeriods = 0
 
   get isOn(): boolean {

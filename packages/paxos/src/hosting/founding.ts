@@ -86,7 +86,10 @@ async function chooseNodes(
   await Promise.all(outdated.map(([name]) => syncDataNodes(ctx, name, add)))
   return chosen
 }
-/** Merges `add` into a node's list of data nodes, and returns the result. Undefined if the node has no store. */
+/**
+ * Merges `add` into one node's list of the nodes that have replicas on disk, and returns the result. Undefined if that
+ * node has no store.
+ */
 export async function syncDataNodes(
   ctx: Pick<Context, 'lookup'>,
   node: string,
@@ -95,13 +98,17 @@ export async function syncDataNodes(
   const onNode = (await nodeReplicasOf(ctx, node)).with({ deadline: STORE_DEADLINE_MS })
   return await askStore(onNode, { for: 'data nodes', ...(add && { add }) })
 }
-/** Adds `node` to every list of data nodes. Call this before `node` gets a replica of an existing durable group. */
+/**
+ * Adds `node` to every node's list of the nodes that have replicas on disk. Call this before `node` gets a replica of
+ * an existing durable group.
+ */
 export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
   const up = nodesWithQueries(ctx).filter(name => nodesOf(ctx).includes(name))
   const answers = await Promise.allSettled(
     up.map(name => syncDataNodes(ctx, name, { ...NO_DATA_NODES, nodes: [node] })),
   )
-  // the new node may outlive all nodes that know that the groups have regrown
+  // after a recovery, tell the new node too that all groups have their replicas again, as it may outlive the nodes that
+  // know this
   if (
     answers.some(
       result => result.status === 'fulfilled' && result.value?.recovery !== undefined && result.value.list.isRegrown,
@@ -114,7 +121,8 @@ export async function noteDataNode(ctx: Founder, node: string): Promise<void> {
 export async function resumeFounding(ctx: Founder, kind: ReplicaKind, status: GroupStatus): Promise<void> {
   const { members, silent, report } = status
   const [spec] = members
-  // the remains of a founding that another founding has superseded must never become a group
+  // do nothing if a node is silent or the members come from two attempts to create the group: a superseded attempt must
+  // never be completed
   if (spec === undefined || silent.length > 0 || members.some(replica => replica.founders[0] !== spec.founders[0]))
     return
   const names = members.map(({ member }) => member)

@@ -27,7 +27,7 @@ import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 import { namesFrom } from './stored-values.ts'
 
 type By = Pick<Context, 'lookup'>
-/** The behavior of a group's replicas. */
+/** The type of the behavior that a group's replica actors run. */
 export type ReplicaKind = ReplicaBehavior
 
 /** The result of `replicas(ref).inspect()`. */
@@ -136,8 +136,8 @@ export async function findReplicas(
   return found.flat()
 }
 /**
- * Like `findReplicas`, but starts the replicas that are on disk if none runs. After a power failure of all nodes,
- * nothing else may start them.
+ * Like `findReplicas`, but if no replica runs, starts those that are stored on the nodes' disks. After a power failure
+ * of all nodes, nothing else may start them.
  */
 export async function findOrStartReplicas(
   by: By,

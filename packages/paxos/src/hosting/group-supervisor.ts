@@ -53,22 +53,32 @@ interface State {
    * True once a replica was seen running. Until then there is nothing to supervise, as `open` may have been refused.
    */
   hasRun: boolean
-  /** The members that the last check did not find. A single check may miss a member whose name is changing owner. */
+  /**
+   * The voters that the last check did not find. A voter is replaced only after two misses in a row, as one check may
+   * miss it while its name is changing owner.
+   */
   missed: readonly string[]
   /** When the next check is due, in ms by `clock`. It runs at once if the nodes that are up differ from `nodes`. */
   due: number
   nodes: string
-  /** True if the last check found all replicas, and the supervisor has watched them since. */
+  /**
+   * True if the last check found all replicas, and the supervisor has watched them since. `open` then needs no check.
+   */
   isCalm?: boolean
-  /** How many consecutive checks lacked an answer from a node or replica that is up. */
+  /**
+   * How many consecutive checks lacked an answer from a node or replica that is up. Sets the backoff between checks.
+   */
   unanswered?: number
   /** True if a program has opened or called the group since this supervisor started. */
   isOpened?: true
-  /** The `nodes` option of the latest `open` call. */
+  /** The `nodes` option of the latest `open` call. Restricts where a recovered group may add replicas. */
   allowedNodes?: readonly string[] | undefined
   /** Nodes on which a recovered group could not start a replica. */
   unfitNodes?: string[] | undefined
-  /** How many checks have found all replicas. */
+  /**
+   * How many checks have found all replicas of a keyed actor. Unless a program has opened it, the time between checks
+   * doubles with each.
+   */
   calmLooks?: number
   /** True if the error about two groups with this name has been logged. */
   isTwinTold?: boolean
@@ -91,9 +101,15 @@ const HEALTHY_CHECK_INTERVAL_MS = 30_000
 const DEGRADED_CHECK_INTERVAL_MS = 1_000
 /** The time between checks during a reconfiguration. */
 const BUSY_CHECK_INTERVAL_MS = 100
-/** Replaces HEALTHY_CHECK_INTERVAL_MS for the group of a key, as there may be thousands of such groups. */
+/**
+ * The time between checks of a healthy keyed actor's group. Longer than HEALTHY_CHECK_INTERVAL_MS, as there may be
+ * thousands of such groups.
+ */
 const KEY_CHECK_INTERVAL_MS = 300_000
-/** How long a founding waits for nodes that were silent. It needs the answers of all, and they may only be busy. */
+/**
+ * How long the creation of a group waits for nodes that did not answer at first. All must confirm that they have no
+ * data of it, and they may only be busy.
+ */
 const FOUNDING_DEADLINE_MS = 10_000
 
 /** The supervisor's behavior, called 'warden' on the wire. `inner` is the behavior of the group's replicas. */
@@ -107,8 +123,8 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
     },
     handlers: {
       /**
-       * Resolves once the group's replicas run. Uses the caller's spec, because an earlier founding may have failed on
-       * account of its spec.
+       * Finds or creates the group, and resolves once its replicas run. Uses the caller's spec, not the supervisor's,
+       * which may be the invalid spec of an earlier, failed attempt.
        */
       async open(ctx, requested) {
         const reply = ctx.later<void>()
@@ -147,7 +163,7 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         return reply
       },
     },
-    // a check may take long if nodes do not answer
+    // these handlers interleave, as a check of the group may take long if nodes do not answer
     options: { inspect: { interleave: true }, exchange: { interleave: true } },
     supervision: { onFault: 'resume' },
   }
@@ -189,8 +205,8 @@ export async function supervisorOf(
 }
 
 /**
- * Backs off exponentially: busy nodes answer late, and thousands of supervisors that retry at once would keep them
- * busy.
+ * Returns the delay before the next check when nodes or replicas did not answer. It backs off exponentially, as
+ * thousands of supervisors that retry at once would keep busy nodes busy.
  */
 function retryDelay({ unanswered = 0 }: State): number {
   return Math.min(BUSY_CHECK_INTERVAL_MS * 2 ** Math.max(0, unanswered - 1), HEALTHY_CHECK_INTERVAL_MS)
@@ -270,8 +286,8 @@ async function growthCandidates(
   return all
 }
 /**
- * Returns the ms until the next check of a healthy key. A key that was only woken by its nodes is checked sooner, as it
- * may soon have nothing left to do.
+ * Returns the ms until the next check of a healthy keyed actor. If it was started only for pending work, not by a
+ * caller, it is checked sooner, so that it can be passivated when done.
  */
 function keyCheckDelay(state: State): number {
   state.calmLooks = (state.calmLooks ?? 0) + 1
@@ -280,16 +296,16 @@ function keyCheckDelay(state: State): number {
     : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
 }
 /**
- * True if an unopened key is idle on all replicas. False while any node runs release 8, which would fail to open a key
- * whose supervisor stops meanwhile.
+ * True if a keyed actor that no program has opened is idle on all replicas. False while any node runs release 8, which
+ * would fail to open a key whose supervisor stops meanwhile.
  */
 function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
   if (ctx.state.isOpened === true || nodesWithQueries(ctx).length < sites(ctx).length) return false
   return replicas.every(one => one.isIdle === true && one.decided === decided)
 }
 /**
- * Stops an idle key's replicas and this supervisor. Each replica writes its wake note as it stops, and the next call
- * restarts them. If a last-moment call has set a timer, the supervisor stays and restarts them.
+ * Stops an idle keyed actor's replicas and this supervisor. Each replica stores when it must next run, and the next
+ * call restarts them. If a last-moment call has set a timer, the supervisor stays and restarts them.
  */
 async function passivate(ctx: SupervisorContext, group: string, { report: { replicas } }: GroupStatus): Promise<void> {
   await Promise.allSettled(replicas.map(({ ref }) => ref.stop()))

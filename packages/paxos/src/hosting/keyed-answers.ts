@@ -10,13 +10,16 @@ import { Refusal } from '@troupe/actors'
 import { RecentKeys, type Sealed, type StoredRecentKeys } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 
-/** How long a key is remembered, in log time. */
+/** How long an idempotency key is remembered, in log time. */
 const KEY_RETENTION_MS = 300_000
-/** The most answers that are kept. The oldest is evicted first. */
+/** The most answers kept for repeats of calls with an idempotency key. The oldest is evicted first. */
 const MAX_ANSWERS = 10_000
 /** The limit on the total size of the answers. The newest is kept even if it alone is larger. */
 const MAX_ANSWER_BYTES = 8 * 2 ** 20
-/** The limit on keys whose answers were evicted. Each takes 8 bytes of a snapshot. */
+/**
+ * The limit on remembered idempotency keys whose answers were evicted; at the limit, new keys are refused. Each takes 8
+ * bytes of a snapshot.
+ */
 const MAX_DROPPED_KEYS = 2_000_000
 
 interface KeyedAnswerWire {
@@ -25,7 +28,7 @@ interface KeyedAnswerWire {
   /** The number of the call's deferred reply. `answer` is a placeholder for that reply until `isGiven` is set. */
   readonly late?: number | undefined
   readonly isGiven?: true
-  /** A hash of the call's arguments. */
+  /** A hash of the call's arguments, to detect an idempotency key that is reused for other arguments. */
   readonly digest?: string
 }
 /** The table as plain data in a snapshot, so the names are fixed. `lost` is the log time of the last evicted answer. */
@@ -39,7 +42,7 @@ export class KeyedAnswers {
   readonly #known = new Map<string, KeyedAnswerWire>()
   /** Maps the number of a deferred reply to its call's key. */
   readonly #keysByReplyNumber = new Map<number, string>()
-  /** The keys whose answers were evicted. */
+  /** The idempotency keys whose answers were evicted. A repeat with such a key is refused instead of running again. */
   readonly #dropped = new RecentKeys(KEY_RETENTION_MS)
   #bytes = 0
   /** The log time of the last evicted answer. */
@@ -48,7 +51,10 @@ export class KeyedAnswers {
   get(key: string): Sealed | undefined {
     return this.#known.get(key)?.answer
   }
-  /** Returns the error for a call with this key that can neither run nor get the first answer; otherwise undefined. */
+  /**
+   * Returns the error for a call whose idempotency key was used with other arguments, has lost its answer, or does not
+   * fit into the table; otherwise undefined.
+   */
   refusalOf(key: string, digest: string | undefined): Refusal | undefined {
     const known = this.#known.get(key)
     if (known !== undefined) {

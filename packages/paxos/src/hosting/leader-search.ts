@@ -49,7 +49,7 @@ export function isBetterLeader(
   // a follower may reach a leader that this client cannot, or may have older information than this thread
   if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || isRuledOut(ctx, leader))) return false
   if (state.leader === undefined) return true
-  // a relay is only for a client that has no leader
+  // ignore an offered relay, as the proxy already has a leader
   if (isRelayed) return false
   if (state.isRelayed || ballot === undefined) return isItself
   // a replica that was stalled may still believe that it leads
@@ -61,7 +61,8 @@ export function isBetterLeader(
  */
 export function followLeader(ctx: ProxyContext, named: Ref<ReplicaEndpoint> | undefined, isRelayed = false): void {
   const { state } = ctx
-  // a follower names its last leader until there is a new one; bouncing between the two would keep all nodes busy
+  // ignore a leader whose node is gone: followers keep naming it until there is a new one, and retrying it would keep
+  // all nodes busy
   const leader = named !== undefined && isPlaceGone(ctx, named) ? undefined : named
   if (state.leader !== undefined) ctx.unwatch(state.leader)
   state.leader = leader

@@ -16,7 +16,10 @@ export class MajorityWatch {
   constructor(electionTimeout: number = DEFAULTS.electionTimeout) {
     this.#graceMs = GRACE_ELECTION_TIMEOUTS * electionTimeout
   }
-  /** Records whether the group has a majority. Returns true if the caller should report that now. */
+  /**
+   * Records whether the group has a majority. Returns true if the caller should update the health report now: the
+   * majority has been missing for a while, or is back.
+   */
   observe(hasMajority: boolean, now: number): boolean {
     const reportedAt = this.#reportedAt
     if (hasMajority) {

@@ -52,8 +52,8 @@ export interface RunningReplica {
   readonly readonly: readonly string[]
 }
 /**
- * The registry's state. Without a store it moves when its node leaves, perhaps to another release, so the names are
- * fixed.
+ * The state of a node's replica registry. A registry without a store moves when its node leaves, perhaps to another
+ * release, so the field names are fixed.
  */
 interface State {
   readonly running: ByGroup<RunningReplica>
@@ -118,7 +118,7 @@ export const nodeReplicas = behavior(import.meta, {
       const { seat: spec, behavior } = one
       const { group, member, isDurable, isNew } = spec
       const { self } = ctx
-      // two replicas of one member would vote twice
+      // refuse a member that already runs here with another behavior, as it would vote twice
       const known = ctx.state.running.get(group)?.get(member)
       if (known !== undefined && known.behavior !== behavior)
         throw new GroupRefused(
@@ -176,7 +176,7 @@ export const nodeReplicas = behavior(import.meta, {
       })
       return written
     },
-    /** Deletes a member's spec, log and wake note from the store. */
+    /** Deletes a member's spec, log and scheduled start time (wake note) from the store. */
     forget(ctx, member: string): void {
       forget(ctx, member)
       if (ctx.state.store !== undefined && ctx.state.seats.size === 0) void announceEmpty(ctx)
@@ -256,7 +256,10 @@ function warnOfDamage(ctx: ReplicasContext, store: Store): void {
   for (const place of store.takeDamage())
     ctx.log.warn(`${ctx.state.folder}/${place}: the disk has not returned what was written there: check the disk`)
 }
-/** Warns, once per store, that the store is a restored backup. Only the other replicas know what it lacks. */
+/**
+ * Warns, once per store, that the store is a restored backup, whose replicas must catch up from the others before they
+ * vote.
+ */
 function warnOfRestoredBackup({ state, log }: ReplicasContext, { member, founders }: ReplicaSpec): void {
   if (state.isCopyTold || founders.length === 1) return
   state.isCopyTold = true
@@ -282,8 +285,8 @@ function forget({ state: { store, seats } }: ReplicasContext, member: string): v
   remove(seats, member)
 }
 /**
- * Removes this node from all lists of data nodes, so that foundings no longer wait for it. A missed removal is
- * harmless.
+ * Removes this node, which has deleted its last replica, from every node's list of nodes with data, so that creating a
+ * group no longer waits for it. A missed removal is harmless.
  */
 async function announceEmpty(ctx: ReplicasContext): Promise<void> {
   const remove = environmentOf(ctx).node!

@@ -9,7 +9,10 @@ import type { ProxyContext, NumberedBatch } from './calls.ts'
 import type { CallResult, Command } from './command.ts'
 import { isNotBegun } from './group-errors.ts'
 
-/** A read that checks whether the group has a state. No behavior has this handler, so the read runs no user code. */
+/**
+ * A read that checks whether the group's state has been initialized. No behavior has this handler, so the read runs no
+ * user code.
+ */
 const PROBE: Command = ['call', '~probe', [], undefined, true]
 
 export function enqueueNumbered(ctx: ProxyContext, batch: NumberedBatch): void {
@@ -19,7 +22,10 @@ export function enqueueNumbered(ctx: ProxyContext, batch: NumberedBatch): void {
   const read = { reply: undefined, since: clock(ctx), until: Infinity, isStale: false, isSent: false, tries: 0 }
   state.reading.set(++state.reads, { ...read, query: seal(ctx, PROBE), next: state.next, isProbe: true })
 }
-/** Handles the answer to the probe, and releases the waiting tells. Returns false if the probe must be repeated. */
+/**
+ * Handles the answer to the read that checks whether the group's state is initialized. If it is, releases the waiting
+ * tells; if not, returns false so that the read is repeated.
+ */
 export function takeProbe(ctx: ProxyContext, answer: CallResult): boolean {
   if ('error' in answer && isNotBegun(answer.error)) return false
   for (const batch of ctx.state.early!) enqueue(ctx, batch)

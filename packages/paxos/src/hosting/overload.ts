@@ -15,14 +15,14 @@ import { MAX_WINDOW_CALLS } from './window.ts'
 type Kind = 'write' | 'read'
 
 const MAX_WAITING_CALLS = 65_536
-/** The share of its timeout that a call may spend in the queue during a burst. */
+/** In a short burst: a call is refused if its estimated wait in the queue exceeds this fraction of its timeout. */
 const BURST_WAIT_SHARE = 0.8
-/** The share of its timeout that a call may spend in the queue during a flood. */
+/** In sustained overload (a flood): a call is refused if its estimated wait exceeds this fraction of its timeout. */
 const FLOOD_WAIT_SHARE = 0.05
 
 /**
- * Throws if a call with `ms` until its deadline may not join the queue. Stale reads have no window, as any replica
- * answers them.
+ * Admission control: throws GroupRefused if the queue is full, or too long for a call with `ms` until its deadline.
+ * Stale reads skip the latter check, as any replica answers them.
  */
 export function admit(state: ProxyState, kind: Kind | 'stale', ms: number): void {
   const { pending, reading } = state
@@ -38,8 +38,8 @@ function fits({ flood, window, writeSpeed, readSpeed }: ProxyState, kind: Kind, 
 }
 
 /**
- * Updates the load measurements on each tick. In a flood, refuses the calls that were admitted while it looked like a
- * burst.
+ * Updates the load measurements on each tick. Once an overload proves sustained (a flood), refuses the unsent asks that
+ * were admitted under the looser limit for bursts.
  */
 export function reviewLoad(ctx: ProxyContext, now: number): void {
   const { state } = ctx

@@ -53,8 +53,8 @@ export class Peers {
     this.#watched = undefined
   }
   /**
-   * Returns the leader, once, if its node is gone. This is faster than the watch, which fires only after all other
-   * nodes have confirmed the loss, and one of them may be stalled.
+   * Returns the leader's name, only once, if the leader's node is gone. This is faster than the watch, which fires only
+   * after all other nodes have confirmed the loss, and one of them may be stalled.
    */
   takeLost(): string | undefined {
     if (this.#watched === undefined || !isPlaceGone(this.#ctx, this.#watched)) return undefined

@@ -15,7 +15,10 @@ export interface GroupView {
   readonly running: readonly string[]
   /** The voters that cannot be found, although their nodes are up. */
   readonly lost: readonly string[]
-  /** The nodes that may get one more voter, the best one first. Only a recovered group has any. */
+  /**
+   * The nodes on which a voter may be added, best first. Set only for a group that was recovered from a single disk and
+   * must grow back.
+   */
   readonly growsOn?: readonly string[]
 }
 /** A requested change: remove a member, add a member, or both. */

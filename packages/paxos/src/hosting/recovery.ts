@@ -36,7 +36,7 @@ export interface RecoveryDeps {
   readonly node: string
   /** When the recovery began, in ms since 1970. */
   readonly at: number
-  /** The sealed command 'recovered'. */
+  /** The serialized 'recovered' command, which is appended to each converted log. */
   readonly command: Sealed
   readonly random: () => number
 }
@@ -49,7 +49,10 @@ interface Candidate {
 /** The recovery syncs after this many bytes, because writes stay in memory until they are synced. */
 const MAX_UNSYNCED_BYTES = 2 ** 23
 
-/** Converts all replicas in the store, and returns the groups that may have lost data. */
+/**
+ * After a recovery from one disk, makes each stored replica the only voter of its group. Returns the groups that may
+ * have lost data.
+ */
 export async function recoverReplicas(store: Store, deps: RecoveryDeps): Promise<RecoveredGroup[]> {
   const recovered: RecoveredGroup[] = []
   let unsyncedBytes = 0
@@ -126,7 +129,7 @@ function convert({ spec, log, members }: Candidate, deps: RecoveryDeps): Map<str
 }
 
 function describe({ spec, log, members }: Candidate, { node, at }: RecoveryDeps): RecoveredGroup {
-  // an interrupted conversion may have added entries
+  // find the time of the last real entry, skipping any that an interrupted recovery has appended
   const time = log.votes.findLast(({ value }) => value.time !== at)?.value.time ?? log.snapshot?.time
   return {
     group: spec.group,

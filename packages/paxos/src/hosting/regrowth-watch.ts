@@ -1,5 +1,5 @@
 // Runs on the node whose disk a cluster was recovered from, and notifies the other nodes when all groups have their
-// replicas again. Until then they found no group while this node is down, as it may have the only replica
+// replicas again. Until then, they must not create a group while this node is down, as it may have the only replica
 // (founders.ts).
 //
 // Invariants:
@@ -17,7 +17,7 @@ import { askStore } from './store-queries.ts'
 interface State {
   /** The groups that may still lack a replica; undefined before the first check. */
   groups: string[] | undefined
-  /** The nodes that are up and have been notified. */
+  /** The running nodes that have been notified that all recovered groups have their replicas again. */
   told: string[]
   retry: Timer | undefined
 }
@@ -59,8 +59,8 @@ async function groupsToWatch(ctx: WatchContext): Promise<string[]> {
   return (await askStore(onNode, { for: 'schedule' })).map(({ spec }) => spec.group)
 }
 /**
- * True if the group may still lack replicas. The replica of such a group is always due to run (wake-notes.ts), and a
- * due replica counts as growing unless it reports otherwise.
+ * True if a recovered group may still lack replicas. Such a group's replica is always scheduled to start at once
+ * (wake-notes.ts), so a replica scheduled that way counts as growing unless its status shows otherwise.
  */
 async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
   const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)

@@ -12,7 +12,7 @@ import { askStore } from './store-queries.ts'
 
 const STORE_DEADLINE_MS = 5_000
 
-/** The nodes that could take a replica, the best one first. */
+/** Returns the nodes that could take one more replica of a group that was recovered from a single disk, best first. */
 export async function nodesToGrowOn(
   by: Pick<Context, 'lookup'>,
   { founders }: ReplicaSpec,

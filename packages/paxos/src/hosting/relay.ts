@@ -64,7 +64,10 @@ const relay = behavior(import.meta, {
 // these messages may be dropped: the client retries over whichever route exists then
 expendable('detour to a leader', ['open', 'submit', 'read', 'waits', 'leads', 'answers', 'settled'])
 
-/** The most clients that one replica relays for. The oldest is evicted, and asks again if it is still cut off. */
+/**
+ * The most clients for which one replica relays calls to the leader. The oldest is evicted, and asks again if it still
+ * cannot reach the leader.
+ */
 const MAX_RELAYS = 1_000
 
 interface RelayRequest {
@@ -96,7 +99,8 @@ export class Relays {
     if (this.#requests.size > MAX_RELAYS) this.#end(this.#requests.keys().next().value!)
   }
   /**
-   * Handles a leader change: stops all relays, as their clients may reach the new leader, and serves waiting requests.
+   * Handles a leader change: stops all relays, as their clients may reach the new leader directly, and starts relays
+   * for the clients that asked while no leader was known.
    */
   changed(): void {
     for (const [id, { client, relay: spawned }] of [...this.#requests]) {

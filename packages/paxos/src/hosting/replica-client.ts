@@ -75,10 +75,14 @@ const LEADER_INQUIRY_MS = 2 * TICK_INTERVAL_MS
 /** If the leader is silent for this long, the proxy stops sending to it. */
 const LEADER_TIMEOUT_MS = 750
 /**
- * Replaces LEADER_TIMEOUT_MS for a group of one replica: no other replica can answer, and a search adds to its load.
+ * The timeout for a silent leader in a group of one replica. Longer than LEADER_TIMEOUT_MS, as no other replica can
+ * answer, and a search adds to its load.
  */
 const SOLE_LEADER_TIMEOUT_MS = 3_000
-/** How often a client that uses a relay checks whether it can reach the leader directly. */
+/**
+ * How often a proxy that reaches the leader through another replica (a relay) checks whether it can reach the leader
+ * directly again.
+ */
 const DIRECT_RETRY_INTERVAL_MS = 5_000
 /**
  * An ask fails with NoQuorum this long before its deadline, so that the caller gets a reason and not a bare timeout.
@@ -132,7 +136,10 @@ export const groupProxy = behavior(import.meta, {
       scheduleTick(ctx)
       return reply
     },
-    /** Submits numbered tells from another group, and replies once they are decided. The sender then drops them. */
+    /**
+     * Submits tells from another replicated group, numbered for deduplication, and replies once they are decided. The
+     * sender then stops resending them.
+     */
     routeOnce(ctx, _key: string, from: string, number: number, method: string, ...args: unknown[]): Later<void> {
       const { state } = ctx
       if (isIdle(state)) state.lastContactAt = clock(ctx)
@@ -243,10 +250,10 @@ export const groupProxy = behavior(import.meta, {
         return
       }
       const now = clock(ctx)
-      // if the proxy is cut off, every replica would name the leader that did not answer
+      // if the proxy cannot reach the leader, trying a follower is useless, as it would redirect to that same leader
       const untried = state.isCutOff ? [] : found.filter(({ ref }) => !isRuledOut(ctx, ref))
       if (untried.length > 0) followLeader(ctx, untried[Math.floor(ctx.random() * untried.length)]!.ref)
-      // a new replica has no subscribers yet
+      // a newly found replica does not know this proxy yet, so subscribe to its leader announcements
       else if (fresh.length > 0 || now - state.inquiredAt > LEADER_TIMEOUT_MS) askForLeader(ctx, now)
     },
     ended(ctx, id: string, _how: Ended): void {
@@ -260,10 +267,11 @@ export const groupProxy = behavior(import.meta, {
 })
 routesOwnKeys(groupProxy.name)
 
-// these messages may be dropped: the proxy asks again, or has stopped
+// responses to a proxy that has stopped may be dropped silently; a running proxy asks again for any that are lost
 expendable('way to replicas', ['answers', 'settled'])
 
-// both this proxy and the host of a key pass idempotency keys on to the group
+// declares that the group deduplicates by idempotency key, so this proxy and the host of a keyed replicated actor both
+// pass such keys on
 for (const name of ['way to replicas', 'replicated']) remembersCalls(name)
 
 /** Forwards a management call to the group's supervisor, whose ref any replica can supply. */
@@ -323,7 +331,10 @@ function send(ctx: ProxyContext): void {
   const hasMoreReads = sendReads(ctx, leader, held)
   state.isHeld = held < Infinity || hasMoreReads
 }
-/** Sends the reads that no held-back write precedes. Returns true if the read window is full and more reads wait. */
+/**
+ * Sends the reads that arrived before write number `held`, the first write not yet sent. Returns true if the limit of
+ * reads in flight is reached and more wait.
+ */
 function sendReads({ state }: ProxyContext, leader: Ref<ReplicaEndpoint>, held: number): boolean {
   let room = state.window.reads
   for (const [number, read] of state.reading) {
@@ -373,7 +384,9 @@ function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
   return held
 }
 
-/** True if a stale read is unsent, as it is while no replica is known. */
+/**
+ * True if a stale read (one that any replica may answer) has not been sent yet, as happens while no replica is known.
+ */
 function hasUnsentStaleRead({ reading }: ProxyState): boolean {
   return reading.values().some(({ isStale, isSent }) => isStale && !isSent)
 }
@@ -469,8 +482,8 @@ function deliverAnswer(
 }
 
 /**
- * Handles an expired session: renumbers the unapplied calls for a new session, and fails those in doubt. `isSure` means
- * that call `from` was not applied, and so no later call was.
+ * Handles an expired session: renumbers the unapplied calls for a new session, and fails those that may have been
+ * applied. `isSure` means that call number `from` is known not to be applied, and so no later call is.
  */
 function renewSession(ctx: ProxyContext, from: number, isSure: boolean): void {
   const { state } = ctx

@@ -15,8 +15,8 @@ export interface GroupOptions {
   readonly electionTimeout?: number | undefined
   readonly compactAfter?: number | undefined
   /**
-   * True if the group is the actor of a key. There may be thousands, mostly idle, so their replicas restart only when
-   * they are called or have work to do.
+   * True if the group is one entity in a set of actors addressed by key. There may be thousands, mostly idle, so their
+   * replicas restart only when they are called or have work to do.
    */
   readonly isKeyed?: true | undefined
 }
@@ -24,9 +24,14 @@ export interface ReplicaSpec {
   readonly group: string
   readonly member: string
   readonly founders: readonly string[]
-  /** The founders whose nodes were not up: they never start, and new members take their places. */
+  /**
+   * The founding members whose nodes were down when the group was created. They never start; new members replace them.
+   */
   readonly vacancies?: readonly string[]
-  /** For a member that joins later: the voters at that time, as the founders may all be gone. */
+  /**
+   * For a member that joins an existing group: the voters at that time, from which it catches up, as the founders may
+   * all be gone.
+   */
   readonly contacts?: readonly string[]
   /** True if the replica keeps its log on its node's disk. */
   readonly isDurable: boolean

@@ -98,7 +98,8 @@ async function tryStart(ctx: StarterContext, spec: ReplicaSpec): Promise<boolean
     if ((await onNode.ask.seats(spec.group)).some(({ member }) => member === spec.member)) await startStored(ctx, spec)
     return true
   } catch (error) {
-    // a program that imports the behavior opens its group, but no program opens every key
+    // if the behavior is not loaded, retry only for a keyed actor: any other group is started by the program that opens
+    // it
     if (error instanceof BehaviorUnavailable) return spec.options.isKeyed !== true
     if (error instanceof TroupeError) return false
     throw error

@@ -13,7 +13,10 @@ export type ActorReport =
   /** Stored timers or watches call these handlers, which this code lacks. */
   | { readonly kind: 'missingHandlers'; readonly methods: readonly string[] }
 
-/** The most reports that a follower keeps. Only a long replay without checksums has more. */
+/**
+ * The most faults and dead letters that a follower keeps to publish if it becomes leader. Only a long replay without
+ * checksums has more.
+ */
 const MAX_KEPT_REPORTS = 1_000
 const NO_REPORTS: readonly ActorReport[] = []
 

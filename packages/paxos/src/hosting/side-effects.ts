@@ -22,14 +22,17 @@ export class SideEffects {
   readonly #now: () => number
   readonly #propose: (command: Command) => void
   #isLeading = false
-  /** The number of the last message sent. `#awaited` is the last whose delivery is, or was, awaited. */
+  /**
+   * The number of the last outgoing message sent in this term as leader. `#awaited` is the last one for which a
+   * confirmation of delivery was requested.
+   */
   #lastSent = 0
   #awaited = 0
   #isArriving = false
   /** True during a backup (tell-pause.ts). `#isBlocked` is true if the next tell must wait until the backup ends. */
   #isPaused = false
   #isBlocked = false
-  /** The sender for this term as leader. Created with the term's first tell. */
+  /** Sends and retries the group's tells during this term as leader. Created with the term's first tell. */
   #sender: TellSender | undefined = undefined
   readonly #watched = new Map<string, AnyRef>()
   /** The machine's `watchVersion` when the watches were last updated. */
@@ -75,8 +78,8 @@ export class SideEffects {
   }
 
   /**
-   * Pauses or resumes for a backup. A pause holds back tells to groups and all tells behind them, and confirms no
-   * delivery.
+   * Pauses or resumes for a backup. While paused, the leader holds back the next tell to a replicated group and all
+   * messages after it, and records no delivery in the log.
    */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused
@@ -118,7 +121,10 @@ export class SideEffects {
       'arrived',
     )
   }
-  /** Records that the messages up to `upTo` have been delivered. 0 comes from an earlier term, and is ignored. */
+  /**
+   * Proposes a log entry saying that the outgoing messages up to `upTo` were delivered, unless a backup has paused this
+   * replica. 0 means that the wait began in an earlier term, and is ignored.
+   */
   arrived(upTo: number): void {
     if (upTo === 0) return
     this.#isArriving = false
@@ -130,7 +136,8 @@ export class SideEffects {
    * Subscribes a client to deferred replies. The client gets those that are ready, or else an empty acknowledgement.
    */
   waits(client: Ref<ReplicaClient>, numbers: readonly number[]): void {
-    // an acknowledged reply may be requested again, by a repeat of its call through another client
+    // a deferred reply that was already acknowledged and dropped may be requested again, when its call is repeated with
+    // the same idempotency key through another client
     const ready: [number, Sealed][] = []
     for (const number of numbers) {
       const known = this.#machine.deferredReplies.has(number) ? undefined : this.#machine.keyed.deferredReply(number)

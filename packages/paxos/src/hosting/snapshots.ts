@@ -11,11 +11,14 @@ import { Budget } from './budget.ts'
 
 /** A group counts as idle when no handler has changed it for this long. */
 const IDLE_AFTER_MS = 250
-/** A deadline that is missed by this much indicates a stalled thread, behind which calls may be waiting. */
+/**
+ * If the deadline of an idle snapshot is missed by this much, the thread was stalled and calls may be waiting, so the
+ * snapshot is postponed once.
+ */
 const STALL_MS = 50
-/** The share of time that these snapshots may take. */
+/** The fraction of elapsed time that a replica may spend on snapshots other than those for log compaction. */
 const SNAPSHOT_MS_PER_MS = 0.05
-/** How long snapshots may run before that share applies. */
+/** The burst allowance: how many ms of snapshots may be spent before SNAPSHOT_MS_PER_MS limits them. */
 const SNAPSHOT_MS_BURST = 1_000
 /** The minimum cost charged per byte of a snapshot, which limits the load on the disk. */
 const MIN_MS_PER_BYTE = 0.000_01
@@ -56,14 +59,14 @@ export class Snapshots {
     this.#lastTurn = lastTurn
     this.#decided = decided
   }
-  /** Sets the next deadline; Infinity waits for more progress. */
+  /** Sets when the next snapshot of an idle group is due. With Infinity, none is due until another entry is applied. */
   postpone(until: number): void {
     this.#idleAt = until
   }
   isAffordable(now: number): boolean {
     return this.#budget.allows(now)
   }
-  /** Charges other work that an idle group causes to the snapshot budget. */
+  /** Charges `ms` to the time budget for snapshots, for a snapshot or related work such as hashing the state. */
   charge(ms: number): void {
     this.#budget.spend(ms, this.#now())
   }

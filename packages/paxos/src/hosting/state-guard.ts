@@ -19,11 +19,14 @@ import type { ReplicaSpec } from './replica-spec.ts'
 import { Snapshots } from './snapshots.ts'
 import { StateRepair } from './state-repair.ts'
 
-/** The share of time during which replies may wait for checksums. */
+/**
+ * The fraction of elapsed time during which a leader may hold back replies until their checksum is decided. Beyond it,
+ * replies leave at once.
+ */
 const WAITING_MS_PER_MS = 0.03
-/** How long replies may wait for checksums before that share applies. */
+/** The burst allowance: how many ms replies may wait for checksums before WAITING_MS_PER_MS limits it. */
 const WAITING_MS_BURST = 200
-/** How long a checksum waits for calls that it can be proposed with. */
+/** How long a leader delays a pending checksum, so that it can share a proposal with the next calls. */
 const CHECKSUM_DELAY_MS = 2
 /** How long the snapshot of an idle group waits for the last checksum to be decided, so that it covers that entry. */
 const FINAL_CHECKSUM_MS = 20
@@ -59,7 +62,10 @@ export class StateGuard {
   #awaited = 0
   /** When a pending checksum is proposed by itself, unless a batch of calls takes it first. */
   #recordAt = Infinity
-  /** The latest checksum of a leader without a disk. */
+  /**
+   * On the leader of a non-durable group: the latest checksum, which is attached to each outgoing `accept` instead of
+   * being logged.
+   */
   #latest: Checksum | undefined = undefined
   #unverifiedSince = Infinity
 
@@ -161,7 +167,8 @@ export class StateGuard {
     }
     this.#snapshots.postpone(Infinity)
     checked.forgetHandlers()
-    this.#snapshots.charge(2 * checked.hashingMs) // for the final checksum, and that of the next call
+    // budget two hashes of the state: the final checksum's, and the one that the next call will force
+    this.#snapshots.charge(2 * checked.hashingMs)
     return spec.isDurable ? this.#snapshots.take() : []
   }
   /** Proposes a checksum of the state, unless the last checksum covers it. Returns true if it proposed one. */
@@ -176,8 +183,7 @@ export class StateGuard {
     const { spec, machine, checked, propose } = this.#deps
     this.#recordFinal()
     if (!spec.isDurable) {
-      // the others may lack this checksum, and the next leader may be this replica's next incarnation, which lacks it
-      // too
+      // log the last checksum: followers may have missed it, and this replica forgets it if it restarts and leads again
       if (checked.isAuthor && this.#latest !== undefined) propose(machine.seal(['heard', [], this.#latest]))
       return []
     }

@@ -26,11 +26,16 @@ type Effects = ReplicaEffect<Sealed, Sealed>[]
 export const ACCEPT_REPLAY: RepairMessage = { kind: 'fetch', decided: Number.MAX_SAFE_INTEGER, repair: 'accept' }
 export const isRepairMessage = (message: LogMessage<Sealed>): message is RepairMessage => 'repair' in message
 
-/** The time between two requests for a state, in election timeouts. */
+/** The time between a diverged replica's requests for a correct snapshot, in election timeouts. */
 const REQUEST_INTERVAL = 0.25
-/** How long the sender of a request counts as diverged, in election timeouts. */
+/**
+ * How long a replica counts as diverged, and so as no source of a snapshot, after its last repair request; in election
+ * timeouts.
+ */
 const REQUEST_LIFETIME = 1
-/** How long calls wait for a repair before they are refused, in election timeouts. */
+/**
+ * How long a diverged replica waits for a leader with a correct state before it refuses calls, in election timeouts.
+ */
 const REPAIR_TIMEOUT = 5
 
 interface Deps {
@@ -45,9 +50,9 @@ interface Deps {
 export class StateRepair {
   readonly #deps: Deps
   readonly #electionTimeoutMs: number
-  /** The replicas that have requested a state, with the time of their last request. */
+  /** The diverged replicas that have asked this one for a snapshot, with the time of their last request. */
   readonly #requests = new Map<string, number>()
-  /** Since when there has been no leader that could supply a state. */
+  /** Since when this diverged replica has known no leader that could send it a correct snapshot. */
   #withoutSourceSince: number | undefined = undefined
   #requestAt = -Infinity
   #acceptsReplay = false
@@ -66,7 +71,8 @@ export class StateRepair {
   tick(now: number): Effects {
     const { checked, replica, spec, version } = this.#deps
     const { divergence } = checked
-    // no snapshot can repair it, so another replica should lead; if none can, this one leads in order to refuse calls
+    // a replica whose code cannot load the state leaves the leadership to others; if no repair is possible, it may lead
+    // in order to refuse calls
     replica.abstains = divergence?.kind === 'unreadable' && !this.#isIrreparable(now)
     if (divergence === undefined || now < this.#requestAt) return []
     this.#requestAt = now + REQUEST_INTERVAL * this.#electionTimeoutMs

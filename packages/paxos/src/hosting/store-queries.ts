@@ -38,11 +38,11 @@ interface Answers {
   schedule: ScheduledStart[]
   /** The group's stored replicas. Undefined if one of them runs, is damaged, or is too large to send. */
   logs: StoredReplica[] | undefined
-  /** The node's list of data nodes. Undefined if the node has no store. */
+  /** This node's list of the nodes that have replicas on disk. Undefined if the node has no store. */
   'data nodes': NodeData | undefined
-  /** True if the node has been paused without a gap. */
+  /** True if the node's tells between groups have been paused for the backup without interruption. */
   pause: boolean
-  /** The ms until the node's pause ends. */
+  /** The ms for which backups still pause the node's tells between groups. */
   'remaining pause': number
 }
 /** The part of the replica registry's state that queries use. `seats` has the stored specs. */
@@ -51,9 +51,9 @@ interface RegistryState {
   readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>
   readonly running: ReadonlyMap<string, ReadonlyMap<string, { readonly seat: ReplicaSpec; readonly ref: object }>>
   readonly recovery?: RecoveryRole
-  /** The list of data nodes, cached after the first read. */
+  /** The list of the nodes that have replicas on disk, cached after the first read. */
   dataNodes?: DataNodes
-  /** The pauses of running backups. Created by the first backup. */
+  /** The pauses of tells between groups that running backups hold on this node. Created by the first backup. */
   pauses?: Pauses
 }
 
@@ -61,7 +61,7 @@ const FIRST_RELEASE_WITH_QUERIES = 9
 /** The largest log that a query returns. It is small, as a backup fetches several groups at a time. */
 const MAX_LOG_BYTES = 2 * 2 ** 20
 
-/** The names of the nodes that understand queries. */
+/** Returns the names of the nodes that can answer a `StoreQuery`: those of release 9 or later. */
 export function nodesWithQueries(by: Pick<Context, 'lookup'>): string[] {
   return sites(by).flatMap(({ name, release }) => (release >= FIRST_RELEASE_WITH_QUERIES ? [name] : []))
 }
@@ -100,7 +100,8 @@ export async function answerQuery(
     }
     case 'pause':
       return (
-        store === undefined || (await applyPause(by, (registryState.pauses ??= new Map()), durableRefs(registryState), query))
+        store === undefined ||
+        (await applyPause(by, (registryState.pauses ??= new Map()), durableRefs(registryState), query))
       )
     case 'remaining pause':
       return registryState.pauses === undefined ? 0 : remainingPauseMs(by, registryState.pauses)

@@ -69,8 +69,8 @@ function resealedSnapshot(snapshot: Snapshot): Snapshot {
 }
 
 /**
- * Encodes the names of a behavior for a replica's spec. The result is text, because older releases forward specs
- * unchanged and cannot send bytes in them.
+ * Encodes a behavior's names (`namesIn`) as base64 for a replica's spec. The result is text, because older releases
+ * forward specs unchanged and cannot send bytes in them.
  */
 export function namesOf(by: Pick<Context, 'lookup'>, behavior: AnyBehavior): string {
   return Buffer.from(seal(by, namesIn(behavior)).bytes).toString('base64')

@@ -10,28 +10,31 @@ import { clock } from '@troupe/actors/hosting'
 
 type By = Pick<Context, 'lookup'>
 /**
- * The request that a backup sends to each node.
+ * The request that a backup sends to each node, to pause or resume the tells between durable groups.
  *
  * Invariants:
  * - Followers pause too, so a leader change does not end the pause.
  * - A pause that is not renewed expires, as its backup may have been killed.
- * - A node confirms a pause only if it had no gap.
+ * - A node confirms a pause only if it was never interrupted.
  */
 export interface PauseRequest {
   /** The backup's id, which distinguishes concurrent backups. */
   readonly backup: string
   readonly step: 'pause' | 'renew' | 'resume'
 }
-/** The request that a node sends to a replica, as the argument of `status`. A `pauseMs` of 0 ends the pause. */
+/**
+ * A node's request that a replica hold back its tells to other groups for `pauseMs`, during a backup; 0 ends the pause.
+ * It is sent as the argument of `status`.
+ */
 export interface ReplicaPause {
   readonly pauseMs: number
 }
-/** By backup id: until when that backup has paused this node, in ms by `clock`. */
+/** By backup id: until when that backup has paused this node's tells between groups, in ms by `clock`. */
 export type Pauses = Map<string, number>
 
-/** A pause expires after this long unless it is renewed. */
+/** A backup's pause of tells expires after this long unless renewed, in case the backup was killed. */
 const PAUSE_LEASE_MS = 30_000
-/** How often a backup renews its pause. */
+/** How often a running backup renews its pause of the tells between groups. */
 const RENEW_EVERY_MS = 10_000
 
 // ── on each node ────────────────────────────────────────────────────────────────────────────────────────────────

@@ -17,7 +17,10 @@ import {
 } from '@troupe/actors'
 import { deadLetter, type NumberedTell, targetOf, TELL_BATCH, tellOnce } from '@troupe/actors/hosting'
 
-/** The kind of a tell's target: an actor's address, a key of an unreplicated group, or a replicated actor. */
+/**
+ * The kind of a tell's target: a plain actor (`direct`), an actor addressed by key that is not replicated (`keyed`), or
+ * a replicated actor.
+ */
 type Route = 'direct' | 'keyed' | 'replicated'
 interface Addressed {
   readonly to: AnyRef
@@ -46,7 +49,7 @@ export class TellSender {
   readonly #signal: AbortSignal
   readonly #log: Context['log']
   readonly #queues = new Map<string, Queue>()
-  /** By target id: the last direct tell whose delivery is not confirmed. */
+  /** By target id: the last tell to a plain actor whose delivery is not confirmed yet. */
   readonly #unconfirmed = new Map<string, Addressed>()
   #isStopped = false
 
@@ -101,7 +104,7 @@ export class TellSender {
       tells = failed.map(({ one: item }) => item)
       const [{ one: item, error }] = failed as [(typeof failed)[number]]
       if (error instanceof SystemClosed || this.#signal.aborted) return this.stop()
-      // the batch may have more bytes than a mailbox takes
+      // the batch may be too large for the mailbox, so send it in halves
       if (error instanceof MailboxFull && tells.length > 1) {
         await this.#deliver({ route, tells: tells.slice(0, tells.length >> 1) })
         return await this.#deliver({ route, tells: tells.slice(tells.length >> 1) })

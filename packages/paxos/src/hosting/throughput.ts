@@ -17,7 +17,8 @@ const OUTAGE_MS = 1_000
 
 export class Throughput {
   /**
-   * The answers and (`#ms`) the time that they took, both decaying exponentially. `#measured` is the total time in ms.
+   * Exponentially decaying sums of the answered calls and (`#ms`) their time, whose ratio is the throughput.
+   * `#measured` is the total time measured, in ms.
    */
   #calls = 0
   #ms = 0
@@ -28,7 +29,8 @@ export class Throughput {
   #answered = 0
   #since = 0
   /**
-   * True if the group was saturated and answering at the last measurement. Otherwise a backlog may come from a pause.
+   * True if the group was saturated and answering at the last measurement. Only then does the next interval count, as a
+   * backlog could otherwise come from a pause.
    */
   #wasSaturated = false
 

@@ -19,11 +19,12 @@ interface Progress {
   readonly growsTo?: number
 }
 
-/** Returns the name under which a member's wake note is stored. */
+/** Returns the store name of a member's wake note, which records when its stopped replica must next start. */
 export const wakeName = (member: string): string => `wake of ${member}`
 
 /**
- * Returns the wake note for a replica's state, or undefined if the actor has no key. `skewMs` is clock minus log time.
+ * Computes when a keyed actor's replica must next start: at once if it has pending work, otherwise at its next timer.
+ * Undefined for an actor without a key. `skewMs` is clock minus log time.
  */
 export function wakeNoteOf(
   { options, vacancies }: ReplicaSpec,

@@ -10,17 +10,23 @@
 // - A leader that reports no cost gets the widest window.
 import type { Machine } from '../log/state-machine.ts'
 
-/** The smallest window, in calls. */
+/** The lower bound of the window, which is the number of calls that a client may have in flight to the leader. */
 export const MIN_WINDOW_CALLS = 8
-/** The largest window, in calls. */
+/** The upper bound of the window, which is the number of calls that a client may have in flight to the leader. */
 export const MAX_WINDOW_CALLS = 1_024
 /** How long the leader may take to apply one window of calls. */
 const BATCH_TARGET_MS = 50
-/** A batch may take this many round trips longer, as the leader idles for one round trip between batches. */
+/**
+ * The target time for applying a batch of calls grows by this many round trips, to amortize the round trip that the
+ * leader idles between batches.
+ */
 const BATCH_ROUND_TRIPS = 4
-/** Caps the assumed round trip time, as a longer batch would look like a silent leader. */
+/**
+ * Caps the round trip time used to size a batch of calls, as a leader busy with a longer batch would seem to have
+ * failed.
+ */
 const MAX_ROUND_TRIP_MS = 100
-/** The weight of a call in the average falls to about a third after this many further calls. */
+/** The weight of a call in the moving average of handler time falls to about a third after this many further calls. */
 const DECAY_CALLS = 32
 
 class Cost {

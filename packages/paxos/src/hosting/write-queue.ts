@@ -45,7 +45,7 @@ export class WriteQueue {
   finish(): readonly Send[] {
     const { sends } = this.#writing!
     this.#writing = undefined
-    // without later records, the later messages have waited for this write alone
+    // if no further records are queued, the messages queued during this write can leave too
     return this.isEmpty ? [...sends, ...this.#gathered.sends.splice(0)] : sends
   }
 }

@@ -19,7 +19,10 @@ export interface StoredRecord<Value> {
   readonly votes?: readonly Vote<Value>[]
   /** The last slot known to be decided. It may be stored late, as a replica relearns what is missing. */
   readonly decided: number
-  /** Clears `Stored.isCopy`: the stored data now covers everything that the replica has sent. */
+  /**
+   * Clears `Stored.isCopy`: a replica that started from a copied disk has now recovered every promise and vote that
+   * others may rely on.
+   */
   readonly isSure?: true
 }
 export interface LogAnswer<Value> {

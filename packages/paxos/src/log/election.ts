@@ -19,7 +19,7 @@ export interface ElectionView {
   /** The ballot with which the replica leads or campaigns. */
   readonly leads: Ballot | undefined
   readonly decided: number
-  /** True if the replica's disk has lost none of its votes. */
+  /** True if the replica's disk has lost none of its votes. Only then may it make promises and stand for election. */
   readonly isWhole: boolean
   /** True if the replica must not stand for election. */
   readonly abstains?: boolean
@@ -41,7 +41,7 @@ export class Election {
   #reaches = false
   #follows: Ballot | undefined = undefined
   #answers = new Map<string, Alive>()
-  /** The followed leader, if it has stopped since the last verdict. */
+  /** The name of the leader that this replica followed, if that leader was reported stopped during this round. */
   #ended: string | undefined = undefined
   /**
    * True if the leader continues despite missing answers in this round: a quorum has just promised, or a new epoch has
@@ -50,9 +50,9 @@ export class Election {
   #leadsOn = false
 
   /**
-   * `promised` comes from an earlier incarnation. `isFirst` marks the preferred first leader of a new group, whose
-   * ballot starts above the others'. Rounds are numbered after `round`, so answers to an earlier incarnation are not
-   * mistaken for new ones.
+   * `promised` is the ballot promised before the last restart. `isFirst` marks the preferred first leader of a new
+   * group, whose ballot starts above the others'. Rounds are numbered after `round`, so answers to an earlier
+   * incarnation are not mistaken for new ones.
    */
   constructor(member: string, promised: Ballot | undefined, isFirst = false, round = 0) {
     this.#firstRound = round
@@ -96,7 +96,10 @@ export class Election {
     if (alive.round === this.#round) this.#answers.set(from, alive)
     return this.#round - alive.round
   }
-  /** Records that a quorum has promised. Replicas that sent large promises may answer this round's heartbeat late. */
+  /**
+   * Records that a quorum has promised, so this new leader survives the current round even if heartbeat answers are
+   * late, as they may be behind large promises.
+   */
   won(): void {
     this.#leadsOn = true
   }
@@ -115,8 +118,8 @@ export class Election {
   }
 
   /**
-   * Handles a hint that `member` has stopped, and returns true if it was the leader. A wrong hint is corrected by its
-   * next answer. `hasLed` is true if its `accept` messages have shown it to lead.
+   * Handles a hint that `member` has stopped, and returns true if it was the leader. If the hint is wrong, the member's
+   * next heartbeat answer corrects it. `hasLed` is true if the member's `accept` messages have shown it to lead.
    */
   gone(member: string, hasLed: boolean): boolean {
     this.#answers.delete(member)
@@ -144,8 +147,8 @@ export class Election {
     this.#follows = undefined
     this.#reaches = isVoter(members, this.#member) && (isEnough || (leadsOn && leads !== undefined))
     if (!this.#reaches) return { kind: 'none' }
-    // the survivors learn of the stop at about the same time, and take ballots of the same round; the greatest name
-    // would win the next round, so it need not wait for that
+    // after a leader stops, the survivors pick ballots of the same round, so the one with the greatest name would win
+    // the next round; that replica leads at once instead
     const isNext = ended !== undefined && answers.every(([other]) => other < this.#member)
     return this.#choose(
       answers.map(([, alive]) => alive),
@@ -154,8 +157,8 @@ export class Election {
     )
   }
   #choose(answers: readonly Alive[], view: ElectionView, isNext: boolean): Verdict {
-    // the others have elected a leader without the first founder, which has not stood yet, so it gives up its head
-    // start
+    // the first founder starts with a higher ballot; if the others have already elected a leader, it drops that ballot
+    // so as not to depose the leader
     const isLed = answers.some(({ ballot, stands, follows }) => stands && compareBallots(follows, ballot) === 0)
     if (isLed && this.#known === undefined && view.leads === undefined) this.#ballot = { ...this.#ballot, round: 0 }
     let best = this.#mayStand(view) ? this.#ballot : undefined
@@ -194,7 +197,10 @@ export class Election {
     return compareBallots(leads, this.#ballot) === 0 || compareBallots(this.#ballot, promised) > 0
   }
 
-  /** Starts a new epoch. With `goesOn`, returns the ballot with which the previous leader may continue at once. */
+  /**
+   * Resets the election after a change of voters. If this replica led and stays a voter (`goesOn`), returns the ballot
+   * with which it may continue at once.
+   */
   begin(epoch: number, goesOn: boolean): Ballot | undefined {
     this.#answers = new Map()
     this.#known = undefined

@@ -161,8 +161,8 @@ export class Leadership<Command, Reply> {
     )
   }
   /**
-   * Counts a promise, and starts leading once a quorum has promised. Ignores a promise whose decided slots are not
-   * learned yet.
+   * Counts a promise, and starts leading once a quorum has promised. Ignores a promise from a voter that knows more
+   * decided slots than this replica has learned.
    */
   promised(from: string, promise: Promised<Command>, now: number): void {
     if (this.#proposer === undefined || !this.awaits(promise) || this.#decided < promise.decided) return
@@ -174,8 +174,8 @@ export class Leadership<Command, Reply> {
     this.#probe(proposer, now)
   }
   /**
-   * Records a voter's acknowledgement, and returns the last slot that a quorum has accepted. Undefined if it is
-   * ignored.
+   * Records a voter's acknowledgement, and returns the last slot that a quorum has accepted. Returns undefined if the
+   * acknowledgement is not for this replica's current term as leader.
    */
   recordAck(from: string, message: Accepted): number | undefined {
     return this.#proposer?.recordAck(from, message) === true ? this.#proposer.decided() : undefined

@@ -26,7 +26,10 @@ export class Learner<Command, Reply> {
   #seenAt: number | undefined = undefined
   /** The last slot accepted by an earlier incarnation. Entries up to it may be hours old when they are decided. */
   readonly #storedEnd: number
-  /** The slot at which a snapshot last failed. The next attempt waits as long as it would after a success. */
+  /**
+   * The slot at which taking a snapshot last failed. The next attempt waits for as many slots as it would after a
+   * success.
+   */
   #failedAt = 0
 
   constructor(state: StateMachine<Command, Reply>, stored: Stored<Command>, limits: LearnerLimits) {
@@ -77,7 +80,8 @@ export class Learner<Command, Reply> {
     return this.state.apply(slot, this.log.at(slot).value)
   }
   /**
-   * Writes the decided votes that extend the log, and returns their record. The caller stores and then applies them.
+   * Writes decided votes from another replica into the in-memory log, and returns the record for the disk; undefined if
+   * none extends the log. The caller stores and then applies them.
    */
   learn(
     from: number,
@@ -126,7 +130,8 @@ export class Learner<Command, Reply> {
   }
 
   /**
-   * Builds a promise with all votes after the candidate's `decided`. If some are compacted, send the snapshot first.
+   * Builds a promise with all votes after the candidate's `decided` slot. If some of them are compacted, the caller
+   * must send the snapshot first.
    */
   promise(ballot: Ballot, decided: number): Promised<Command> {
     const from = Math.max(decided + 1, this.log.first)

@@ -48,7 +48,10 @@ export class Log<Value> {
   get isWhole(): boolean {
     return this.#damage === undefined
   }
-  /** The last slot that the damaged disk knew to be decided. 0 until the gap is filled. */
+  /**
+   * After a gap from disk damage is refilled: the last slot that the disk had recorded as decided, which may now be
+   * applied. Otherwise 0.
+   */
   get found(): number {
     return this.#found
   }

@@ -10,7 +10,7 @@ import type { Members } from '../membership.ts'
 import type { Vote } from '../decree/messages.ts'
 import type { Snapshot } from './state-machine.ts'
 
-/** What a slot of the log holds: a command, a number that was given up, a new session, or new voters. */
+/** The content of one log slot: a command, an abandoned command number, a new client session, or new voters. */
 export type Entry<Command> =
   | {
       readonly kind: 'command'
@@ -20,7 +20,10 @@ export type Entry<Command> =
       readonly answered: number
       readonly command: Command
     }
-  /** A client abandons a number. If its command has not been applied by now, it never will be. */
+  /**
+   * A client abandons a command number of its session. If that command has not been applied by this slot, it never will
+   * be.
+   */
   | {
       readonly kind: 'skip'
       readonly time: number
@@ -90,7 +93,10 @@ export interface Alive {
   readonly last?: number
   /** Set if the sender's disk is a copy or a restored backup, and nothing has been decided since. */
   readonly isCopy?: true
-  /** What the heartbeat's sender has earlier acknowledged to have on disk. It detects a rollback by this. */
+  /**
+   * The promise and slot that the recipient of this answer has acknowledged earlier. If the recipient's disk has less,
+   * it knows that the disk was rolled back.
+   */
   readonly heard?: Heard
 }
 /**

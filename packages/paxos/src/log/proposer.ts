@@ -19,7 +19,10 @@ interface Follower {
   acked: number
   /** The latest probe that the follower has answered. */
   probe: number
-  /** The slot after which entries were resent since the last probe; -1 if none were. */
+  /**
+   * The slot after which entries were last resent to the follower, so that one gap causes one resend. Each probe resets
+   * it to -1.
+   */
   resent: number
 }
 export interface ProposerLimits {
@@ -81,8 +84,8 @@ export class LogProposer<Command> {
   }
 
   /**
-   * Records a voter's promise, whose decided slots must be learned by now. Once a quorum has promised, returns the
-   * entries to propose again after the decided slots.
+   * Records a voter's promise. The caller must first have learned the slots that the promise reports as decided. Once a
+   * quorum has promised, returns the undecided entries of earlier leaders, to propose again.
    */
   promised(from: string, promise: Promised<Command>, decided: number): Entry<Command>[] | undefined {
     if (!this.#quorums.members.includes(from) || promise.from > decided + 1) return undefined
@@ -147,7 +150,10 @@ export class LogProposer<Command> {
     return { kind: 'accept', ballot: this.ballot, from, entries, decided, probe: this.#probe }
   }
 
-  /** Records a voter's acknowledgement. Returns false if it is not for the current leadership. */
+  /**
+   * Records a voter's acknowledgement. Returns false if this replica does not lead, or the acknowledgement is for
+   * another ballot or from a non-voter.
+   */
   recordAck(from: string, { ballot, upTo, isMissing, probe }: Accepted): boolean {
     const follower = this.#followers.get(from)
     if (!this.#isLeading || follower === undefined || compareBallots(ballot, this.ballot) !== 0) return false

@@ -14,7 +14,7 @@ interface Read<Command> {
   readonly query: Command
   /** The slot that must be applied before the read is answered. */
   readonly slot: number
-  /** The probe that a quorum must answer before the read is answered. */
+  /** The number of the leadership probe that a quorum must acknowledge before the read is answered. */
   readonly probe: number
 }
 
@@ -49,14 +49,17 @@ export class Lease {
   #until = -Infinity
 
   /**
-   * After a restart (`hasRestarted`) the voter does not know whose lease it honored, so it promises nothing for one
-   * lease.
+   * After a restart (`hasRestarted`) the voter does not know whose lease it honored, so it refuses all candidates for
+   * the duration of one lease.
    */
   constructor(mode: ReadMode, hasRestarted: boolean, now: number) {
     this.#mode = mode
     if (mode !== 'quorum' && hasRestarted) this.#heldUntil = now + mode.lease
   }
-  /** Honors the lease of this ballot's leader, from `now` on. */
+  /**
+   * On a voter: refuses other candidates than this ballot's leader for one lease from `now`. Does nothing if reads use
+   * no lease.
+   */
   hold({ node }: Ballot, now: number): void {
     if (this.#mode === 'quorum') return
     this.#heldFor = node

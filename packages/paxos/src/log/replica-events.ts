@@ -12,7 +12,7 @@ import type { Machine } from './state-machine.ts'
 import type { SessionLimits } from './sessions.ts'
 import type { Stored, StoreEffect } from './storage.ts'
 
-/** Chosen by the host, to match replies with requests. */
+/** The id of a request. The host chooses it, to match replies with requests. */
 export type RequestId = string | number
 
 /** A command, with the session and number that let it be applied only once. */
@@ -30,11 +30,14 @@ export interface Call<Command> {
   /** Leave the command out to abandon its number, so that later commands need not wait for it. */
   readonly command?: Command | undefined
 }
-/** What `replica.step` takes: a message, a request, or time that has passed. */
+/** The input of `replica.step`: a message, a request, or a clock tick. */
 export type ReplicaEvent<Command> =
   /** Runs timeouts. Send it at `deadline`, or at regular intervals. */
   | { readonly on: 'tick' }
-  /** A client is looking for the leader. A leader that was lost while the log was idle is then replaced soon. */
+  /**
+   * Reports that a client is looking for the leader. It wakes an idle log, so that a leader lost meanwhile is replaced
+   * soon.
+   */
   | { readonly on: 'wanted' }
   /**
    * A hint that another replica has stopped. If that was the leader, the next is elected sooner. A wrong or missing
@@ -68,7 +71,7 @@ export type Outcome<Reply> =
   | { readonly kind: 'expired' }
   /** The reply was dropped, because the client has already acknowledged it. */
   | { readonly kind: 'forgotten' }
-  /** Nothing has been done: ask `leader`, if it is known. */
+  /** The request was not executed, because this replica does not lead. Ask `leader`, if it is known. */
   | { readonly kind: 'not-leader'; readonly leader: string | undefined }
   /** Nothing has been done, because too many requests are waiting. Ask again later. */
   | { readonly kind: 'full' }
@@ -82,7 +85,7 @@ export type Outcome<Reply> =
   | { readonly kind: 'lagging'; readonly replica: string }
   | { readonly kind: 'refused'; readonly error: PaxosError }
 
-/** What the host does after a step: store, send, or reply. */
+/** An action that the host must carry out after a step, such as to store, send or reply. */
 export type ReplicaEffect<Command, Reply> =
   | StoreEffect<Command>
   | { readonly do: 'send'; readonly to: string; readonly message: LogMessage<Command>; readonly ahead: boolean }
@@ -113,11 +116,13 @@ export interface ReplicaOptions<Command, Reply> {
   readonly founders: readonly string[]
   /** How many voters must answer. @default majorities */
   readonly quorums?: QuorumSizes
-  /** Other replicas to ask for the log if the voters that it knows may be gone. @default none */
+  /**
+   * Other replicas to catch up from, in case all voters that this replica knows of have been replaced. @default none
+   */
   readonly contacts?: readonly string[]
   /** The state that commands are applied to. @default required */
   readonly machine: Machine<Command, Reply>
-  /** What earlier incarnations of this replica have stored. @default nothing */
+  /** The data that this replica stored before it restarted. @default nothing */
   readonly stored?: Stored<Command>
   /** After how many ms of silence a leader is replaced. @default 1,000 */
   readonly electionTimeout?: number
@@ -127,7 +132,7 @@ export interface ReplicaOptions<Command, Reply> {
   readonly sessions?: SessionLimits
   /** How many slots lie between two snapshots. @default 10,000 */
   readonly compactAfter?: number
-  /** How many slots stay in the log for replicas that are a little behind. @default 1,000 */
+  /** How many slots stay in the log after a snapshot, for replicas that are a little behind. @default 1,000 */
   readonly retain?: number
   /** How many requests may wait for their answers. More get the answer `full`. @default 10,000 */
   readonly waiting?: number
@@ -146,14 +151,14 @@ export const DEFAULTS = {
   window: 10_000,
 }
 
-/** What `replica.status` gives: role, leader, voters, and how far its log is. */
+/** The value of `replica.status`: the replica's role, its leader, the voters, and the extent of its log. */
 export interface ReplicaStatus {
   readonly role: 'leader' | 'candidate' | 'follower' | 'learner'
   readonly leader: string | undefined
   readonly promised: Ballot | undefined
   readonly epoch: number
   readonly voters: readonly string[]
-  /** How many voters a recovered group is to have again. */
+  /** After a recovery from a single disk: the number of voters that the group must grow back to. */
   readonly growsTo?: number
   readonly decided: number
   /** The first slot in the log; `last` is the last. Earlier slots are only in the snapshot. */

@@ -48,7 +48,10 @@ export class Replica<Command, Reply> {
   readonly #progress = new PeerProgress()
   /** If the replica started from a copied disk, the last decided slot on that disk. */
   readonly #copied: number | undefined
-  /** The decided slot at the start of this heartbeat round. The next field is that of the previous round. */
+  /**
+   * The last decided slot at the start of this heartbeat round and (next field) of the previous one, to detect that
+   * this replica has stalled and must fetch entries.
+   */
   #decidedAtRound = -1
   #decidedAtLastRound = -1
   /** True if the last round was the first in which the leader did not answer. */
@@ -58,7 +61,7 @@ export class Replica<Command, Reply> {
   #wasLed = false
   /** True if the next heartbeats must tell the other replicas that the log is no longer idle. */
   #wakesOthers = false
-  /** The decided slot at the last `fetch` of this round. Prevents duplicate fetches. */
+  /** The last decided slot when this replica last sent a `fetch` in this round, or -1. Prevents duplicate fetches. */
   #fetched = -1
   /** While the host sets this, the replica votes, but leaves the leadership to others. */
   abstains = false
@@ -171,8 +174,8 @@ export class Replica<Command, Reply> {
     return effect === undefined ? [] : [effect]
   }
   /**
-   * Replaces its state by another replica's snapshot, also of a slot that it has applied already: for a host that has
-   * found its state to be wrong. Returns the effects to carry out.
+   * Replaces this replica's state with another replica's snapshot, even one of a slot that is already applied here. A
+   * host uses it to repair a state that has diverged. Returns the effects to carry out.
    */
   replaceState(snapshot: Snapshot, now: number): ReplicaEffect<Command, Reply>[] {
     if (snapshot.slot <= this.#decided) {
@@ -234,7 +237,7 @@ export class Replica<Command, Reply> {
   #onPrepare(from: string, { ballot, decided }: Prepare, now: number): void {
     if (from !== this.#member) this.#progress.note(from, ballot)
     if (!this.#isOfThisEpoch(from, ballot, decided) || this.#lease.blocks(ballot, now)) return
-    // a promise would have to report votes that the disk has lost
+    // a replica whose disk has lost votes makes no promise, as a promise must report all its votes
     if (!this.#view.isWhole) return
     const promise = this.#acceptor.promise(ballot)
     if (promise === undefined) return
@@ -282,7 +285,8 @@ export class Replica<Command, Reply> {
     const upTo = Math.max(to, this.#learner.log.found)
     while (this.#decided < upTo) {
       const epoch = this.#epoch
-      // after a restart of all replicas, the entries that a new leader adopts are as old as those on its own disk
+      // after a restart of all replicas, the entries that a new leader adopts may be old, so log time must not continue
+      // from them
       const isOld = isLate || (this.#leadership.isCatchingUp && !this.#learner.followsLogTime)
       this.#leadership.requests.applied(this.#decided + 1, this.#learner.decideNext(isOld ? undefined : now))
       if (this.#epoch !== epoch) this.#enterEpoch(now)
@@ -376,7 +380,7 @@ export class Replica<Command, Reply> {
     const { epoch, ballot, stands, follows, decided } = alive
     if (stands && compareBallots(follows, ballot) === 0) {
       this.#freshness.reported(decided, this.#rounds.at, this.#decided)
-      // a learner finds out who leads only in this way
+      // a non-voter receives no `accept`, so it learns the leader only from heartbeat answers
       if (!this.#isVoter && epoch >= this.#epoch) this.#outbox.setLeader(from)
     }
     this.#fetchIfBehind(from, decided, epoch)
@@ -397,7 +401,8 @@ export class Replica<Command, Reply> {
     const { log } = this.#learner
     const { promised } = this.#acceptor
     const { heard } = alive
-    // a damaged log already knows that it lacks something
+    // the peer has seen a later promise or vote from this replica than its disk holds; unless the log is known to be
+    // damaged, the disk was rolled back
     const isBehind = heard !== undefined && (compareBallots(heard.ballot, promised) > 0 || heard.upTo > log.end)
     if (isBehind && log.isWhole && this.#rollback.isSure) {
       this.#leadership.stepDown()
@@ -426,7 +431,10 @@ export class Replica<Command, Reply> {
   }
 }
 
-/** True if the event needs a leader or belongs to a change. The routine messages of an idle log do not. */
+/**
+ * True if the event should wake an idle log: a request, or a message about an election or new entries. Ticks and
+ * routine heartbeats do not.
+ */
 function wantsLog<Command>(event: ReplicaEvent<Command>): boolean {
   if (event.on !== 'message') return event.on !== 'tick'
   const { message } = event

@@ -16,8 +16,8 @@ interface Waiting<Command> {
   readonly entry: Entry<Command>
 }
 /**
- * The leader's data for a change of members. A new voter must be within `lag` slots of `decided`, and seen after
- * `since`.
+ * The leader's state, used to validate a change of members. A new voter must be within `lag` slots of `decided`, and
+ * have sent a heartbeat since the time `since`.
  */
 interface LeaderView {
   readonly decided: number
@@ -34,7 +34,7 @@ export class Requests<Command, Reply> {
   #queue: Waiting<Command>[] = []
   /** The ids of proposed requests, by slot. */
   readonly #waiting = new Map<number, RequestId>()
-  /** The decided slot that each other replica last reported, and when. */
+  /** The last decided slot that each other replica reported, and when. Shows whether a new voter has caught up. */
   readonly #seen = new Map<string, { readonly decided: number; readonly at: number }>()
   #isChanging = false
 

@@ -16,7 +16,9 @@ interface LocalProgress {
   readonly member: string
   readonly members: Members
   readonly promised: Ballot | undefined
-  /** The last accepted slot. All slots up to `upTo` are decided, or accepted in the promised ballot. */
+  /**
+   * `end` is the last slot in the local log. All slots up to `upTo` are decided, or accepted in the promised ballot.
+   */
   readonly end: number
   readonly upTo: number
 }
@@ -24,7 +26,7 @@ interface LocalProgress {
 export class RollbackCheck {
   #state: 'asks' | 'lacks' | 'sure'
   readonly #answers = new Map<string, Alive>()
-  /** The slot that the replica must reach to be sure. */
+  /** The slot up to which a replica with a rolled-back disk must catch up before it makes promises again. */
   #upTo = 0
 
   constructor(isCopy: boolean) {
@@ -37,8 +39,8 @@ export class RollbackCheck {
     return this.#state === 'asks'
   }
   /**
-   * Restarts the check, because the voters have changed or another replica has seen more from this one than its disk
-   * has.
+   * Restarts the rollback check, because the voters have changed, or a peer has seen a promise or vote from this
+   * replica that is missing on its disk.
    */
   begin(): void {
     this.#state = 'asks'

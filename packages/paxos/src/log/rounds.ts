@@ -12,27 +12,39 @@
 const ROUNDS_PER_TIMEOUT = 2
 /** A round that waits for slow answers lasts at most this many normal rounds. */
 const MAX_SLOW_FACTOR = 8
-/** How many short rounds fit into a normal one; also the most short rounds in a row. */
+/**
+ * How many short heartbeat rounds (used to elect a leader quickly) fit into a normal one; also the maximum number of
+ * short rounds in a row.
+ */
 const SHORT_ROUNDS = 25
 /** A log is idle after this many rounds without a request. */
 const IDLE_AFTER_ROUNDS = 20
 /** A round of an idle log lasts at most this many normal rounds. */
 const MAX_IDLE_FACTOR = 64
-/** For how many rounds the start time is kept, to measure late answers. */
+/** How many recent heartbeat rounds keep their start time, so that the latency of a late answer can be measured. */
 const TRACKED_ROUNDS = 8
 
 export class Rounds {
-  /** The length of a normal round. */
+  /** The length of a normal heartbeat round: half the election timeout. */
   readonly #normalMs: number
   /** The start times of recent rounds, the latest first. */
   #startTimes: readonly number[] = []
   #next: number
-  /** The latency in ms of the slowest answer in this round. The next field is the same for earlier rounds, decaying. */
+  /**
+   * The latency in ms of the slowest heartbeat answer in this round. The next field is a decaying maximum over earlier
+   * rounds. Both extend a round that lacks answers.
+   */
   #slowest = 0
   #slowestBefore = 0
-  /** How many short rounds remain. */
+  /**
+   * How many short heartbeat rounds remain. Rounds are short after a start or a leader's stop, to elect a leader
+   * quickly.
+   */
   #short = 0
-  /** Consecutive rounds without a request. Always 0 if a lease must be kept up. */
+  /**
+   * Consecutive heartbeat rounds without a request, to detect an idle log. Always 0 if reads use a lease, which needs
+   * regular heartbeats.
+   */
   #quietRounds = 0
   readonly #mayIdle: boolean
 

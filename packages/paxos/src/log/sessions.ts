@@ -93,7 +93,8 @@ export class Sessions<Reply> {
     else newer.older = older
   }
   /**
-   * Handles a session's command from the log. Calls `apply` if `number` is next; without `apply`, abandons the number.
+   * Deduplicates a decided command of a session. Calls `apply` only if `number` is the session's next; without `apply`,
+   * abandons that number. A duplicate gets the stored reply.
    */
   apply(
     session: number,

@@ -81,7 +81,7 @@ export class StateMachine<Command, Reply> {
         return { kind: 'opened', session: slot }
       case 'command': {
         const { session, number, answered, command } = entry
-        // the leader's own command, which is idempotent
+        // a command without a session is the leader's own; it is idempotent, and needs no deduplication
         if (session === NO_SESSION) return { kind: 'done', reply: this.#machine.apply(command, { slot, time }) }
         return this.#sessions.apply(session, number, answered, time, () => this.#machine.apply(command, { slot, time }))
       }

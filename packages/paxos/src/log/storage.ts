@@ -12,7 +12,7 @@ import type { Damage } from './log.ts'
 import type { Vote } from '../decree/messages.ts'
 import type { Snapshot } from './state-machine.ts'
 
-/** What a replica has on its disk, as plain data. */
+/** The contents of a replica's disk, as plain data: its promise, snapshot and votes. */
 export interface Stored<Command> {
   readonly promised?: Ballot
   readonly snapshot?: Snapshot
@@ -35,10 +35,10 @@ export type StoreEffect<Command> =
   /** Replaces the stored snapshot. Votes for slots below `first` may be deleted. */
   | { readonly do: 'snapshot'; readonly snapshot: Snapshot; readonly first: number }
 
-/** What a new replica has on its disk. */
+/** The disk contents of a new replica: no promise, snapshot or votes. */
 export const emptyStore: Stored<never> = { first: 1, votes: [], decided: 0 }
 
-/** What is on disk once the host has stored an effect. */
+/** Returns the contents of a replica's disk after `effect` is stored on top of `before`. */
 export function stored<Command>(before: Stored<Command>, effect: StoreEffect<Command>): Stored<Command> {
   if (effect.do === 'snapshot') {
     const { snapshot, first } = effect
@@ -65,7 +65,7 @@ function joined<Command>(now: Stored<Command>): Stored<Command> {
   return { ...whole, votes, decided: Math.max(now.decided, damage.decided) }
 }
 
-/** What can still be read from a damaged disk. */
+/** The parts of a replica's data that can still be read from a damaged disk. A lost vote is undefined. */
 export interface Remains<Command> {
   readonly promised: Ballot | undefined
   readonly snapshot: Snapshot | undefined
@@ -75,8 +75,8 @@ export interface Remains<Command> {
 }
 
 /**
- * Makes a `Stored` from what can still be read. A replica whose promise is lost cannot be saved: it must not come back
- * under its name.
+ * Builds a `Stored` from the readable remains of a damaged disk. A replica whose promise is lost cannot be salvaged,
+ * and must not restart under the same name.
  */
 export function salvaged<Command>({ promised, snapshot, first, votes, decided }: Remains<Command>): Stored<Command> {
   const known = { ...(promised === undefined ? {} : { promised }), ...(snapshot === undefined ? {} : { snapshot }) }

@@ -28,7 +28,10 @@ interface QueuedAnswer {
 
 const PART_BYTES = 128 * 1024
 const WINDOW_BYTES = 1024 * 1024
-/** An answer with at most this many keys jumps the queue, since a session or a `read` may be waiting for it. */
+/**
+ * A catch-up answer with at most this many keys jumps the queue, since a session call or a quorum read may be waiting
+ * for it.
+ */
 const SHORT_ANSWER_KEYS = 2
 const RETRY_DELAY_MS = 100
 

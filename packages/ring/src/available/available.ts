@@ -92,7 +92,10 @@ type GivesField<H> = {
           : never
     : never
 }[keyof H]
-/** What `available` requires of a behavior: a state made by `mergeable`, and no handler that returns a part of it. */
+/**
+ * The compile-time check of a behavior for `available`: its state is made by `mergeable`, and no handler returns a part
+ * of it.
+ */
 export type Merges<B> =
   StateOf<B> extends Mergeable<any>
     ? [GivesField<HandlersOf<B>>] extends [never]
@@ -104,7 +107,7 @@ interface Spec {
   readonly name: string
   readonly options: Omit<AvailableSettings, 'group' | 'behavior' | 'init' | 'shards' | 'idle'>
 }
-/** What `sharded` needs to open an available behavior, which routes to its keys by itself. */
+/** The options and the wrapped behavior of an `available(…)`, which `sharded` needs to open it as a group. */
 interface AvailableSpec extends Spec {
   readonly inner: AnyBehavior
 }
@@ -249,7 +252,9 @@ export function stated<B>(ref: Ref<B>): {
   return methodProxy((method, args) => asks[STATED]!(method, ...args)) as never
 }
 
-/** The calls of one user, on whichever node they arrive. */
+/**
+ * A sequence of calls to an available actor that never sees an older state than before, on whichever node they arrive.
+ */
 export interface Session<B> {
   /** The methods of the actor. A call rejects with Behind rather than show less than the session has seen. */
   readonly ask: Ref<B>['ask']

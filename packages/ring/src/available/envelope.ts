@@ -31,8 +31,9 @@ export class Envelopes {
     this.#rules = rules
   }
   /**
-   * Returns the call to deliver to the key's actor. `called` is `method` without the prefix that marks the first
-   * argument as the caller's identity.
+   * Returns the call to deliver to the key's actor. A `stated` or session call is readdressed to its target handler if
+   * that has a `deadline` or `interleave`. `called` is `method` without the prefix that marks the first argument as the
+   * caller's identity.
    */
   wrap(method: string, called: string, args: readonly unknown[]): Invocation {
     if (called !== STATED && called !== SESSION) return [method, args]
@@ -43,7 +44,9 @@ export class Envelopes {
     if (rules?.interleave !== true && rules?.deadline === undefined) return [method, args]
     return [method.slice(0, -called.length) + String(handler), [...caller, this.#mark, called, token, ...handlerArgs]]
   }
-  /** Returns the built-in call that an envelope in `args` stands for, or undefined if `args` has no envelope. */
+  /**
+   * Undoes `wrap`: returns the original `stated` or session call, or undefined if `args` are those of an ordinary call.
+   */
   unwrap(handler: string, args: readonly unknown[]): Invocation | undefined {
     if (args[0] !== this.#mark) return undefined
     const [, called, token, ...handlerArgs] = args

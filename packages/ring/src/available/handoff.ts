@@ -10,13 +10,16 @@ import { type AnswerPart, inParts, type HandoffWire } from './protocol/messages.
 import { covers, type VersionVector } from '../mergeable/version-vector.ts'
 import { HOST, hostName } from './settings.ts'
 
-/** The handoff data of one shard (`left`), and the nodes to send it to. The field names are fixed. */
+/**
+ * The changes to one shard that a stopping node hands off (`left`), and the nodes to send them to. The field names are
+ * fixed.
+ */
 export interface ShardHandoffWire {
   readonly shard: number
   readonly owners: readonly string[]
   readonly left: HandoffWire
 }
-/** The call by which a replica host receives handoff data. */
+/** The call by which a replica host receives the changes that a stopping node hands off. */
 export interface HandoffReceiver {
   /**
    * Merges one part of the handoff data, and replies with the version vector of what is then on the receiver's disk.
@@ -27,7 +30,10 @@ export interface HandoffReceiver {
 /** How long to wait for the reply to one part of a handoff. */
 const REPLY_TIMEOUT_MS = 3_000
 const KEYS_PER_MESSAGE = 50
-/** A handoff may need several attempts, because a receiver that has lost its disk lacks more than was known. */
+/**
+ * How often a handoff to one receiver is attempted. A receiver that has lost its disk lacks more than the sender knew,
+ * and needs a second, larger handoff.
+ */
 const MAX_ATTEMPTS = 3
 
 /**
@@ -54,7 +60,10 @@ interface HandoffTaskWire {
   readonly from: string
   readonly legacies: Sealed
 }
-/** The task that delivers the handoff data of a node that was declared down. */
+/**
+ * Delivers the unreplicated changes of a node that was declared down to the shards' owners, after that node has
+ * rejoined.
+ */
 export const handoffTask = behavior(import.meta, {
   name: 'executor of copies',
   state: (task: HandoffTaskWire): HandoffTaskWire => task,

@@ -11,7 +11,7 @@ import type { Replica } from './protocol/replica.ts'
 import { Turn } from './protocol/replicator.ts'
 import type { LayeredState } from './layered-state.ts'
 
-/** What a turn needs from the replica host. */
+/** The parts of the replica host that a turn uses: the option `least`, the layered states, and the key's replica. */
 export interface TurnHost {
   readonly least: number
   readonly states: LayeredState
@@ -20,7 +20,10 @@ export interface TurnHost {
 /** Builds the reply from a handler's result. `copies` is the number of disks that have the turn's changes. */
 export type ReplyFormat = (value: unknown, copies: number, copy: Replica<object>) => unknown
 
-/** Fewer nodes are reachable than `least` requires. `ran` is `'no'`, unless the nodes were lost during the call. */
+/**
+ * The refusal of a change when fewer nodes are reachable than `least` requires. `ran` is `'no'`, unless the nodes were
+ * lost during the call.
+ */
 export const TooFewCopies = refusal<{ copies: number; least: number }>('too-few-copies')
 
 export function tooFewCopiesError(id: string, copies: number, least: number, ran: 'yes' | 'no'): Refusal {

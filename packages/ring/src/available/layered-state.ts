@@ -67,7 +67,7 @@ export class LayeredState {
     this.#merged.set(state, merged)
     return state
   }
-  /** Whether `last`, the state of the turn before, was replaced since by code outside of any turn. */
+  /** True if code outside any turn has replaced `ctx.state` (`last`) with an object that is not replicated. */
   isForeign(last: unknown): boolean {
     return last !== undefined && !this.#merged.has(last as object) && !isReplicated(last)
   }

@@ -17,7 +17,7 @@ import { type Envelopes, type HandlerRules, type Invocation, SESSION, STATED } f
 import { KeyTurn, type ReplyFormat, tooFewCopiesError, type TurnHost } from './key-turn.ts'
 import { isTooLong, seenIn, tokenOf } from './session-token.ts'
 
-/** What a key's actor needs from the replica host, which is its parent. */
+/** The interface through which a key's actor uses the replica host, which is its parent. */
 export interface ReplicaActorHost extends TurnHost {
   readonly envelopes: Envelopes
   /** How many replicas are consulted for newer changes before a handler runs. */
@@ -36,16 +36,21 @@ interface BehaviorDefinition {
   readonly supervision?: object
 }
 
-/** This side of the network lacks changes that the session has seen. `lost`: no node has them any more. */
+/**
+ * The refusal of a session call when this side of the network lacks changes that the session has seen. `lost`: no node
+ * has them any more.
+ */
 export const Behind = refusal<{ lost: boolean }>('behind')
 
-/** How long a call waits for changes that other replicas have. */
+/** How long a session call or a quorum read waits for this replica to fetch changes that other replicas have. */
 const CATCH_UP_TIMEOUT_MS = 1_000
 /** How often a waiting session call checks whether its changes have arrived. */
 const SESSION_POLL_MS = 10
-/** How often a call checks whether the other replicas have answered, for `read` and for milestones. */
+/** How often a waiting call checks whether other replicas have answered a quorum read, or acknowledged a milestone. */
 const PEER_POLL_MS = 1
-/** How long a call waits for the other owners to receive a milestone that its token is about to name. */
+/**
+ * How long a session call waits for the other owners to receive a new milestone (the event that shortens its token).
+ */
 const MILESTONE_WAIT_MS = 300
 
 export const replicaActor = composed<undefined, Behavior<[], unknown, Record<string, Handler>>>(
@@ -119,7 +124,10 @@ function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void 
     deadLetter(ctx, ctx.self.id, method, 'lost', { detail: refused.message, ran: 'no' })
   throw refused
 }
-/** Runs a lifecycle hook as a turn. It ignores `least`, or else the actor could not start for a `readonly` call. */
+/**
+ * Runs a lifecycle hook as a turn, even if fewer than `least` nodes are reachable. Otherwise the actor could not start
+ * to serve a `readonly` call.
+ */
 function runHook(ctx: Context, run: () => unknown): void | Promise<void> {
   return new KeyTurn(ctx, hostOf(ctx)!, plainReply).run(run) as void | Promise<void>
 }

@@ -72,7 +72,7 @@ interface PeerHost {
   readonly ref: Ref<HostCalls>
   /** True once the peer has answered this host's handshake. */
   hasAnswered: boolean
-  /** True if the peer accepts summaries. False until its handshake arrives. */
+  /** True if the peer accepts the status of all shards in one summary message. False until its handshake arrives. */
   readonly hearsAll: boolean
 }
 /** The status of one node in an available group. */
@@ -93,7 +93,7 @@ const STANDALONE_NODE = '(alone)'
 const MEMBER_TIMEOUT_MS = 600_000
 /** How long a starting host waits for the handshakes of the other hosts. */
 const HANDSHAKE_TIMEOUT_MS = 3_000
-/** The time within which a message normally arrives. */
+/** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
 /** How long a stopping host waits for the others to store the changes that only it has. */
 const HANDOFF_TIMEOUT_MS = 3_000
@@ -125,11 +125,11 @@ export class ReplicaGroup implements ReplicaActorHost {
   readonly #summarySender: SummarySender
   readonly #summaryReceivers = new Map<string, SummaryReceiver>()
   #sites: readonly Site[] = []
-  /** When each absent member was first missed, in ms by `clock`. */
+  /** When each member was first seen to be out of the cluster, in ms by `clock`. It is removed after a timeout. */
   readonly #absentSince = new Map<string, number>()
   /** The stream of catch-up answers to each node. `to` is the id of that node's host. */
   readonly #streams = new Map<string, { readonly to: string; readonly stream: AnswerStream }>()
-  /** When a part of a multi-part answer last arrived from each node. */
+  /** When a part of a long catch-up answer last arrived from each node. Requests queued behind it do not time out. */
   readonly #transfers = new Map<string, number>()
   #merged = new Set<string>()
   readonly #startedAt: number
@@ -480,7 +480,7 @@ export class ReplicaGroup implements ReplicaActorHost {
       return
     }
     const { at, of } = summary
-    // all replicas on this node share one clock
+    // all replicas on this node share one clock, so the summary's echo of that clock is valid for each of them
     const echo = of === this.#incarnation ? summary.echo : undefined
     for (const [shard, status] of statuses)
       this.hear(from, shard, { is: 'has', ...status, at, echo, of: this.#replicas.get(shard)?.life })

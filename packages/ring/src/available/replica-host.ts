@@ -58,7 +58,10 @@ export const replicaHost = behavior(import.meta, {
     route: (ctx, key: string, method: string, ...args: unknown[]) => route(ctx, 0, key, method, args),
     run: (ctx, hops: number, key: string, method: string, ...args: unknown[]) => route(ctx, hops, key, method, args),
     stopKey: (ctx, key: string, drain: boolean) => ctx.state.group!.actors.stop(key, drain),
-    /** Receives the handshake of another host. `hearsAll` is true if that host accepts summaries. */
+    /**
+     * Receives the handshake of another node's host. `hearsAll` is true if that host accepts the status of all shards
+     * in one summary message.
+     */
     meet(ctx, id: string, name: string, members: MemberTable, isAnswer: boolean, hearsAll?: boolean): void {
       ctx.state.group!.meet(ctx.sender as unknown as Ref<HostCalls>, id, name, members, isAnswer, hearsAll)
     },

@@ -29,8 +29,8 @@ interface Log {
 /** At least this many bytes of records follow a snapshot before the next snapshot is written. */
 const MIN_LOG_BYTES = 1 << 15
 /**
- * The size of a segment file. A store keeps two or three files of dead records before it compacts, and each group has a
- * store.
+ * The size of one file of the store. Kept small, since each group has a store, and a store keeps two or three files of
+ * dead records before it compacts.
  */
 const SEGMENT_BYTES = 2 ** 21
 const MEMBERS = 'members'
@@ -49,7 +49,10 @@ export class ReplicaStore {
     this.#failed = failed
     this.#folder = folder
   }
-  /** Opens a group's store, which keeps nothing if the node has no `dataDir`. `failed` is called when a write fails. */
+  /**
+   * Opens a group's store. It keeps nothing unless the group is durable and the node has a `dataDir`. `failed` is
+   * called when a write fails.
+   */
   static async open(by: By, group: string, isDurable: boolean, failed: (error: Error) => void): Promise<ReplicaStore> {
     const { dataDir } = environmentOf(by)
     if (!isDurable || dataDir === undefined) return new ReplicaStore(by, undefined, failed)

@@ -17,7 +17,7 @@ import type { AvailableSettings } from './settings.ts'
 export interface RoutedCalls {
   run(hops: number, key: string, method: string, ...args: unknown[]): unknown
 }
-/** What a router needs of the host on its node. */
+/** The router's view of the replica host on its node: settings, local replicas, and the hosts on other nodes. */
 export interface RouterHost {
   readonly node: string
   readonly settings: AvailableSettings
@@ -42,7 +42,10 @@ interface Call {
   tries: number
 }
 
-/** How often a message may be forwarded between nodes, since two nodes may disagree on the first owner. */
+/**
+ * How many times a message may be forwarded between nodes. This ends loops when nodes disagree on a shard's first
+ * owner.
+ */
 const MAX_HOPS = 2
 
 export class Router {
@@ -51,8 +54,8 @@ export class Router {
   readonly #inner: AnyBehavior
   readonly #actors: KeyActors
   /**
-   * The node that each shard's messages go to. `#pendingRoutes` has the next owner, and the changes that it needs
-   * first.
+   * The node that each shard's messages go to. `#pendingRoutes` has the preferred owner that will take over, and the
+   * changes that it must have first.
    */
   readonly #routes = new Map<number, string>()
   readonly #pendingRoutes = new Map<number, { readonly to: string; readonly seen: VersionVector }>()
@@ -89,7 +92,7 @@ export class Router {
     const current = this.#routes.get(shard)
     // a node without a replica cannot tell which owner is behind, but the first owner can
     if (current === first || this.#host.copyOf(shard) === undefined) return this.#setRoute(shard, first)
-    // The next owner knows sooner than this node when it has caught up, and passes messages on until then.
+    // The current node is leaving, so switch now: the next owner itself passes messages on until it has caught up.
     if (current !== undefined && first !== this.#host.node && this.#host.isLeaving(current))
       return this.#setRoute(shard, first)
     if (current === undefined || !candidates.includes(current)) {
@@ -130,7 +133,7 @@ export class Router {
     const ms = remainingTime(ctx)
     if (ms === Infinity || (readonly !== true && idempotent !== true))
       return ctx.forward(peer, 'run', hops + 1, key, method, ...args)
-    // the call may run twice, so it can be retried elsewhere if the node is lost
+    // a readonly or idempotent call is safe to run twice, so it is tracked and retried elsewhere if the node is lost
     const reply = ctx.later<unknown>()
     const call: Call = { key, method, called, args, reply, until: clock(ctx) + ms, to, tries: 0 }
     this.#calls.add(call)

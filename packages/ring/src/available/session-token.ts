@@ -6,7 +6,10 @@
 // - A long token is never truncated.
 import type { VersionVector } from '../mergeable/version-vector.ts'
 
-/** A longer token is refused. New tokens stay below 1,000 characters, but those of release 8 grow with restarts. */
+/**
+ * The length limit of a session token. New tokens stay below 1,000 characters, but those of release 8 grow with
+ * restarts.
+ */
 const MAX_TOKEN_CHARS = 2 ** 18
 /** How many tokens may be joined by commas: more than fit into an HTTP header. */
 const MAX_TOKENS = 4_096
@@ -32,10 +35,11 @@ export function mergeTokens(seen: string, answer: string): string {
  */
 export class SessionTokens {
   token: string
-  /** The number of replies received. */
+  /** The number of replies that the session has received. A call notes it when it starts, and passes it to `add`. */
   answers = 0
   /**
-   * The replies' tokens, merged in two generations. `#olderUpTo` is the reply count at the end of the older generation.
+   * The replies' tokens, merged in two generations. The older one is dropped when a call that started after it (at
+   * reply count `#olderUpTo` or later) returns, since that reply covers it.
    */
   #older = ''
   #olderUpTo = 0

@@ -13,9 +13,15 @@ export interface AvailableSettings {
   readonly copies: number
   readonly write: number
   readonly least: number
-  /** The option `read`. Left undefined for 1, so that the settings equal those of nodes that do not set the field. */
+  /**
+   * How many replicas are consulted before a handler runs. Left undefined for 1, so that the settings equal those of
+   * nodes that do not set the field.
+   */
   readonly read?: number | undefined
-  /** How many bytes a node stores for shards that it does not own; undefined for the default. */
+  /**
+   * The maximum bytes that a node stores for unreachable owners, in shards that it does not own; undefined for the
+   * default.
+   */
   readonly standIn?: number | undefined
   readonly isDurable: boolean
   readonly merged: string | undefined

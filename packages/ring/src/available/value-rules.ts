@@ -6,16 +6,18 @@ import { type AnyRef, NotSendable } from '@troupe/actors'
 import { copyValue, isEqualValue, type LastingScope, seal } from '@troupe/actors/hosting'
 import { isSmallData, type ValueRules } from '../mergeable/values.ts'
 
-/** A message between nodes has 64 MiB at most, and a value is never split. */
+/** The size limit of one field's value. A value is never split, and must fit into a 64 MiB message between nodes. */
 const MAX_VALUE_BYTES = 63 * 2 ** 20
-/** A string of this length is below MAX_VALUE_BYTES in any encoding. */
+/** A string up to this length needs no size check: it is below MAX_VALUE_BYTES in any encoding. */
 const SHORT_STRING_CHARS = 2 ** 20
-/** The maximum number of nesting levels that a message or a disk record adds around a value. */
+/**
+ * The most nesting levels that a message or disk record adds around a value. A value is test-serialized at this depth.
+ */
 const ENVELOPE_DEPTH = 24
 
 /**
- * Returns the value rules of a group. `actorOf` returns a key's actor, which is the sender for refs stored in its
- * values.
+ * Returns the functions with which a group's fields validate, copy and compare values. `actorOf` returns a key's actor,
+ * which is the sender for refs stored in its values.
  */
 export function valueRules(
   scope: LastingScope,

@@ -18,7 +18,7 @@ export interface RingNode {
   readonly zone: string | undefined
 }
 
-/** Tables store a node's index in 16 bits. */
+/** The most nodes that a ring can have, because lookup tables store a node's index in 16 bits. */
 const MAX_NODES = 65_535
 
 export function nodesOf(specs: readonly NodeSpec[], inOrder: boolean): RingNode[] {

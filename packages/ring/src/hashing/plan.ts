@@ -10,7 +10,7 @@ import type { Key } from './hash/key-bytes.ts'
 export interface Move {
   readonly from: string
   readonly to: string
-  /** 0 to 1. */
+  /** The fraction of all keys that moves between these two nodes, 0 to 1. */
   readonly share: number
 }
 /** Positions `first` to `last`, both included, whose keys move from one node to another. */
@@ -27,7 +27,7 @@ export interface KeyMove<K extends Key> {
   readonly to: string
 }
 
-/** What moves from one ring to another. */
+/** The keys that change their node when one ring replaces another. */
 export interface Plan {
   /** The moves between each two nodes, the largest first. */
   readonly moves: readonly Move[]
@@ -35,13 +35,13 @@ export interface Plan {
   readonly share: number
   /** Whether the shares are exact and `ranges` is filled. Otherwise the shares are estimates. */
   readonly exact: boolean
-  /** The positions that move, in their order. */
+  /** The ranges of hash positions whose keys move, in ascending order. Empty unless `exact` is true. */
   readonly ranges: readonly RangeMove[]
-  /** Which of these keys move. This is always exact. */
+  /** Returns those of the given keys that move, each with its old and new node. The result is always exact. */
   of<K extends Key>(keys: Iterable<K>): KeyMove<K>[]
 }
 
-/** What a plan needs from each of the two rings. */
+/** The view of a ring that is needed to compute which keys move between two rings. */
 export interface PlannableRing {
   readonly nodes: readonly { readonly id: string }[]
   readonly spans: Spans | undefined

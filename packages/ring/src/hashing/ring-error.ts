@@ -16,7 +16,7 @@ export type RingErrorCode =
   | 'bad-count'
   | 'infeasible-bound'
 
-/** What a ring throws when a node, an option or a key is wrong. `code` says what is wrong. */
+/** The error that a ring throws for an invalid node, option or key. `code` identifies the problem. */
 export class RingError extends Error {
   readonly code: RingErrorCode
   constructor(code: RingErrorCode, message: string) {

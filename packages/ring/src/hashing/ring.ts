@@ -48,9 +48,9 @@ export interface Ring {
   with(...nodes: NodeSpec[]): Ring
   /** A ring without these nodes. Throws `unknown-node`, or `no-nodes` for the last one. */
   without(...ids: string[]): Ring
-  /** What moves from this ring to the next one. */
+  /** Computes which keys change their node if `next` replaces this ring. */
   plan(next: Ring): Plan
-  /** Strategy, options, memory, and each node's share of the keys, as lines to read. */
+  /** Returns readable text with the strategy, the options, the memory use, and each node's share of the keys. */
   describe(): string
 }
 
@@ -127,7 +127,7 @@ class PlacedRing implements Ring, PlannableRing {
       const at = left.findIndex(node => node.id === id)
       if (at < 0) throw new RingError('unknown-node', `there is no node ${formatValue(id)} to take out of this ring`)
       const last = left.pop()!
-      // the last node takes its index, as jump hashing requires; other strategies sort
+      // the last node takes the removed node's index, as jump hashing requires; other strategies sort the nodes anyway
       if (at < left.length) left[at] = last
     }
     return ring(left.map(spec), this.#settings)

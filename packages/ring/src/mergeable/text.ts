@@ -40,9 +40,13 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   readonly kind = KIND
   readonly #doc: Yjs.Doc
   #touched: Uint8Array[] = []
-  /** The writer from whose event the document's client id was derived. */
+  /**
+   * The writer id from which the Yjs client id was derived. When the writer changes, the document gets a new client id.
+   */
   #writer: string | undefined
-  /** Caches whether the text has embeds; undefined after an update from elsewhere. */
+  /**
+   * Caches whether the text has embeds (non-text items such as pictures). Reset to undefined by each external update.
+   */
   #hasEmbeds: boolean | undefined = false
   constructor() {
     super()
@@ -86,7 +90,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     if (!(Number.isInteger(at) && at >= 0 && at <= length))
       throw new RangeError(`there is no place ${at} in a text of ${length} characters`)
   }
-  /** True if the text has embeds between its characters. */
+  /** True if the text has embeds (non-text items such as pictures), so Yjs positions differ from those in `value`. */
   get #mixed(): boolean {
     return (this.#hasEmbeds ??= this.#doc.getText().length !== this.value.length)
   }
@@ -113,7 +117,8 @@ export class Text extends Field<string, readonly Uint8Array[]> {
     this.#begin()
     this.#hasEmbeds = undefined
     load().applyUpdate(this.#doc, update, LOCAL_ORIGIN)
-    // an update with missing dependencies has no effect here yet, but may have one on another replica
+    // Yjs emits no event for an update whose dependencies are missing, so add it to the delta here: other replicas may
+    // be able to apply it
     const { pendingStructs, pendingDs } = this.#doc.store
     if ((pendingStructs ?? pendingDs) !== null && this[WRITER].isReplicated) this.#touched.push(update)
   }

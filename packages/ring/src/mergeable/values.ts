@@ -27,13 +27,19 @@ export interface Values {
   copy<T>(stored: T): T
   /** Returns the field's current value for user code. `write` is called if that code changes the result in place. */
   lend<T>(field: object, stored: T, write: (changed: T) => void): T
-  /** A copy of the field's current value, with the changes of its working copy. A change of it has no effect. */
+  /**
+   * Returns a copy of the field's current value, including user code's unsaved in-place changes. Changing it has no
+   * effect.
+   */
   peek<T>(field: object, stored: T): T
   /** Tracks `given`, which user code has just written and may still change in place, as the field's working copy. */
   share<T>(field: object, stored: T, given: T, write: (changed: T) => void): void
-  /** Writes the field's working copy if it has changed, and forgets it. */
+  /**
+   * If user code has changed its mutable copy of the field's value, writes that to the field. Then stops tracking the
+   * copy.
+   */
   settle(field: object): void
-  /** Forgets the field's working copy, as its value is replaced. */
+  /** Stops tracking the mutable copy of the field's value that user code holds, because the value is being replaced. */
   discard(field: object): void
   warn(text: string, error: unknown): void
 }
@@ -66,10 +72,13 @@ export class ReplicatedValues implements Values {
   readonly #key: string
   readonly #onLend: () => void
   #working: Map<object, WorkingCopy> | undefined
-  /** The error from storing a changed working copy, kept until it is reported. */
+  /** The error from storing a value that user code changed in place, kept until it is reported. */
   #refusal: Refused | undefined
 
-  /** `onLend` asks the host to call `check` and `release` soon. */
+  /**
+   * `onLend` is called when user code gets a mutable copy of a value. The host must then call `check` and `release`
+   * soon.
+   */
   constructor(rules: ValueRules, key: string, onLend: () => void) {
     this.#rules = rules
     this.#key = key
@@ -116,7 +125,9 @@ export class ReplicatedValues implements Values {
   get isLending(): boolean {
     return this.#working !== undefined
   }
-  /** Writes the working copies that have changed. They stay in use, as their turn may go on. */
+  /**
+   * Writes back the values that user code has changed in place. The copies stay tracked, as their turn may continue.
+   */
   check(): void {
     if (this.#working === undefined) return
     for (const [field, working] of [...this.#working]) {
@@ -128,13 +139,19 @@ export class ReplicatedValues implements Values {
       }
     }
   }
-  /** Returns and clears the error from storing a changed working copy, if any. The caller must report it. */
+  /**
+   * Returns and clears the error from storing a value that user code changed in place, if any. The caller must report
+   * it.
+   */
   takeRefusal(): Refused | undefined {
     const refusal = this.#refusal
     this.#refusal = undefined
     return refusal
   }
-  /** Stops tracking the working copies, once no turn is open. Later changes to them have no effect on the fields. */
+  /**
+   * Stops tracking the mutable copies that user code holds. Called once no turn is open; later changes to them are
+   * ignored.
+   */
   release(): void {
     this.#working = undefined
     const refusal = this.takeRefusal()
@@ -158,7 +175,10 @@ function isPlain(value: unknown): value is object {
   return prototype === Object.prototype || prototype === null || Array.isArray(value)
 }
 
-/** A value with at most this many properties is cheaper to traverse than to encode or to cache. */
+/**
+ * A value with at most this many properties counts as small: traversing it is cheaper than encoding it to check its
+ * size, or caching whether it is immutable.
+ */
 const SMALL_PROPERTIES = 64
 const SMALL_STRING_CHARS = 2 ** 16
 

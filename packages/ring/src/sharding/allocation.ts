@@ -29,14 +29,20 @@ export interface ShardLocation {
 export interface ShardLoadsWire {
   /** The total number of messages that each shard had forwarded at the last measurement. */
   passed: readonly number[]
-  /** The allocation by load, if any: the owner of each shard. It is valid while the set of nodes matches `homes`. */
+  /**
+   * The owner of each shard after an overloaded node was relieved, which overrides the hash ring. Valid only while the
+   * nodes still match the fingerprint `homes`.
+   */
   relief: { readonly homes: string; readonly owners: readonly string[] } | undefined
-  /** How many measurements an idle group skips in a row. `left` counts down those still to skip. */
+  /**
+   * The backoff for an idle group: how many load measurements it skips in a row. `left` counts down those still to
+   * skip.
+   */
   rests: number
   left: number
 }
 
-/** By the ring, a node gets at most this multiple of its fair share of the shards. */
+/** The hash ring allocates to a node at most this multiple of its fair share of the shards. */
 const MAX_SHARD_FACTOR = 1.1
 /** A node with more than this multiple of its fair share of the load is overloaded. */
 const MAX_LOAD_FACTOR = 1.25

@@ -19,10 +19,14 @@ export interface Colocation {
    */
   astray: string[]
   fetching: number
-  /** The number of the current round. Results of moves from earlier rounds are ignored. */
+  /**
+   * The number of the current round of moving the actors to the shard's thread. Results of earlier rounds are ignored.
+   */
   round: number
   again: boolean
-  /** Deferred replies to `gathered`, resolved when the round ends. */
+  /**
+   * Deferred replies to the coordinator's `gathered` calls, resolved once the shard has tried to move all its actors.
+   */
   readonly waiting: Later<void>[]
 }
 interface State extends Colocation {
@@ -30,9 +34,9 @@ interface State extends Colocation {
 }
 type Ctx = Context<State, 'came' | 'gather'>
 
-/** How many actors of one shard move at a time. */
+/** How many of a shard's actors may be moving at a time, when they follow the shard to its new thread. */
 const MAX_CONCURRENT_MOVES = 8
-/** The delay before failed moves are retried. */
+/** The delay before a shard retries moving the actors that failed to follow it to its thread. */
 const RETRY_DELAY_MS = 500
 
 export const initialColocation = (): Colocation => ({ astray: [], fetching: 0, round: 0, again: false, waiting: [] })
@@ -61,7 +65,10 @@ export const colocationHandlers = {
   },
 }
 
-/** Starts as many moves as the limit allows, and ends the round when none is left. */
+/**
+ * Starts moving more actors to the shard's thread, up to the limit. When none is left, replies to `gathered` calls and
+ * schedules a retry if needed.
+ */
 function moveNextActors(ctx: Ctx): void {
   const { state } = ctx
   const here = thread(environmentOf(ctx).thread)

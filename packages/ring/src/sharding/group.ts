@@ -23,7 +23,9 @@ export interface GroupWire {
   readonly behavior: string
   readonly shards: number
   readonly idle: number
-  /** A description of the init as text, because the value itself may need code that some nodes lack. */
+  /**
+   * The init of the keys' actors as text, for comparing settings. The value itself may need code that some nodes lack.
+   */
   readonly init: string
   /** True if the keys' actors have their own host, as in `sharded(replicated(…))`. */
   readonly isHosted?: boolean | undefined
@@ -57,7 +59,7 @@ export function describeDifference(existing: GroupWire, requested: GroupWire): s
   return undefined
 }
 
-/** How many levels of an init are described. The limit also ends cycles. */
+/** How many nesting levels of an init value `describeValue` prints. The limit also stops it on cyclic values. */
 const MAX_DESCRIBE_DEPTH = 6
 
 /**

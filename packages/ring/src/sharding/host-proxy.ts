@@ -35,11 +35,14 @@ import type { UntypedRef } from './keyed-actor.ts'
 
 /** A pseudo-method that asks the shard proxy for the host of a key. */
 export const FIND_HOST = '~host'
-/** A pseudo-key for the host proxy that marks an ordinary message. */
+/** Passed to a host proxy in place of a key, to mark an ordinary message (unlike ONCE). */
 export const ANY = ''
-/** A pseudo-key for the host proxy that marks a numbered tell. Its first arguments are the sender and the number. */
+/**
+ * Passed to a host proxy in place of a key, to mark a tell that is numbered for deduplication. The tell's first
+ * arguments are the sender and the number.
+ */
 export const ONCE = 'once'
-/** The key's shard is lost and has not been replaced yet. */
+/** The refusal of a host lookup while the key's shard is lost and not yet replaced. The host proxy then retries. */
 export const NoShard = refusal('no-shard')
 /** The delay between two attempts to find a key's host. */
 const RETRY_DELAY_MS = 20
@@ -83,7 +86,7 @@ async function findHostAndForward(ctx: Ctx, how: string, method: string, args: u
     state.to = await findHost(ctx)
   } catch (error) {
     if (remainingTime(ctx) < Infinity) throw error
-    // a throw would report it under this actor's name, not under the key's
+    // a tell becomes a dead letter here: a throw would report it under this proxy's name, not under the key's
     const to = `${state.group}/${state.key}`
     if (isClosing()) return deadLetter(ctx, to, method, 'stopped')
     return deadLetter(ctx, to, method, 'lost', { detail: (error as Error).message, ran: 'no' })

@@ -15,17 +15,20 @@ export type UntypedRef = Ref<Record<string, (...args: unknown[]) => unknown>>
 export interface KeyedActor {
   child: UntypedRef
   isHosted: boolean
-  /** True once the host knows its key. False only in a shard that came from release 8 (see open-host.ts). */
+  /**
+   * True once the host of a hosted (e.g. replicated) actor knows its key. False only in a shard that came from release
+   * 8 (see open-host.ts).
+   */
   isNamed: boolean
   /**
    * Set during passivation: 'asked' once the state is requested, 'ended' if the actor stopped before the state arrived.
    */
   resting?: 'asked' | 'ended' | undefined
-  /** When the actor was last used, in ms since 1970. */
+  /** When the actor was last used, in ms since 1970. The shard passivates actors that have been idle for too long. */
   used: number
   /** True while the actor takes no messages: it is stopping, or its host is still opening. */
   ending: boolean
-  /** How many messages are held, including those that are released but not delivered yet. */
+  /** How many messages the shard holds back for this actor, including those that are released but not delivered yet. */
   waiting: number
   /** Held messages wait for this promise, which settles when the key has an actor that takes messages again. */
   gone: PromiseWithResolvers<void> | undefined

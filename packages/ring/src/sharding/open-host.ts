@@ -9,7 +9,9 @@ import type { KeyedActor } from './keyed-actor.ts'
 import type { GroupSettings } from './group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
-/** The part of a shard's state for passing keys to hosts that lack them. */
+/**
+ * The part of a shard's state for giving running hosts their missing keys (hosts opened by release 8 may lack them).
+ */
 export interface HostNaming {
   /** True while a host is being reopened with its key. That turn stays open, so the shard cannot move meanwhile. */
   isNaming: boolean
@@ -19,7 +21,7 @@ interface State extends HostNaming {
 }
 type Ctx = Context<State, 'sweep'>
 
-/** The delay before reopening a host is retried, for example after a node was lost. */
+/** The delay before retrying to give a running host its missing key (hosts opened by release 8 may lack it). */
 const RETRY_DELAY_MS = 1_000
 const LOG_REPEAT_MS = 600_000
 const MAX_LOGGED_FAILURES = 1_000
@@ -45,13 +47,16 @@ export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
   }
 }
 
-/** Makes a started shard run `sweep` now, and whenever the set of nodes changes. */
+/** Makes a shard run `sweep` now and whenever the set of nodes changes, to give running hosts their missing keys. */
 export function watchNodes(ctx: Ctx): void {
   sites(ctx, 'sweep')
   ctx.self.tell.sweep()
 }
 
-/** Reopens the next host that lacks its key. Handles one host at a time, as there may be thousands. */
+/**
+ * Reopens the next host that release 8 opened without its key, to give it the key. Handles one host at a time, as there
+ * may be thousands.
+ */
 export async function passKeyToNextHost(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { state } = ctx
   if (state.isNaming) return

@@ -27,7 +27,7 @@ export async function rebalance(
   const shards = routers as readonly Ref<Shard>[]
   const locations = await Promise.all(shards.map(shard => shard.ask.report()))
   const threads = new ThreadAllocation(nodes, locations)
-  /** The last scheduled move that each thread takes part in. */
+  /** The last scheduled shard move from or to each thread. The thread's next move waits for it. */
   const last = new Map<string, Promise<void>>()
   const moves: Promise<void>[] = []
   for (const [at, shard] of shards.entries()) {

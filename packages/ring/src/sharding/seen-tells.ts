@@ -3,7 +3,10 @@
 //
 // Invariant: the table is bounded, and evicts the least recently used pair of sender and key.
 
-/** The highest tell number for each pair of key and sender. Plain data, as it moves with its shard. */
+/**
+ * The highest tell number seen for each pair of key and sender, to drop duplicates. Plain data, as it moves with its
+ * shard.
+ */
 export type SeenTells = Map<string, number>
 
 const MAX_PAIRS = 1_024

@@ -33,10 +33,11 @@ export interface ShardCoordinator {
 export interface ShardRegion {
   /** Stores the table. Returns false if the region has since joined a coordinator other than `by`. */
   write(by: string, table: Table): boolean
-  /** Spawns shards on threads of its node. */
+  /** Spawns one shard on each of the listed threads of the region's node, and returns the shards' refs. */
   make(coordinator: Ref<ShardCoordinator>, threads: readonly number[]): Ref<Shard>[]
   /**
-   * Spawns a region on another node, which then joins by itself. Returns false if that node lacks the behavior's code.
+   * Spawns a region on another node. That region then joins the coordinator by itself. Returns false if the node lacks
+   * the behavior's code.
    */
   invite(node: string, id: string): boolean
 }
@@ -52,11 +53,12 @@ interface State {
   /** The regions that have joined, by node id. */
   readonly members: Map<string, Member>
   /**
-   * The nodes invited to start a region. The value is the node's version if it lacks the code, and otherwise undefined.
+   * The nodes invited to start a region, by id. If a node lacked the behavior, the value is its code version then, so
+   * that it is invited again after an update. Otherwise the value is undefined.
    */
   readonly invited: Map<string, number | undefined>
   table: Table
-  /** The highest epoch of any copy of the table. */
+  /** The highest epoch of any copy of the shard table. A new table gets the next epoch. */
   highest: number
   /** The published table, which shard proxies receive. */
   shown: Table
@@ -67,14 +69,16 @@ interface State {
   /** True while a reconciliation round runs. `again` is true if something has changed since the round started. */
   busy: boolean
   again: boolean
-  /** Set while a round waits for shard moves. Calling it ends the wait. */
+  /**
+   * Set while a reconciliation round waits for shard moves. Calling it ends the wait, to replace a lost shard at once.
+   */
   interrupt?: (() => void) | undefined
 }
 type CoordinatorContext = Context<State, keyof ShardCoordinator | 'tend' | 'ended' | 'vacant' | 'weigh'>
 
-/** The delay before a failed round is retried. */
+/** The delay before a failed reconciliation round (inviting regions, spawning and moving shards) is retried. */
 const RETRY_DELAY_MS = 100
-/** The interval between two load measurements. */
+/** The interval at which the coordinator measures the shards' message counts, to find overloaded nodes. */
 const MEASURE_INTERVAL_MS = 5_000
 /** The key in `members` for the user's copy of the table (the option `table`), which belongs to no node. */
 const USER_TABLE = 'hosted'
@@ -101,7 +105,7 @@ export const shardCoordinator = behavior(import.meta, {
     },
   }),
   started(ctx, why) {
-    // its state is lost, so it stops: the regions watch it, and spawn a new coordinator
+    // a restarted coordinator has lost its state, so it stops: the regions watch it, and spawn a new one
     if (why === 'revived' || why === 'restarted') return ctx.stop()
     sites(ctx, 'tend')
     ctx.self.tell.tend()
@@ -144,7 +148,10 @@ export const shardCoordinator = behavior(import.meta, {
       if (nodes.length < 2 || busy || shown.epoch === 0) return
       if (await measureLoads(weights, shown, nodes)) ctx.self.tell.tend()
     },
-    /** Runs reconciliation rounds until nothing has changed during a round. */
+    /**
+     * Brings regions and shards in line with the cluster's membership. Repeats until nothing has changed during a
+     * round.
+     */
     async tend(ctx) {
       const { state } = ctx
       state.again = true
@@ -174,7 +181,7 @@ export const shardCoordinator = behavior(import.meta, {
   },
   supervision: { onFault: 'stop' },
 })
-// lost calls do no harm: regions and proxies look up the next coordinator
+// these calls may be lost with the coordinator without harm: regions and proxies look up the next one
 expendable('shard steward', ['join', 'table'])
 
 async function reconcile(ctx: CoordinatorContext): Promise<void> {
@@ -225,7 +232,7 @@ function removeDepartedNodes({ members, invited }: State, all: readonly Site[]):
   for (const id of invited.keys()) if (!present.has(id)) invited.delete(id)
 }
 
-/** Whether the only thread of the node is blocked. */
+/** True if the node runs its actors on its main thread and that thread is blocked, so the node cannot answer. */
 function cannotRunActors({ blocked, threads }: Site): boolean {
   return blocked && threads.includes(0)
 }

@@ -40,20 +40,23 @@ import { NO_TABLE, type Table } from './shard-table.ts'
 interface State {
   readonly group: string
   table: Table
-  /** True while a turn holds a message back. Senders must not bypass the proxy until that message is forwarded. */
+  /**
+   * True while the proxy holds a message until its shard is available. Senders must not bypass the proxy meanwhile, or
+   * they would overtake that message.
+   */
   holds: boolean
-  /** The host proxies, by key, if keys have their own hosts. */
+  /** The proxy to each key's host, by key. Used only if keys have their own hosts, as in `sharded(replicated(…))`. */
   readonly hosts: Map<string, HostProxy>
   /**
-   * Resolves when a newer table arrives, and rejects if none will. The proxy never moves, so this need not be plain
-   * data.
+   * Resolves when a newer shard table arrives, and rejects if none will. A message whose shard is unavailable waits for
+   * it. The proxy never moves, so this need not be plain data.
    */
   news: PromiseWithResolvers<void>
 }
 type Ctx = Context<State, 'route' | 'routeOnce' | 'stopKey' | 'learned'>
 
 type ShardRouter = Ref<Required<Router>>
-/** A handle to the host proxy of one key. `how` is ANY or ONCE. */
+/** A handle to the host proxy of one key. `how` is ANY for an ordinary message, or ONCE for a deduplicated tell. */
 interface HostProxy {
   at(how: string): UntypedRef
 }

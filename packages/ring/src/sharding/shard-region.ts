@@ -75,13 +75,13 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
           state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
           if (state.other !== undefined) replyToOpeners(ctx, state.other)
         } catch (error) {
-          // another region spawned the coordinator first, or the name registry was just lost
+          // retry: another region may have spawned the coordinator first, or the name registry was just lost
           if (!(error instanceof SystemClosed)) ctx.after(error instanceof NameTaken ? 0 : RETRY_DELAY_MS, 'seek')
         }
       },
       opened(ctx, wanted) {
         const { table, other, opening } = ctx.state
-        if (other !== undefined) ctx.stop() // the region belongs to no running group
+        if (other !== undefined) ctx.stop() // the settings conflict with the running group's, so this region is useless
         if (other !== undefined) return other
         const group = groupOf(inner, settings)
         if (describeDifference(group, wanted) !== undefined) return group
@@ -108,7 +108,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
     supervision: { onFault: 'resume' },
   }),
 )
-// lost calls do no harm: the coordinator plans again without this region
+// these calls may be lost with the region without harm: the coordinator plans again without it
 expendable('shard keeper', ['write', 'make', 'invite'])
 
 /**

@@ -115,13 +115,16 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     }
     if (settings.idle < Infinity) ctx.every(Math.max(1, settings.idle / 2), 'sweep')
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
-    // its thread was lost: which of its keys' actors stood elsewhere, nobody knows any more
+    // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
     await stopOrphans(ctx, [ctx.self])
   },
   handlers: {
     route: (ctx, key, method, ...args) =>
       method === FLUSH ? undefined : send(ctx, inner, settings, key, ({ child }) => handOver(ctx, child, method, args)),
-    /** Replies when the actor has the tell. That may take long for a replicated actor, so the reply is deferred. */
+    /**
+     * Forwards a tell that is numbered for deduplication, and replies when the key's actor has it. That may take long
+     * for a replicated actor, so the reply is deferred.
+     */
     async routeOnce(ctx, key, from, number, method, ...args) {
       const arrived = ctx.later<void>()
       const fail = (error: Error): void => arrived.reject(error)
@@ -139,7 +142,10 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
-    /** Passivates idle actors. Hosts are never passivated: for them, this passes keys to those that lack theirs. */
+    /**
+     * Passivates idle actors. In a group of hosted (e.g. replicated) actors, which are never passivated, it instead
+     * gives running hosts their missing keys.
+     */
     sweep: ctx => (isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
     /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
@@ -160,7 +166,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
   // an actor that faults too often is respawned by its next message, without affecting the other keys
   supervision: { onFault: 'resume' },
 }))
-// lost calls do no harm: the caller then asks the shard's replacement
+// these calls may be lost with the shard without harm: the caller then asks the shard's replacement
 expendable('shard', ['report', 'gathered'])
 
 /**
@@ -171,7 +177,10 @@ function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: str
   if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
   return key === undefined ? buildReport(ctx) : hostOf(ctx, inner, settings, key)
 }
-/** Returns the shard's report. The caller has published the shard, so from now on it outlives its coordinator. */
+/**
+ * Returns the shard's location and load. A request for them proves that the shard is in the table, so the shard no
+ * longer stops with the coordinator that spawned it.
+ */
 function buildReport(ctx: Ctx): ShardReport {
   const { maker, live, passed } = ctx.state
   if (maker !== undefined) ctx.unwatch(maker)
@@ -249,7 +258,7 @@ function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
     if (actor.ending) continue
-    // The actor's work may last until just before the next sweep.
+    // A busy actor counts as used until the next sweep, since its work may last until just before then.
     if (isWorking(ctx, actor.child)) actor.used = now + idle / 2
     else if (actor.used <= now - idle) passivate(ctx, key, actor)
   }
@@ -276,13 +285,14 @@ async function keepState(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, 
   const hasEnded = actor.resting === 'ended'
   actor.resting = undefined
   if (hasEnded) ended(ctx, inner, settings, key)
-  else if (!ends) resume(Object.assign(actor, { used: ctx.now() })) // the actor has work after all, or a full mailbox
+  // passivation failed: the actor is busy, or its mailbox full
+  else if (!ends) resume(Object.assign(actor, { used: ctx.now() }))
 }
 function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): void {
   const { live } = ctx.state
   const actor = live.get(key)
   if (actor === undefined) return
-  if (actor.resting !== undefined) return void (actor.resting = 'ended') // its state is still in transit
+  if (actor.resting !== undefined) return void (actor.resting = 'ended') // `keepState` finishes when the state arrives
   live.delete(key)
   if (actor.waiting === 0) return
   const { child, used } = spawnActor(ctx, inner, settings, key)

@@ -40,7 +40,7 @@ export interface ShardOptions {
    * @default never
    */
   idle?: number
-  /** An actor of `shardTable` that is told which node each shard belongs to, before anything moves. @default none */
+  /** An actor of `shardTable` that receives the owning node of each shard, before any shard moves. @default none */
   table?: Ref<TableCopy>
 }
 

@@ -23,7 +23,7 @@ export class MovedAddresses {
   find(home: number, birth: number, serial: number): Address | undefined {
     return this.#table.get(home * MAX_THREAD_IDS + birth)?.get(serial)
   }
-  /** Returns the canonical address for any address of the same actor. */
+  /** Returns the shared Address object that holds a moved actor's route, or `address` itself if there is none. */
   of(address: Address): Address {
     if (this.size === 0 || address.route !== undefined) return address
     if (this.#lastQueried === address) return this.#lastResult!
@@ -58,7 +58,7 @@ export class MovedAddresses {
     }
   }
 
-  /** True if this thread is responsible for the actor and knows that it has stopped. */
+  /** True if the actor has certainly stopped: this thread is its home, and neither hosts it nor has a route to it. */
   isGone(address: Address): boolean {
     const { route, cell, local } = this.of(address)
     return route === undefined && cell === undefined && local && !this.core.takeover.isReviving

@@ -13,16 +13,16 @@ import type { ActorThread } from './thread.ts'
 
 /** This thread's knowledge of where a moved actor runs (core/moving/live-route.ts). */
 export interface ActorLocation {
-  /** The id of this thread. The next two fields are the actor's last known thread, and whether the two are equal. */
+  /** `self` is this thread's id, `threadId` the actor's last known thread, and `resident` whether they are equal. */
   readonly self: number
   readonly threadId: number
   readonly resident: boolean
-  /** The actor, while it runs on this thread or is about to. The next field is set while it accepts messages. */
+  /** The actor's cell, while it runs on this thread or is about to. `receivingCell`: only while it accepts messages. */
   readonly cell: LiveActor | undefined
   readonly receivingCell: LiveActor | undefined
-  /** Returns the id of the thread to send the next message to. A negative result means that the message must wait. */
+  /** Returns the thread to send the actor's next message to, or a negative number if that message must be held. */
   send(): number
-  /** The actor's number of moves, as far as this thread knows. `stamp` is the epoch at which the route was chosen. */
+  /** How often the actor has moved, as far as this thread knows. `stamp` is that count when the route was chosen. */
   readonly epoch: number
   readonly stamp: number
 }
@@ -56,8 +56,8 @@ export class Address {
     return this.protocol.core as ActorThread
   }
   get id(): ActorId {
-    const { threadIds: places } = this.protocol.core
-    return `${this.protocol.name}#${places.text(this.home)}.${places.text(this.birth)}.${this.serial}` as ActorId
+    const { threadIds } = this.protocol.core
+    return `${this.protocol.name}#${threadIds.text(this.home)}.${threadIds.text(this.birth)}.${this.serial}` as ActorId
   }
 
   equals(other: Address): boolean {
@@ -65,8 +65,8 @@ export class Address {
   }
 
   /**
-   * True if this thread is the actor's home, or has taken over from its home. Only that thread can conclude that the
-   * actor has stopped.
+   * True if the actor was spawned on this thread, or on a lost thread that this one replaces. Only that thread can
+   * conclude that the actor has stopped.
    */
   get local(): boolean {
     const { platform, peers } = this.core

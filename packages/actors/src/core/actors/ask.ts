@@ -30,7 +30,7 @@ export class Chain {
 /** The origin of a message: the pending ask, or the sender's address for a tell. */
 export type From = Asker | Address | undefined
 
-/** The destination of a reply: an Ask of this thread, or a RemoteAsk of another thread. */
+/** The handle through which a receiver answers an ask: an Ask of this thread, or a RemoteAsk of another thread. */
 export interface Asker {
   readonly sender: Address | undefined
   readonly chain: Chain | undefined
@@ -173,7 +173,9 @@ export class Ask extends TimerNode implements Asker {
     const text = `${inMessage(this.target.id, this.method)}: no reply${senderText} within ${waited} ms; ${hint}`
     this.#giveUp(new Expired(text, { actor: this.target.id, method: this.method, ran: this.ran }))
   }
-  /** Fails the ask although a reply may still arrive, and keeps listening if `onLateReply` is set. */
+  /**
+   * Fails the ask on its deadline or abort. If `onLateReply` is set, keeps listening for a reply that still arrives.
+   */
   #giveUp(error: TroupeError): void {
     if (this.settled) return
     const number = this.#hooks?.onLateReply === undefined || this.ran === 'no' ? -1 : this.handle().number

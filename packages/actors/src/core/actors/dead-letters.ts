@@ -28,15 +28,15 @@ export interface DeadLetter {
   readonly key?: string
   readonly method: string
   readonly reason: DeadReason
-  /** Why a group gave up on a tell, if it did. The text describes the first of the messages counted here. */
+  /** Why a group could not deliver a tell to its keyed actor. The text describes the first message counted here. */
   readonly detail?: string
-  /** Set if a group gave up on a tell: `'unknown'` if the tell may have been applied, or may still be. */
+  /** Set if a group could not deliver a tell: `'unknown'` if the tell may have been applied, or may still be. */
   readonly ran?: 'no' | 'unknown'
   /** The number of similar messages that this event stands for. */
   count: number
 }
 
-/** The details that a group reports when it gives up on a tell. */
+/** The extra fields of a dead letter for a tell that a group could not deliver to its keyed actor. */
 export type GiveUpDetails = Required<Pick<DeadLetter, 'detail' | 'ran'>>
 
 /** The error text for a full mailbox, with advice. A plain loop of tells is the usual cause. */
@@ -46,7 +46,7 @@ export const MAILBOX_FULL =
 
 const MAX_DISTINCT_LETTERS = 1_000
 
-/** The methods whose messages may be lost, by the name of a behavior or of its wrapper. */
+/** By behavior or wrapper name: the methods that cause no dead letter if their actor has stopped or is lost. */
 const expendables = new Map<string, ReadonlySet<string>>()
 
 /**

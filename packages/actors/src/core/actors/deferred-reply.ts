@@ -8,7 +8,7 @@ import type { RefReceiver } from './ref.ts'
 import type { LiveActor } from './live-actor.ts'
 import { InvalidCall, Refusal, TroupeError } from '../errors.ts'
 import { reply } from './gate.ts'
-import { travel, type TravelKind } from '../values/copy.ts'
+import { serializerKey, type Serializer } from '../values/copy.ts'
 import type { ActorThread } from './thread.ts'
 
 export class DeferredReply {
@@ -46,7 +46,7 @@ export class DeferredReply {
     this.#owner?.gaveReply(this.#thread, this.#number)
   }
 
-  /** Throws InvalidCall if the reply of a replicated actor is used elsewhere: its number refers to the group's log. */
+  /** Throws InvalidCall if another actor uses a replicated actor's deferred reply: its number is a log position. */
   #checkHolder(): void {
     if (this.#thread >= 0 || this.#number <= 0 || this.#owner?.extra?.recorded !== undefined) return
     throw new InvalidCall(
@@ -57,10 +57,10 @@ export class DeferredReply {
   static parts(reply: DeferredReply): [number, number] {
     return [reply.#thread, reply.#number]
   }
-  declare readonly [travel]: TravelKind<DeferredReply>
+  declare readonly [serializerKey]: Serializer<DeferredReply>
 }
 
-export const deferredReplySerializer: TravelKind<DeferredReply> = {
+export const deferredReplySerializer: Serializer<DeferredReply> = {
   tag: 'late reply',
   wire: ['place or none', { least: -1, most: Number.MAX_SAFE_INTEGER }],
   copy: (reply, to) => deferredReplySerializer.unpack(DeferredReply.parts(reply), to),
@@ -71,4 +71,4 @@ export const deferredReplySerializer: TravelKind<DeferredReply> = {
     return new DeferredReply(core, thread, number, cell)
   },
 }
-Object.defineProperty(DeferredReply.prototype, travel, { value: deferredReplySerializer })
+Object.defineProperty(DeferredReply.prototype, serializerKey, { value: deferredReplySerializer })

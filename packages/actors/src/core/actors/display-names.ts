@@ -47,7 +47,7 @@ export const LAYER_ROLES: ReadonlyMap<string, string> = new Map([
   ['warden', 'replica supervisor'],
 ])
 
-/** The part of an id after `#`: the home thread, the spawning thread and a serial. In a cluster, threads have nodes. */
+/** Matches the part of an actor id after `#`: home thread, spawning thread and serial, with nodes in a cluster. */
 const ADDRESS = /^(?:([^~/]+)~[^~/]+\/)?(\d+)\.(?:([^~/]+)~[^~/]+\/)?(\d+)\.(\d+)$/
 
 /** Returns a behavior's display name: `warden(replica(lock server))` is `lock server (replica supervisor)`. */
@@ -71,7 +71,7 @@ export function displayActor(id: string, key?: string): string {
   const [, node, thread, spawningNode, spawningThread, serial] = address
   const { subject, role } = splitLayers(id.slice(0, at))
   const details = [...(role === '' ? [] : [role]), `from ${displayThread(node, thread!)}`]
-  // Serial 0 belongs to no spawn. A replica runs the user's behavior under it.
+  // Hide serial 0: no spawn has it, and it marks the user's behavior running inside a replica.
   const isNumbered = key === undefined && serial !== '0'
   // Each spawning thread counts its own serials, so without it two actors could have the same display name.
   if (isNumbered && (spawningNode !== node || spawningThread !== '0'))
@@ -95,7 +95,7 @@ export function inMessage(id: string, method = ''): string {
   return method === '' ? id : `${id}.${method}`
 }
 
-/** Removes Troupe's layers from a behavior's name. The outermost of them that has a role gives the actor's role. */
+/** Strips Troupe's wrappers from a behavior's name, and returns the role of the outermost wrapper that has one. */
 function splitLayers(name: string): { subject: string; role: string } {
   const open = name.indexOf('(')
   if (open < 0 || !name.endsWith(')')) return { subject: BEHAVIOR_NAMES.get(name) ?? name, role: '' }

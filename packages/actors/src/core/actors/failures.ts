@@ -73,8 +73,8 @@ export class Failures {
     )
   }
   /**
-   * Builds the asker's copy of a Refusal that a handler threw, and attributes it to the first actor that it passes
-   * through. The Refusal keeps its `ran`, so a router can report that a call did not run.
+   * Copies a Refusal for the asker, and names this actor in it unless it already names one. The copy keeps `ran`, so a
+   * router can report that a call did not run.
    */
   refusal(error: Refusal, { id }: Address, method: string): TroupeError {
     if (error.actor !== '') return this.toTroupeError(error)

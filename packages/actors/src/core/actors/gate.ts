@@ -13,7 +13,7 @@ export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined 
   const outbox = owner?.extra?.checkpoint?.outbox
   return outbox?.open === true ? outbox : undefined
 }
-/** Returns the actor's sender fence if its messages to `to` must wait behind it. */
+/** Returns the fence that holds a just moved actor's messages to `to` until its earlier ones arrive, if any. */
 export function fenceTo(owner: LiveActor | undefined, to: Address): SenderFenceView | undefined {
   const fence = owner?.extra?.senderFence
   return fence?.holds(to) === true ? fence : undefined
@@ -27,7 +27,10 @@ export function send(owner: LiveActor | undefined, bytes: number, run: () => voi
   if (outbox === undefined) run()
   else outbox.add(bytes, run)
 }
-/** Answers the ask given as [thread, number]. Thread -1 means that no asker waits. Throws NotSendable. */
+/**
+ * Sends a deferred reply to the ask [thread, number], through the owner's recorder or outbox if it has one. Thread -1
+ * means that no asker waits. Throws NotSendable.
+ */
 export function reply(owner: LiveActor | undefined, core: ActorThread, to: [number, number], answer: AskAnswer): void {
   const [thread, number] = to
   const recorder = owner?.extra?.recorded
@@ -43,7 +46,7 @@ export function flush(owner: LiveActor | undefined): void {
   refuseToWait(owner, 'stop or ready')
   owner?.extra?.checkpoint?.outbox?.release()
 }
-/** Throws if a host records the actor's turns (core/groups/recorded-actor.ts), because such turns cannot wait. */
+/** Throws if a replicated actor tries to wait in a turn, since each replica could get a different answer. */
 export function refuseToWait(owner: LiveActor | undefined, call: string): void {
   const recorder = owner?.extra?.recorded
   if (recorder === undefined) return

@@ -1,12 +1,12 @@
-// A ref to an internal key of a host that runs the actor of another group's key. `stale()` and `replicas()` make such a
-// ref from `accounts.at('ann')`.
+// A ref to one of the internal keys of a host, the group that runs the actor of an outer group's key. For example,
+// `stale()` and `replicas()` derive such a ref from `accounts.at('ann')` to reach that account's replicas.
 //
 // Invariant: its messages follow the route of the outer key, so they open the host if it is not open yet.
 import { argumentList } from './caller.ts'
 import { RoutedRef } from './keyed-ref.ts'
 import type { LiveActor } from './live-actor.ts'
 
-/** The pseudo-method that the outer key's proxy receives, with the arguments (host key, method, ...args). */
+/** The pseudo-method that wraps a call to a host's internal key. Its arguments are (host key, method, ...args). */
 export const HOST_KEY = '~host key'
 
 export class HostKeyRef extends RoutedRef {

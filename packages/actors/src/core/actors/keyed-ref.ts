@@ -14,14 +14,14 @@ import { type ActorId, InvalidCall, isLoss, NotSendable, SystemClosed } from '..
 import type { LiveActor } from './live-actor.ts'
 import type { Protocol } from '../behaviors/protocol.ts'
 import { Alarm } from '../timers.ts'
-import { travel, type TravelKind } from '../values/copy.ts'
+import { serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
 
-/** The delay between the two attempts of an idempotent ask. */
+/** The delay before an idempotent ask to a keyed actor is retried, once, after a thread or node was lost. */
 const RETRY_DELAY_MS = 20
 
-/** The handlers of a router. `route` takes (key, method, ...args), and `stopKey` takes (key, drain). */
+/** The handler names of a group's router. `route` takes (key, method, ...args), and `stopKey` takes (key, drain). */
 export const ROUTE = 'route'
 export const STOP_KEY = 'stopKey'
 /** The router's handler for a deduplicated tell. It takes (key, from, number, method, ...args). */
@@ -33,7 +33,7 @@ export interface CallKey {
   readonly key: string
   /**
    * An upper bound on the ms since the first attempt, or undefined for a new call. Infinity means that the call may
-   * have run without a record: it gets the recorded reply if there is one, and is never run.
+   * have run and its record may have expired: it gets the recorded reply if there is one, and is never run.
    */
   readonly age: number | undefined
   /** A hash of the arguments. A call that reuses a key with a different digest is refused. */
@@ -51,7 +51,7 @@ export function remembersCalls(name: string): void {
   deduplicatingNames.add(name)
 }
 
-/** The view of a group that its keyed refs need. */
+/** The members of a group of keyed actors that its refs use to route messages. */
 export interface KeyedGroup {
   readonly core: ActorThread
   readonly name: string
@@ -61,13 +61,13 @@ export interface KeyedGroup {
   firstHop(key: string): Address
   /** Translates a routing key into the key that users know. Returns undefined for an internal key. */
   userKey(key: string): string | undefined
-  /** Records that refs with this protocol address the group's keys. */
+  /** Notifies the group that a ref expects its keys' actors to have this protocol. */
   hasRefsOf(protocol: Protocol): void
-  /** Returns the outer group that messages must go through, if this group's only actor is the actor of a key there. */
+  /** If this group only hosts the actor of one key of an outer group, returns that group. Messages go through it. */
   outer(protocol: Protocol): KeyedGroup | undefined
 }
 
-/** A ref to the first actor on the route of a key's messages. */
+/** A ref to the first hop (router or proxy) of a key's messages. It keeps the keyed ref for error messages. */
 class RouterRef extends ActorRef {
   readonly #via: RoutedRef
   constructor(address: Address, via: RoutedRef, limits: AskLimits | undefined) {
@@ -126,7 +126,7 @@ export class RoutedRef extends ActorRef {
     if (outer === undefined) return group.firstHop(key)
     return outer.firstHop((args[0] = group.name.slice(outer.name.length + 1)))
   }
-  /** Resolves when the first hop has room. It does not check the mailbox of the key's actor. */
+  /** Resolves when the router or proxy for this key has mailbox room. The key's own actor is not checked. */
   override ready(): Promise<void> {
     return new ActorRef(this.#firstHopOf([this.key]), this.owner, this.limits).ready()
   }
@@ -169,8 +169,8 @@ export class RoutedRef extends ActorRef {
     return this.protocol.idempotent.has(name) ? this.#askWithRetry(name, args) : this.#askKey(name, args)
   }
   /**
-   * Sends a tell that may be a duplicate. `number` increases with each message of the sender `from`. Settles when the
-   * router has answered.
+   * Sends a tell that the receiver drops if it is a duplicate. `number` increases with each message of the sender
+   * `from`. Settles when the router has answered. A group without deduplication gets a plain tell.
    */
   async tellOnce(from: string, number: number, method: string, args: readonly unknown[]): Promise<void> {
     if (!this.group.protocol.methods.has(ROUTE_ONCE)) return this.#tell(method, args)
@@ -264,7 +264,7 @@ function checkSameSystem(group: KeyedGroup, core: unknown): KeyedGroup {
 }
 
 /** Serializes a RoutedRef as [actor's protocol, proxy's protocol, group name, key]. */
-export const routedRefSerializer: TravelKind<RoutedRef> = {
+export const routedRefSerializer: Serializer<RoutedRef> = {
   tag: 'routed ref',
   wire: ['protocol', 'protocol', 'text', 'text'],
   copy(ref, to) {
@@ -284,9 +284,9 @@ export const routedRefSerializer: TravelKind<RoutedRef> = {
     return ref
   },
 }
-Object.defineProperty(RoutedRef.prototype, travel, { value: routedRefSerializer })
+Object.defineProperty(RoutedRef.prototype, serializerKey, { value: routedRefSerializer })
 
-/** All keys of a group. */
+/** A handle to a whole group of keyed actors. `at(key)` returns the ref of one of them. */
 export class KeyedRefs {
   readonly group: KeyedGroup
   readonly protocol: Protocol
@@ -308,10 +308,10 @@ export class KeyedRefs {
   toString(): string {
     return `Keyed(${this.group.name})`
   }
-  declare readonly [travel]: TravelKind<KeyedRefs>
+  declare readonly [serializerKey]: Serializer<KeyedRefs>
 }
 
-export const keyedRefsSerializer: TravelKind<KeyedRefs> = {
+export const keyedRefsSerializer: Serializer<KeyedRefs> = {
   tag: 'keyed refs',
   wire: ['protocol', 'protocol', 'text'],
   copy({ group, protocol }, to) {
@@ -331,4 +331,4 @@ export const keyedRefsSerializer: TravelKind<KeyedRefs> = {
     )
   },
 }
-Object.defineProperty(KeyedRefs.prototype, travel, { value: keyedRefsSerializer })
+Object.defineProperty(KeyedRefs.prototype, serializerKey, { value: keyedRefsSerializer })

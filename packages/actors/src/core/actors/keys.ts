@@ -9,15 +9,15 @@ import type { LiveActor } from './live-actor.ts'
 
 const MAX_QUOTED_KEY_LENGTH = 200
 
-/** The functions registered by `routesOwnKeys`, by the name of the proxy's behavior. */
+/** By proxy behavior name: the function that derives the user's key from a group's name (see `routesOwnKeys`). */
 const ownKeys = new Map<string, (group: string) => string | undefined>()
-/** The key that each helper actor works for. A helper is not the key's actor itself. */
+/** For each helper actor that works for a keyed actor: a function that returns that key, for errors and events. */
 const servedKeys = new WeakMap<LiveActor, () => string>()
 
 /**
- * Declares that proxies of this name route by the host's internal keys, which errors and dead letters must not show.
- * `keyOf` returns the user's key that a whole group stands for, unless the group is named `GROUP/KEY`. Call it at
- * module level.
+ * Declares that proxies of this behavior name route by internal keys, which errors and dead letters must not show.
+ * `keyOf` maps a group's name to the user's key to show instead; a group named `GROUP/KEY` does not need it. Call this
+ * function at module level.
  */
 export function routesOwnKeys(proxy: string, keyOf: (group: string) => string | undefined = () => undefined): void {
   ownKeys.set(proxy, keyOf)
@@ -29,7 +29,7 @@ export function serveKey(actor: LiveActor, key: () => string): void {
   servedKeys.set(actor, key)
 }
 
-/** Returns the key that a local actor has, or works for. */
+/** Returns the user's key to show in a local actor's errors and events: its own, or the one that it works for. */
 export function keyOf(address: Address, present = address.present): string | undefined {
   if (present === undefined) return undefined
   const { as, group } = present.extra ?? {}
@@ -41,9 +41,7 @@ export function identify(address: Address, actor?: LiveActor): { actor: ActorId;
   return key === undefined ? { actor: address.id } : { actor: address.id, key }
 }
 
-/**
- * Adds the asked key to the error of an ask. `id` is the ref's id; a message that contains it shows the key already.
- */
+/** Adds the target's key to an ask's error, and to its message unless that already contains the keyed ref's `id`. */
 export function addKey(error: TroupeError, key: string | undefined, id: string): void {
   if (key === undefined || error.key !== undefined) return
   Object.assign(error, { key })

@@ -13,7 +13,7 @@ import type { ActorThread } from './thread.ts'
 export interface LiveActor {
   readonly core: ActorThread
   readonly address: Address
-  /** The actor itself. As a Receiver, it becomes the owner of the refs in the values that are copied for it. */
+  /** The actor itself, so that it implements RefReceiver: refs copied for this actor get it as their owner. */
   readonly cell: LiveActor
   /** The actor's behavior; undefined until it is loaded. */
   readonly loaded: LoadedBehavior | undefined
@@ -26,8 +26,8 @@ export interface LiveActor {
   /** Returns the actor's turn with this serial, if it is still open. */
   openTurn(serial: number): OpenTurn | undefined
   /**
-   * Puts a message into the mailbox. The argument must already be the actor's copy. The next method uses the
-   * interleaved queue instead.
+   * Puts a message into the mailbox. The argument must already be the actor's copy. `acceptInterleaved` does so for a
+   * message that may run during a suspended turn.
    */
   accept(head: number, from: From, argument: unknown, bytes: number): void
   acceptInterleaved(head: number, from: From, argument: unknown, bytes: number): void
@@ -42,28 +42,28 @@ interface OpenTurn {
   readonly chain: Chain
 }
 
-/** The state of an actor that must be checked before it sends a message. */
+/** The fields of an actor that decide whether its outgoing messages are held back, recorded or rerouted. */
 export interface SendState {
-  /** True if the actor's outgoing messages may have to be held back. */
+  /** True if the actor's outgoing messages may be held back by a sender fence, an effect recorder or an outbox. */
   readonly holds: boolean
-  /** Set if a host runs the actor's turns and records their effects. */
+  /** Set for a replicated actor, whose host records the effects of its turns instead of letting it perform them. */
   readonly recorded: EffectRecorder | undefined
-  /** Set just after the actor has moved here, until its earlier messages have arrived. */
+  /** Just after a move: holds the actor's new messages until those sent from its old thread are delivered. */
   readonly senderFence: SenderFenceView | undefined
   /** Set if the actor's behavior uses checkpoints. */
   readonly checkpoint: { readonly outbox: ActorOutbox | undefined } | undefined
   /** The keyed ref that addresses this actor, if it is the actor of a key. */
   readonly as: RoutedRef | undefined
   /**
-   * True if the actor has sent itself a message through `as` since the last idle check. Such a message skips the
-   * router.
+   * True if the keyed actor has sent itself a message since the last idle check. Such a message skips the router, which
+   * therefore cannot see that the actor is busy.
    */
   hasCalledItself: boolean
   /** The group that this actor is a proxy for, if any. */
   readonly group: KeyedGroup | undefined
 }
 
-/** Keeps frames that must not be sent yet. */
+/** Holds back an actor's encoded messages until they may be sent: an outbox or a sender fence. */
 export interface FrameHolder {
   hold(to: Address, held: HeldFrame): void
 }
@@ -92,7 +92,7 @@ export interface SenderFenceView extends FrameHolder {
   after(to: Address, run: () => void): void
 }
 
-/** Records the effects of a turn instead of performing them (core/groups/recorded-actor.ts). */
+/** Records the tells and replies of a replicated actor's turn instead of sending them (groups/recorded-actor.ts). */
 export interface EffectRecorder {
   tell(to: ActorRef, method: string, args: readonly unknown[]): void
   reply(thread: number, number: number, answer: AskAnswer): void

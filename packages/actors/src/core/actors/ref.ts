@@ -14,7 +14,7 @@ import type { ActorId } from '../errors.ts'
 import { InvalidCall, NotSendable } from '../errors.ts'
 import { fenceTo, refuseToWait, flush } from './gate.ts'
 import { isOnNode, type ThreadLocation, threadOf } from '../peers/thread-ids.ts'
-import { travel, type TravelKind } from '../values/copy.ts'
+import { serializerKey, type Serializer } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT } from '../frames/message.ts'
 import type { ActorThread } from './thread.ts'
 import { identify } from './keys.ts'
@@ -52,7 +52,7 @@ export class ActorRef {
   get via(): KeyedTarget | undefined {
     return undefined
   }
-  /** The address to watch for this ref. */
+  /** The address that `ctx.watch` watches for this ref. A keyed ref throws, because it has no fixed actor. */
   get actor(): Address {
     return this.address
   }
@@ -87,7 +87,7 @@ export class ActorRef {
     flush(this.owner)
     const { address } = this
     const ready = (): Promise<void> => address.core.ready(address)
-    // If the owner has just moved, its earlier tells may still be held behind its fence.
+    // If the owner has just moved, its earlier tells may still be held back, so check for room after they are sent.
     const fence = fenceTo(this.owner, address)
     return fence === undefined ? ready() : new Promise(done => fence.after(address, () => done(ready())))
   }
@@ -111,16 +111,16 @@ export class ActorRef {
    * Stops the actor after its current turn, or with `drain` after its mailbox is empty. Resolves when it has stopped.
    */
   stop(how: { drain?: boolean } = {}): Promise<void> {
-    const checkedAddress = this.owner?.address.equals(this.address) === true
-    if (!checkedAddress) flush(this.owner) // The stop must follow the owner's earlier tells.
+    const isSelf = this.owner?.address.equals(this.address) === true
+    if (!isSelf) flush(this.owner) // The stop must follow the owner's earlier tells.
     const { address } = this
     const { core } = address
-    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, checkedAddress ? undefined : this.owner)
+    const stop = (): Promise<void> => core.stop(address, how.drain ?? false, isSelf ? undefined : this.owner)
     // If the owner has just moved, its earlier tells may still be in flight.
-    const fence = checkedAddress ? undefined : fenceTo(this.owner, address)
+    const fence = isSelf ? undefined : fenceTo(this.owner, address)
     const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))
     // An actor that awaited its own stop would deadlock on the current turn.
-    return checkedAddress ? Promise.resolve() : stopped
+    return isSelf ? Promise.resolve() : stopped
   }
 
   sendTell(method: number, shape: number, argument: unknown): void {
@@ -130,8 +130,8 @@ export class ActorRef {
     return (this.address.protocol.core as ActorThread).ask(this, method, name, shape, argument)
   }
   /**
-   * Forwards a message that `owner` has received to this actor's method `name`. For `givenBytes`, see
-   * `Messaging.forward`.
+   * Forwards a message that `owner` has received to this actor's method `name`. If `givenBytes` is set, the arguments
+   * have that size and are handed over without a copy.
    */
   sendForward(
     owner: LiveActor,
@@ -155,7 +155,7 @@ export class ActorRef {
     const head = (method << METHOD_SHIFT) | shape | (asked ? ASKED : 0)
     core.forward(address, owner, head, from, shape === ONE_ARGUMENT ? args[0] : args, givenBytes)
   }
-  /** Tells a method that the ref's protocol lacks. A newer version of the behavior may have it. */
+  /** Sends a tell to a method that the ref's protocol lacks, since a newer version of the behavior may have it. */
   tellUnknown(name: string, args: readonly unknown[]): void {
     const method = this.#resolveMethod(name)
     if (method !== undefined) this.sendTell(method, MANY_ARGUMENTS, args)
@@ -193,7 +193,7 @@ export class ActorRef {
   [Symbol.for('nodejs.util.inspect.custom')](): string {
     return this.toString()
   }
-  declare readonly [travel]: TravelKind<ActorRef>
+  declare readonly [serializerKey]: Serializer<ActorRef>
 }
 
 /** The receiver of a value: an actor's cell, or a thread's core for code outside of actors. */
@@ -203,7 +203,7 @@ export interface RefReceiver {
 }
 
 /** Serializes a ref as [protocol number, home, birth, serial]. */
-export const refSerializer: TravelKind<ActorRef> = {
+export const refSerializer: Serializer<ActorRef> = {
   tag: 'ref',
   wire: ['protocol', 'place', 'place', { least: 0, most: 2 ** 40 - 1 }],
   copy(ref, to) {
@@ -220,7 +220,7 @@ export const refSerializer: TravelKind<ActorRef> = {
     return new ActorRef(core.address(core.behaviors.protocol(protocol), home, birth, serial), cell)
   },
 }
-Object.defineProperty(ActorRef.prototype, travel, { value: refSerializer })
+Object.defineProperty(ActorRef.prototype, serializerKey, { value: refSerializer })
 
 /** Returns the ref's address. Throws NotSendable if the ref belongs to another system. */
 function checkedAddress({ address }: { readonly address: Address }, core: unknown): Address {

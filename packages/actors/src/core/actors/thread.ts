@@ -14,12 +14,12 @@ import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
 export interface ActorThread extends BehaviorThread {
-  /** The core itself. As a Receiver, it leaves the refs in a value without an owner. */
+  /** The thread's core itself, so that it implements RefReceiver: refs copied for it get no owning actor. */
   readonly core: ActorThread
   readonly cell: undefined
   readonly asks: PendingAsks
   readonly failures: Failures
-  /** The canonical addresses of actors that have moved. */
+  /** The one shared Address object, with its route, for each actor that is known to have moved between threads. */
   readonly routes: MovedAddresses
   readonly groups: { get(protocol: Protocol, name: string): KeyedGroup }
   /** True once the system is closed, so no further reply can arrive. */
@@ -35,10 +35,10 @@ export interface ActorThread extends BehaviorThread {
   ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown>
   /** Forwards a message that `owner` has received, in order with the owner's tells. Throws NotSendable. */
   forward(to: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void
-  /** Resolves the ask with this number on the given thread. */
+  /** Resolves the pending ask that has this number on the asking thread `thread`. */
   replyTo(thread: number, number: number, value: unknown): void
   failTo(thread: number, number: number, error: Error): void
-  /** The estimated size of the most recent copy. */
+  /** The estimated size in bytes of the value that `copyFor` copied last. */
   readonly copied: { readonly bytes: number }
   deadLetter(to: Address, method: string, reason: DeadReason, argument?: unknown): void
   emit(event: string, data: unknown): void
@@ -51,7 +51,7 @@ export interface ActorThread extends BehaviorThread {
 
   // ── lost threads ───────────────────────────────────────────────────────────────────────────────────────────────
   readonly takeover: {
-    /** True while a takeover has not yet determined which of this thread's adopted actors are alive. */
+    /** True while this thread replaces a lost one and does not yet know which of that thread's actors survive. */
     readonly isReviving: boolean
   }
   readonly nodes: BehaviorThread['nodes'] & {

@@ -17,16 +17,18 @@ import type { TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS } from './work-sharing.ts'
 
 /**
- * Cross-thread messaging dominates the cost of a turn below this length. The second limit applies if the turn woke its
- * thread.
+ * Only an actor with turns below this length moves to its sender's thread, since cross-thread messaging then dominates
+ * its cost. The second limit applies if the message woke the thread.
  */
 const MAX_SHORT_TURN_MS = 0.005
 const MAX_WAKING_TURN_MS = 0.05
-/** Below this rate of messages from other threads, a thread leaves colocation to the rounds. */
+/** Below this rate of messages from other threads, no actor moves to its sender at once; the periodic rounds decide. */
 const MIN_MESSAGES_PER_MS = 2
-/** An actor's message tally restarts after this time. */
+/**
+ * The count of an actor's messages from another thread, which may justify moving it there, restarts after this time.
+ */
 const MAX_TALLY_MS = 1_000
-/** The assumed gain of a move, which limits the size of the state that may move. */
+/** The assumed gain of moving an actor to its sender's thread. An actor whose state costs more to move stays. */
 const GAIN_MS = 2
 const MAX_COOLDOWN_MS = 60_000
 /** A thread may make this many moves in a burst, and then one per MOVE_INTERVAL_MS. */
@@ -34,8 +36,8 @@ const MAX_MOVES_IN_BURST = 512
 const MOVE_INTERVAL_MS = 2
 
 /**
- * The thresholds for a move: batches started by one thread's messages, elapsed time, and that thread's share of
- * messages.
+ * The thresholds for moving an actor to a sender's thread: how many batches that thread's messages started, over how
+ * many ms, and their share of the actor's messages.
  */
 interface Evidence {
   readonly batches: number
@@ -79,7 +81,10 @@ export class Colocation {
     this.#onJoined = onJoined
   }
 
-  /** Counts the batch that is about to run. Returns the sender that the actor should follow after it, if any. */
+  /**
+   * Counts the batch that is about to run. Returns a sender if the actor should move to that sender's thread
+   * afterwards.
+   */
   observe(cell: Cell, queue: Mailbox, cost: TurnCost): Address | undefined {
     const sender = senderOf(queue.peekFrom())
     if (sender === undefined || sender.cell !== undefined) return undefined
@@ -122,7 +127,7 @@ export class Colocation {
     const budgetUsedUntil = Math.max(this.#budgetUsedUntil, scheduler.now) + MOVE_INTERVAL_MS
     if (budgetUsedUntil > scheduler.now + MAX_MOVES_IN_BURST * MOVE_INTERVAL_MS) return
     if (to === platform.thread || (platform.threadStatus?.(to) ?? 'unavailable') === 'unavailable') return
-    // Next to a sender with long turns, the actor would have to wait for those turns.
+    // Do not move next to a sender with long turns: the actor would have to wait for them.
     if (this.#costs.latestMs(sender.protocol.number) >= LONG_TURN_MS) return
     if (moves.isCoolingDown(cell, MAX_COOLDOWN_MS) || !moves.allows(cell, GAIN_MS)) return
     this.#onJoined([cell.address, sender], to)

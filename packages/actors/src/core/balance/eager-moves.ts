@@ -13,15 +13,18 @@ import type { Cell } from '../turns/cell.ts'
 import { isWorthMoving } from './move-cost.ts'
 import type { BalanceThread } from './thread.ts'
 
-/** The maximum time for which an actor is suspended if its target has started a long turn. */
+/**
+ * The deadline of an eager move. It limits how long the actor is suspended if the target thread has started a long
+ * turn.
+ */
 const MOVE_DEADLINE_MS = 100
 /** The cooldown of an actor after its first move. */
 const FIRST_COOLDOWN_MS = 2
 /** The delay before a retry, after a move timed out or was not worth its cost. */
 const RETRY_DELAY_MS = 100
 /**
- * The retry delay grows by this multiple of the time spent estimating a state, which limits estimates to 1 % of the
- * time.
+ * If an actor proves too large to move, the next attempt waits this multiple of the time spent sizing its state. So
+ * sizing takes at most 1 % of the time.
  */
 const RETRY_DELAY_PER_ESTIMATE = 100
 

@@ -17,14 +17,15 @@ import { pendingQueue, type TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS, WorkSharing } from './work-sharing.ts'
 
 /**
- * Before a turn of this length a thread flushes its outgoing frames, and after it the thread reads its incoming frames.
+ * A turn this long counts as slow: the thread flushes its outgoing frames before it, and reads its incoming frames
+ * after it.
  */
 const MIN_SLOW_TURN_MS = 0.1
 /** A handler's cost is announced to the other threads again when it has changed by this factor. */
 const COST_CHANGE_FACTOR = 4
 /**
- * Communicating actors are spawned on one thread while their spawns are at most this far apart, up to a maximum group
- * size.
+ * New actors of behaviors that exchange many messages are placed on one thread, while their spawns are at most this far
+ * apart and up to a maximum group size.
  */
 const MAX_SPAWN_GAP_MS = 20
 const MAX_ACTORS_PLACED_TOGETHER = 1_024
@@ -56,14 +57,20 @@ class EagerBalancer implements Balancer {
   readonly #moves: EagerMoves
   readonly #sharing: WorkSharing
   readonly #colocation: Colocation
-  /** The protocols whose actors have been moved next to their senders. */
+  /**
+   * The protocols whose actors were found to exchange many messages across threads. New actors of these are spawned
+   * together.
+   */
   readonly #talking = new Set<number>()
-  /** The current group of communicating actors: its thread, the time of its last spawn, and its size. */
+  /** The group of communicating actors that new spawns join: its thread, the time of its last spawn, and its size. */
   readonly #group = { thread: 0, placedAt: NO_TIME, size: 0 }
   /** The actor of the last measured batch. `#measuredAt` is the time at which that batch ended. */
   #lastActor: Address | undefined = undefined
   #measuredAt = NO_TIME
-  /** True if this thread has done nothing since `#measuredAt`, which can then serve as the next batch's start time. */
+  /**
+   * True if this thread has done nothing since `#measuredAt`, which then serves as the next batch's start and saves a
+   * clock read.
+   */
   #isClockFresh = false
 
   constructor(core: BalanceThread) {
@@ -168,7 +175,8 @@ class EagerBalancer implements Balancer {
         return
       case 'talks':
         this.#group.thread = notice[2]
-        // Turns measured while the actors were on different threads include the cost of their frames.
+        // Reset the cost estimates: turns measured while the actors were on different threads include the cost of their
+        // frames.
         this.#costs.reset(notice[1])
         return void this.#talking.add(notice[1])
       case 'cost': {
@@ -189,7 +197,8 @@ class EagerBalancer implements Balancer {
     if (cost.ms >= MIN_SLOW_TURN_MS && cost.ms > cost.announcedMs * COST_CHANGE_FACTOR) this.#announceCost(cost)
   }
   /**
-   * Announces that a handler has become much faster. A thread that moves all of its turns away could not measure that.
+   * Tells the other threads that a handler has become much faster. A thread that moves all such turns away could not
+   * measure that itself.
    */
   #announceIfFaster(cost: TurnCost): void {
     if (cost.announcedMs >= MIN_SLOW_TURN_MS && cost.ms * COST_CHANGE_FACTOR < cost.announcedMs)

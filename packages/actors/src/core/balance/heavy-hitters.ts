@@ -27,7 +27,7 @@ export class HeavyHitters {
   /** The decayed total weight of all added items, including evicted ones. */
   total = 0
 
-  /** `size` is a power of two, at most 16,384. */
+  /** `size` is the maximum number of tracked entries: a power of two, at most 16,384. */
   constructor(size: number) {
     this.#size = size
     this.#mask = size * 2 - 1
@@ -45,7 +45,7 @@ export class HeavyHitters {
     for (let row = this.#first[hash]!; row !== NONE; row = this.#next[row]!) {
       if (!this.#firstAddresses[row]!.equals(first) || !same(this.#secondAddresses[row], second)) continue
       this.#weights[row]! += weight
-      // The newest Address object has the most recent location of its actor.
+      // Store the newest Address object, since it has the most recent location of its actor.
       this.#firstAddresses[row] = first
       this.#secondAddresses[row] = second
       return

@@ -3,15 +3,15 @@
 //
 // Invariant: the estimate stops as soon as the cost exceeds the gain, so a large state is never traversed completely.
 import type { Cell } from '../turns/cell.ts'
-import { travel } from '../values/copy.ts'
+import { serializerKey } from '../values/copy.ts'
 
-/** The fixed cost of a move to the two threads. */
+/** The fixed CPU time that a move costs the source and target threads, regardless of the actor's size. */
 export const BASE_MOVE_MS = 0.2
 /** The cost of packing and unpacking one value, such as a property or an array item. */
 const MS_PER_VALUE = 0.0002
-/** This many bytes of a string or a buffer cost as much as one value. */
+/** For estimating a move's cost: this many bytes of a string or buffer take as long to serialize as one value. */
 const BYTES_PER_VALUE = 256
-/** A mailbox estimates about this many bytes for each value in its messages. */
+/** For estimating a move's cost: this many bytes of a mailbox's size count as one value to serialize. */
 const MAILBOX_BYTES_PER_VALUE = 16
 
 export function isWorthMoving({ state, init, mailbox }: Cell, gainMs: number): boolean {
@@ -31,7 +31,7 @@ export function hasAtMost(roots: readonly unknown[], maxValues: number): boolean
   while (left >= 0 && pending.length > 0) {
     const value = pending.pop()
     if (typeof value === 'string') left -= value.length / BYTES_PER_VALUE
-    if (typeof value !== 'object' || value === null || travel in value || visited.has(value)) continue
+    if (typeof value !== 'object' || value === null || serializerKey in value || visited.has(value)) continue
     visited.add(value)
     if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) left -= value.byteLength / BYTES_PER_VALUE
     else {

@@ -13,8 +13,8 @@ export const CONFIRMATION_ROUNDS = 3
 export const MIN_MESSAGE_RATE = 100
 
 /**
- * A thread's time outside turns and cross-thread messaging, such as code after an `await`, is charged to its turns up
- * to this factor. Any more is probably not work of an actor.
+ * The cap on the factor by which an actor's measured turn time is scaled up to cover its thread's work outside turns,
+ * such as code after an `await`. Any more is probably not work of an actor.
  */
 const MAX_OVERHEAD_FACTOR = 4
 /** The extra CPU seconds that a cross-thread message costs each of the two threads. It is higher if they sleep. */

@@ -43,7 +43,7 @@ export interface ThreadLoad {
 export interface ActorLoad {
   readonly actor: ActorId
   readonly thread: number
-  /** The fraction of a thread's time that the actor's turns took, from 0 to 1. */
+  /** The fraction of its thread's time that the actor's turns took, from 0 to 1. */
   readonly cost: number
   /**
    * False for goroutines, for actors that were placed by hand, and for actors that were sampled only through their
@@ -91,7 +91,10 @@ export type BalancePolicy<Memory = any> = (
 export interface BalancePolicyOptions {
   /** The largest number of moves in one round. @default 64 */
   readonly moves?: number
-  /** How long an actor stays after its first move, in ms. The time doubles with each further move. @default 8,000 */
+  /**
+   * The cooldown: how long an actor is not moved again after its first move, in ms. It doubles with each further move.
+   * @default 8,000
+   */
   readonly rest?: number
 }
 

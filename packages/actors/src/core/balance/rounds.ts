@@ -54,7 +54,7 @@ const DEFAULT_MAX_MOVES = 64
 /** The cooldown of an actor after its first move, in rounds. */
 const COOLDOWN_ROUNDS = 8
 
-/** The fraction of a round in which the threads may answer. */
+/** The fraction of a balancing round for which the main thread waits for the threads' load samples. */
 const ANSWER_FRACTION = 0.25
 /** A thread whose heap is fuller than this fraction accepts no actors. */
 const MAX_HEAP_FRACTION = 0.85
@@ -103,7 +103,9 @@ class Balancing {
   /** The threads that have not yet answered a request of this round or an earlier one. */
   readonly #asked = new Set<number>()
   readonly #moving = new Set<ActorId>()
-  /** The target threads of completed moves, for the actors that were sampled in the last round. */
+  /**
+   * The new thread of each recently moved actor. It overrides the possibly stale location in other threads' samples.
+   */
   #moved = new Map<ActorId, number>()
   #memory: unknown = undefined
 

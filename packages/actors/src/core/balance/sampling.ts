@@ -24,7 +24,7 @@ const MAX_TRACKED_PAIRS = 256
 const SAMPLES_PER_ROUND = 4_096
 const INITIAL_STEP = 64
 const DECAY_PER_ROUND = 0.5
-/** The minimum cost of a message in addition to its turn: the copy, the mailbox and the reply. */
+/** The time added to each sampled turn for the unmeasured costs of its message: the copy, the mailbox and the reply. */
 const MESSAGE_OVERHEAD_MS = 0.0002
 /** A pair of actors with fewer messages per second than this is not reported. */
 const MIN_REPORTED_RATE = 10

@@ -2,7 +2,10 @@
 import type { Address } from '../actors/address.ts'
 import type { UpgradeThread } from '../upgrade/thread.ts'
 
-/** A thread is `unavailable` for actors if it is the main thread, is starting or retiring, or has a full heap. */
+/**
+ * A thread's status as a target for moves. `unavailable`: it is the main thread, is starting or retiring, or has a full
+ * heap.
+ */
 export type ThreadStatus = 'idle' | 'busy' | 'unavailable'
 
 export interface BalanceThread extends UpgradeThread {

@@ -7,7 +7,10 @@ import type { Cell } from '../turns/cell.ts'
 import type { Mailbox } from '../turns/mailbox.ts'
 import { METHOD_SHIFT } from '../frames/message.ts'
 
-/** One turn of this length is believed at once, because waiting for a second would waste more than a needless move. */
+/**
+ * A single turn this long marks its handler as slow, because waiting for a second sample would waste more than a
+ * needless move.
+ */
 const MIN_CERTAIN_TURN_MS = 10
 /** After this many consecutive shorter samples, one very long sample is treated as an interruption. */
 const MAX_SAMPLES_TO_OVERRULE = 64
@@ -18,9 +21,9 @@ export class TurnCost {
   /** The expected duration of one turn; 0 until the handler is measured. */
   ms = 0
   isKnown = false
-  /** True once the handler's first turn has had its chance to run on another thread. */
+  /** True once an attempt was made to run the unmeasured handler's first turn on an idle thread, in case it is long. */
   hasHadTrial = false
-  /** True if an actor has ever had children after a batch of this handler. */
+  /** True if an actor has ever had children after running this handler, so the handler probably spawns more work. */
   spawns = false
   /** The value of `ms` that was last sent to the other threads. */
   announcedMs = 0
@@ -48,7 +51,7 @@ export class TurnCost {
 }
 
 export class TurnCosts {
-  /** By the numbers of protocol and method, which all threads share. */
+  /** The estimated turn cost of each handler, indexed by protocol number and method number, which all threads share. */
   readonly #costs: (TurnCost | undefined)[][] = []
   readonly #latest: (TurnCost | undefined)[] = []
 

@@ -13,7 +13,9 @@ import { BASE_MOVE_MS } from './move-cost.ts'
 import type { BalanceThread } from './thread.ts'
 import { pendingQueue, type TurnCost, type TurnCosts } from './turn-costs.ts'
 
-/** A shorter turn gains nothing on another thread, because its messages would then cross threads. */
+/**
+ * Actors with shorter turns are not moved to idle threads: cross-thread messaging would cost more than the move gains.
+ */
 const MIN_SHARED_TURN_MS = 0.01
 /** A turn of this length delays the other actors of its thread noticeably. */
 export const LONG_TURN_MS = 4
@@ -22,9 +24,12 @@ const MIN_BACKLOG_MS = 2
 const MIN_BUSY_MS = 4
 /** An actor with a larger fraction of the backlog stays, because moving it would only leave this thread idle. */
 const MAX_PART_OF_BACKLOG = 0.9
-/** An actor is expected to run as many more turns as it has run so far, up to this limit. */
+/** To estimate a move's gain, an actor is assumed to run as many more turns as it has run so far, up to this limit. */
 const MAX_EXPECTED_TURNS = 64
-/** The assumed work of an unstarted actor in a large tree, including all that it will spawn. */
+/**
+ * The assumed gain of moving an unstarted actor of a large actor tree to an idle thread, counting all that it will
+ * spawn.
+ */
 const BRANCH_MS = 1
 const MAX_BRANCHES_PER_THREAD = 4
 const MAX_MOVES_PER_THREAD = 32
@@ -34,11 +39,19 @@ const MIN_PLAN_INTERVAL_MS = 0.5
 const MAX_PLAN_INTERVAL_MS = 4
 const MAX_COOLDOWN_MS = 1_000
 const MAX_PAUSE_MS = 250
-/** The maximum time that children wait for a trial run on another thread, which may have to load a module. */
+/**
+ * How long sibling actors wait while the first run of their unmeasured handler is moved to another thread, which may
+ * have to load a module.
+ */
 const MAX_TRIAL_PAUSE_MS = 150
-/** The time that a source thread waits for other threads to confirm the frames that a moved actor had sent. */
+/**
+ * How long a thread waits after moving an actor away, so that other threads can confirm the frames that the actor had
+ * sent.
+ */
 const SETTLE_MS = 1
-/** An actor that ran this recently is likely to need its thread again during a long turn. */
+/**
+ * If another actor ran this recently, it will probably need the thread again, so a long turn is moved out of its way.
+ */
 const RECENT_TURN_MS = 1_000
 
 /** An actor in the run queue. */
@@ -54,13 +67,18 @@ export class WorkSharing {
   readonly #costs: TurnCosts
   readonly #moves: EagerMoves
   readonly #onShared: (cost: TurnCost) => void
-  /** The time at which the next plan is due. A long turn triggers a plan regardless. */
+  /**
+   * The time at which this thread next looks for actors to move to idle threads. Before a long turn it looks
+   * regardless.
+   */
   dueAt = 0
   /** The time since which the run queue has been non-empty; Infinity if the last batch emptied it. */
   busySince = Infinity
   #intervalMs = MIN_PLAN_INTERVAL_MS
   #moving = 0
-  /** The number of moves and behavior loads in progress. `#pendingSince` is the time at which it was last 0. */
+  /**
+   * The number of moves and behavior loads in progress. `#pendingSince` is the time since which it has been above 0.
+   */
   #pending = 0
   #pendingSince = 0
   #isTrialPending = false
@@ -95,8 +113,8 @@ export class WorkSharing {
   }
 
   /**
-   * Runs a trial before a handler's first turn in an unstarted child. The turn may be long, and would block the child's
-   * siblings from leaving. So the child moves to an idle thread, and one sibling to each other idle thread. At least
+   * Moves unstarted children to idle threads before the first run of an unmeasured handler, since a long turn here
+   * would keep the siblings from leaving. The child goes to one idle thread, and one sibling to each other. At least
    * one stays.
    */
   tryElsewhere(cell: Cell, cost: TurnCost): void {
@@ -106,7 +124,7 @@ export class WorkSharing {
     const children = [cell, ...siblings.map(sibling => sibling.cell)].slice(0, Math.min(idle.length, siblings.length))
     for (const [index, child] of children.entries()) this.#share(child, undefined, LONG_TURN_MS, idle[index]!)
     this.#isTrialPending = this.#pending > 0
-    // If only a behavior load was started, the trial is still to come.
+    // If the target has only begun to load the behavior, no child has moved yet, so try again later.
     cost.hasHadTrial = this.#moving > 0 || !this.#isTrialPending
   }
 
@@ -178,7 +196,7 @@ export class WorkSharing {
   #share(cell: Cell, cost: TurnCost | undefined, gainMs: number, to: number): boolean {
     const moves = this.#moves
     if (gainMs <= BASE_MOVE_MS || cell.turn !== undefined) return false
-    // A move costs little beside a long turn, however often the actor has moved.
+    // The cooldown is shorter for actors with long turns, since a move costs little compared with such a turn.
     if (moves.isCoolingDown(cell, MAX_COOLDOWN_MS / Math.max(1, cost?.ms ?? 0)) || !moves.allows(cell, gainMs))
       return false
     if (cost !== undefined) this.#onShared(cost)
@@ -189,7 +207,8 @@ export class WorkSharing {
     const core = this.#core
     this.#moving++
     await this.#moves.move(cell, to)
-    // Until the actor is settled, its messages need answers from this thread (core/moving/sender-fence.ts).
+    // Until other threads confirm the moved actor's earlier frames, it needs replies from this thread, so delay long
+    // turns a little more (core/moving/sender-fence.ts).
     if (!core.handoffs.senders.isSettled) await core.sleep(SETTLE_MS)
     this.#moving--
   }

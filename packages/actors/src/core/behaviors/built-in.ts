@@ -2,17 +2,17 @@
 //
 // Invariant: built-in methods are not part of a protocol, because nodes and releases compare protocols.
 
-/** Subscribes to an actor's feed (core/feeds/feed.ts). */
+/** The built-in method that subscribes to an actor's feed of events (core/feeds/feed.ts). */
 export const FOLLOW = '~follow'
-/** Cancels a subscription to an actor's feed. */
+/** The built-in method that cancels a subscription to an actor's feed of events. */
 export const UNFOLLOW = '~unfollow'
-/** The handler that a publisher's watch calls when a subscriber has ended. */
+/** The built-in method that a publishing actor's death watch calls when a subscriber has ended. */
 export const GONE = '~gone'
-/** Delivers a feed's updates to a subscriber. */
+/** The built-in method through which a subscriber receives the updates of a feed. */
 export const HEARD = '~heard'
 /** The method that delivers a turn's durable events to the actor that stores them. */
 export const STORE = '~store'
-/** True for feed messages that subscribers retry. They are not reported as dead letters. */
+/** True for feed messages whose loss is repaired by a retry or renewal, so they are not reported as dead letters. */
 export const isRetriedFeedMethod = (method: string): boolean =>
   method === FOLLOW || method === UNFOLLOW || method === HEARD
 
@@ -23,8 +23,8 @@ export const isRetriedFeedMethod = (method: string): boolean =>
 export const ONCE = '~once'
 
 /**
- * An ask to a key that no handler sees. Its reply or failure proves that all earlier messages on the same route have
- * arrived.
+ * A built-in ask to a keyed actor that no handler sees. Its reply or failure proves that all earlier messages on the
+ * same route have arrived.
  */
 export const FLUSH = '~flush'
 

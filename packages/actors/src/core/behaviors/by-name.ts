@@ -59,10 +59,13 @@ function resolve(core: BehaviorThread, from: NamedSource, urlOf: typeof sourceNa
 
 export type SourceIndex = ReturnType<typeof allSources>
 
-/** How long to wait for a stalled main thread if the index copy lacks a behavior, which it may have imported since. */
+/**
+ * If the main thread is stalled and a worker's copy of its index lacks a behavior, the lookup waits this long before it
+ * fails. The main thread may have imported the behavior since, and may still answer.
+ */
 const UNKNOWN_SOURCE_WAIT_MS = 2_000
 
-/** Maintains the worker threads' copies of the main thread's index of behaviors. */
+/** Gives worker threads a copy of the main thread's index of behaviors, for lookups while that thread is stalled. */
 export class Sources {
   readonly #core: BehaviorThread
   #index: SourceIndex = []
@@ -87,7 +90,10 @@ export class Sources {
   learn(index: SourceIndex): void {
     this.#index = index
   }
-  /** Looks up a behavior in the index copy. Rejects with BehaviorUnavailable if no module, or several, define it. */
+  /**
+   * Finds a behavior's module in this worker's copy of the index. Rejects with BehaviorUnavailable unless just one
+   * defines it.
+   */
   async find(from: NamedSource): Promise<Source> {
     const urlOf: typeof sourceNamed = (kind, name) => {
       const found = this.#index.filter(entry => entry[0] === kind && entry[1] === name)

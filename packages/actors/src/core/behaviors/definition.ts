@@ -13,8 +13,8 @@ export type Overflow = 'refuse' | 'dropOldest' | 'dropNewest'
 export type Started = 'spawned' | 'moved' | 'restarted' | 'revived'
 export type Stopping = 'stopped' | 'moved' | 'faulted'
 /**
- * What to do after a fault. `'restart'`: start again with fresh state. `'resume'`: continue with the state as it is.
- * `'stop'`: stop the actor. `'escalate'`: stop it, and pass the fault to its parent.
+ * The supervision directive after a fault. `'restart'`: start again with fresh state. `'resume'`: continue with the
+ * state as it is. `'stop'`: stop the actor. `'escalate'`: stop it, and pass the fault to its parent.
  */
 export type OnFault = 'restart' | 'resume' | 'stop' | 'escalate'
 
@@ -31,7 +31,7 @@ export interface MailboxOptions {
   overflow?: Overflow
 }
 export interface SupervisionOptions {
-  /** What to do after a fault; `restart` by default. */
+  /** The directive after a fault, or a function that chooses it from the error; `restart` by default. */
   onFault?: OnFault | ((error: unknown) => OnFault)
   /** More than `max` restarts within `within` ms stop the actor and notify its parent. 5 in 10 s by default. */
   max?: number
@@ -64,7 +64,7 @@ export interface BehaviorValue {
   readonly [wraps]?: { readonly inner: BehaviorValue; readonly isPerCopy: boolean }
   readonly [body]?: Body
 }
-/** The key under which a behavior stores its Source. */
+/** The key under which a behavior stores its Source: the module URL and name from which other threads load it. */
 export const source: unique symbol = Symbol('source')
 /** The key of the function that replaces `state` in a wrapped behavior. It builds the initial state of all layers. */
 export const compose: unique symbol = Symbol('compose')

@@ -6,7 +6,7 @@ import { InvalidCall } from '../errors.ts'
 /** Identifies a module: `import.meta`, or `{ url: pathToFileURL(__filename) }` in CommonJS. */
 export type Module = ImportMeta | { readonly url: string | URL }
 
-/** Returns the module's URL. Throws an InvalidCall whose message begins with `otherwise` if `module` has none. */
+/** Returns the module's URL. If `module` has none, throws an InvalidCall with the text `otherwise` and a hint. */
 export function urlOfModule(module: unknown, otherwise: string): string {
   const url = (module as { url?: unknown } | undefined)?.url
   if (typeof url === 'string') return url

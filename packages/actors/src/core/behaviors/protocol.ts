@@ -30,7 +30,7 @@ export interface Method {
 interface Callee {
   sendTell(method: number, shape: number, argument: unknown): void
   sendAsk(method: number, name: string, shape: number, argument: unknown): Promise<unknown>
-  /** Tells a method that the ref's protocol lacks. A newer version of the behavior may have it. */
+  /** Sends a tell to a method that the ref's protocol lacks, since a newer version of the behavior may have it. */
   tellUnknown(name: string, args: readonly unknown[]): void
   askUnknown(name: string, args: readonly unknown[]): Promise<unknown>
 }
@@ -179,7 +179,7 @@ function askMethod(method: number, name: string) {
   }
 }
 
-// Properties that libraries read to detect an object's type. A ref must not look like a promise or have a `toJSON`.
+// Names that `ref.tell` and `ref.ask` do not treat as unknown handlers, since libraries probe them to detect types.
 const notMethods = new Set(['then', 'toJSON', 'asymmetricMatch', '$$typeof', 'nodeType', 'constructor'])
 
 function viewClass(

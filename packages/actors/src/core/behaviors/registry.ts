@@ -17,7 +17,7 @@ export class Behaviors {
   readonly #named = new Map<string, BehaviorValue>()
   /** By protocol number: the behaviors that this thread's code has spawned or holds a ref to. */
   readonly #values: (BehaviorValue | undefined)[] = []
-  /** By protocol number: the loaded behaviors without wrappers, which their protocol identifies uniquely. */
+  /** The loaded behaviors without wrappers, by protocol number. A protocol does not identify a wrapper's options. */
   readonly #plain: (LoadedBehavior | undefined)[] = []
   /** The empty protocol of a core's pseudo-address, the target of calls between threads. */
   readonly none: Protocol
@@ -52,8 +52,8 @@ export class Behaviors {
   }
 
   /**
-   * Returns a method's number if this thread's code of the behavior `name` has that handler. A ref from an older node
-   * may lack the method.
+   * Returns a method's number if this thread's version of the behavior `name` has that handler. It lets a ref from a
+   * node with older code call a method that its protocol lacks.
    */
   methodOf(name: string, method: string): number | undefined {
     const has = allDefined().some(behavior => behavior.name === name && Object.hasOwn(behavior.handlers, method))
@@ -173,15 +173,14 @@ export class Upgrades {
     return this.newest(behavior) !== behavior
   }
 
-  /**
-   * Returns the behavior of a protocol if it is usable without loading. Wrapped or upgraded behaviors are not found.
-   */
+  /** Returns a protocol's behavior if it is already loaded and has no wrapper or upgrade. Otherwise use `load`. */
   known(known: Protocol): LoadedBehavior | undefined {
     if (this.#loading !== undefined || this.#newest.has(known.name)) return undefined
     return this.#core.behaviors.known(known)
   }
   /**
-   * Returns a method's number if any upgraded behavior has a handler of that name. The receiver checks that it has it.
+   * Returns a method's number if any upgraded behavior has a handler of that name, so that older refs can call it. The
+   * receiver checks that it has the handler itself.
    */
   methodNamed(name: string): number | undefined {
     for (const { behavior } of this.#newest.values()) {

@@ -111,7 +111,7 @@ export function tryCases(names: string[], cases: Cases, random: () => number): o
   return undefined
 }
 
-/** Asks the home of a case's channel to move to this thread, if it is elsewhere. */
+/** Asks a case's channel to move its home to this thread, because only there can a select poll it without waiting. */
 export function requestHome(selectCase: AnyCase | null | undefined): void {
   if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.requestHome()
 }

@@ -60,10 +60,11 @@ export class Chan {
   /** The stream state. Undefined until the channel is used as a streamed reply, or fails. */
   stream: Stream | undefined = undefined
   /**
-   * True if the channel was created outside actors or in `started`, so it outlives its readers. Valid only at the home.
+   * True if the channel was created outside actors or in `started`, so its sends do not fail when a stream's reader
+   * leaves. Valid only on the home thread.
    */
   isShared: boolean | undefined = undefined
-  /** True if `close` was called here, but waits for this thread's earlier sends to arrive. */
+  /** True if `close` was called here, but is delayed until this thread's sends from before the home's move arrive. */
   #closing = false
 
   constructor(core: ChannelThread, capacity: number, overflow: ChannelOverflow, key?: ChannelKey) {
@@ -113,7 +114,10 @@ export class Chan {
     return channels.shouldYield() ? channels.yieldThen(undefined) : DONE
   }
 
-  /** Sends if that need not wait, as far as this thread knows. Throws ChannelClosed, TroupeError and NotSendable. */
+  /**
+   * Sends if this thread knows that there is room, and returns whether it did. Throws ChannelClosed, TroupeError and
+   * NotSendable.
+   */
   sendNow(value: unknown, call: 'send' | 'trySend'): boolean {
     this.#checkOpen(call)
     const { home, proxy, core } = this
@@ -224,7 +228,7 @@ export class Chan {
     if (wait.hasEnded) return
     if (this.broken !== undefined) return wait.breakOff(-1, this.broken)
     const readerLeft = wait.sends ? this.stream?.sendError : undefined
-    // A handler may still fill the buffer, and only the home knows whether there is room.
+    // The stream's reader has left, so reject the send. A handler's send to a remote home goes on, as it may find room.
     if (readerLeft !== undefined && (home !== undefined || isProducer(wait.owner))) return wait.abandon(readerLeft)
     if (home === undefined) return this.proxy!.enter(wait)
     if (home.peers?.hasOwnFramesInTransit === true && wait.sends)

@@ -35,7 +35,7 @@ export class Channels {
   readonly #message = new ChannelFrame()
   #lastIncarnation = 0
   #ticket = 0
-  /** The thread that forwards to this thread's former homes after a graceful shutdown; -1 until the handover. */
+  /** After this thread has retired: the thread that takes over forwarding its channels' frames. -1 until then. */
   successor = -1
   /** Set once the system is closed. New waits then fail with this error. */
   closed: SystemClosed | undefined = undefined
@@ -54,12 +54,14 @@ export class Channels {
   }
 
   idOf(key: ChannelKey | undefined): ActorId {
-    const { threadIds: places, platform } = this.core
+    const { threadIds, platform } = this.core
     const name =
-      key === undefined ? places.text(platform.thread) : `${places.text(frame.birthOf(key))}.${frame.serialOf(key)}`
+      key === undefined
+        ? threadIds.text(platform.thread)
+        : `${threadIds.text(frame.birthOf(key))}.${frame.serialOf(key)}`
     return `channel#${name}` as ActorId
   }
-  /** The number of this thread's waits at homes on other threads. */
+  /** The number of this thread's blocked sends and receives on channels whose home is on another thread. */
   get waiting(): number {
     return this.#tickets.size
   }
@@ -71,10 +73,10 @@ export class Channels {
 
   waitsOf(owner: Cell | undefined): Waits {
     if (owner === undefined) return this.#waitsOutsideActors
-    flush(owner) // the wait may depend on the owner's buffered messages
+    flush(owner) // send the owner's held messages now, since the wait may depend on them
     return (owner.ensureExtra().waits ??= new Waits())
   }
-  /** Converts a held value to the value that `owner` receives. */
+  /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
   take(value: HeldValue, owner: Cell | undefined): unknown {
     return typeof value === 'object' && value !== null ? release(this.core, value, owner) : value
   }
@@ -106,7 +108,7 @@ export class Channels {
     wait.ticket = -1
     if (wait.sends) wait.chan.proxy?.answered()
   }
-  /** Releases a ticket and returns its wait, after the channel's home has moved to this thread. */
+  /** Returns the wait with this ticket (its id for a remote home) and frees the ticket, as the home has moved here. */
   redeem(ticket: number): Wait | undefined {
     const wait = this.#tickets.get(ticket)
     if (wait === undefined) return undefined
@@ -120,7 +122,7 @@ export class Channels {
 
   // ── frames ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends a frame to a channel's home. Returns false if the lane is full. Throws NotSendable. */
+  /** Sends a frame to a channel's home thread. Returns false if the queue to it is full. Throws NotSendable. */
   post(proxy: Proxy, op: number, ticket: number, value: HeldValue, wait: Wait | undefined): boolean {
     const message = this.#message
     const { outbound, platform } = this.core
@@ -135,7 +137,7 @@ export class Channels {
     message.claimWord = wait === undefined ? 0 : wait.claimWord
     // User code that ran while the value was encoded may have closed the channel.
     if (proxy.closed && (op === frame.PUT || op === frame.SEND)) throw closedError(this.idOf(proxy.key), 'send')
-    // Only a PUT to a dropping channel may be refused by a full lane. Credit and waiters bound all other frames.
+    // Only a PUT to a channel that drops on overflow may be refused by a full queue. Flow control bounds the rest.
     return outbound.channel(
       proxy.homeThread,
       message,
@@ -297,7 +299,7 @@ export class Channels {
 
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Reports that `thread` closed a channel that another thread had already closed, which it could not know. */
+  /** Emits an `unhandledRejection` for a second `close`, which `thread` could not detect, and so did not throw. */
   closedTwice(chan: Chan, thread: number): void {
     const error = new InvalidCall(
       `${chan.id}.close: it had been closed already when ${this.core.threadIds.describe(thread)} did`,

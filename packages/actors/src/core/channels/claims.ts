@@ -47,10 +47,10 @@ function chooseOne(words: Int32Array, at: number, waiting: number, by: number): 
   return isBusy(observed, waiting) ? 'busy' : 'gone'
 }
 
-/** The progress of a PairChoice: its next step, or its result. */
+/** The state of an attempt to choose two matching selects atomically: its next step, or its result. */
 export type PairPhase = 'claim' | 'choose' | 'finish' | 'release: busy' | 'release: gone' | PairOutcome
 
-/** Chooses two selects that match each other, with one atomic operation per step. `first` has the lower word index. */
+/** Atomically chooses two selects that match (one sends, one receives), in steps. `first` has the lower word index. */
 export class PairChoice {
   readonly #words: Int32Array
   readonly #by: number
@@ -99,7 +99,7 @@ export class Claims {
   readonly #thread: number
   readonly #base: number
   readonly #pair: PairChoice
-  /** The offset of the first word that was never used. Released words wait in the queue `#free`, oldest first. */
+  /** The offset of the first claim word that was never used. Released words wait in `#free`, oldest first. */
   #fresh = 0
   #free: Int32Array | undefined = undefined
   #first = 0
@@ -131,7 +131,7 @@ export class Claims {
     return at
   }
 
-  /** Returns the value of a newly opened claim word, which is sent with each case of the select. */
+  /** Returns the "waiting" value of a select's claim word. A channel's home needs it to choose the select by CAS. */
   waiting(at: number): number {
     return Atomics.load(this.#words, at)
   }
@@ -149,8 +149,8 @@ export class Claims {
   }
 
   /**
-   * Claims a select on its own thread, for a home on another node (remote-waiter.ts). No other home can choose the
-   * select until the claim is released.
+   * Reserves a local select for a channel whose home is on another node, and so cannot reach the claim word
+   * (remote-waiter.ts). No other channel can choose the select until `release`.
    */
   hold(at: number, waiting: number): ClaimOutcome {
     const observed = Atomics.compareExchange(this.#words, at, waiting, claimed(waiting, this.#thread))
@@ -185,8 +185,8 @@ export class Claims {
   }
 
   /**
-   * Chooses a select on its own thread after thread `lost` was lost. This overrides a claim or choice by the lost
-   * thread, as no more frames will arrive from it.
+   * Completes a local select after thread `lost` has died, so that it can be failed. This overrides a claim or choice
+   * by the lost thread, which will never send the outcome.
    */
   chooseAfterLoss(at: number, waiting: number, lost: number): ClaimOutcome {
     const outcome = this.choose(at, waiting)

@@ -108,7 +108,7 @@ export class Channel extends Sender {
 
   constructor(chan: Chan, owner: Cell | undefined) {
     super(chan, owner)
-    // the first handle belongs to the channel's creator
+    // The first handle is the creator's. A channel made outside actors or in `started` outlives its stream readers.
     chan.isShared ??= owner === undefined || owner.status === 'starting'
   }
   get sender(): Sender {

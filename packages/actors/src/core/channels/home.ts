@@ -13,7 +13,7 @@ import type { ChannelPeers } from './peers.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** The number of consecutive retries for busy waiters that run without a timer delay. */
+/** The number of consecutive retries without a timer delay, for selects that another channel has claimed. */
 const MAX_IMMEDIATE_RETRIES = 8
 /** The result of `get` when no value is available now. */
 export const NOTHING: unique symbol = Symbol('nothing')
@@ -28,20 +28,20 @@ export class Home {
   readonly buffer = new Ring<HeldValue>()
   readonly senders = new WaitQueue()
   readonly receivers = new WaitQueue()
-  /** While the state is 'closing', new sends are refused, but values sent on credit may still arrive. */
+  /** In 'closing', new sends are refused, but values for buffer space reserved by other threads may still arrive. */
   state: 'open' | 'closing' | 'closed' = 'open'
-  /** The buffer space granted to other threads as credit. */
+  /** The buffer slots reserved for senders on other threads (their credit), which lets them send without waiting. */
   granted = 0
   /** The other threads that hold an end of the channel; undefined if there are none. */
   peers: ChannelPeers | undefined = undefined
-  /** The numbers of sends and receives by code on this thread. */
+  /** The numbers of sends and receives by code on this thread, used to decide where the channel's home belongs. */
   sent = 0
   received = 0
-  /** The errors for waiting receivers when no sender is left, and for waiting senders when no receiver is left. */
+  /** After a thread loss: the error for receivers if no sender is left, and for senders if no receiver is left. */
   noSender: Error | undefined = undefined
   noReceiver: Error | undefined = undefined
   #isRetryScheduled = false
-  /** The number of consecutive retries for busy waiters. */
+  /** The number of consecutive retries for waiting selects that another channel had claimed. */
   #retries = 0
 
   constructor(chan: Chan) {
@@ -67,7 +67,7 @@ export class Home {
    * the sender must wait.
    */
   place(value: HeldValue): boolean {
-    // Earlier values go first, even if they remain only because all receivers were busy.
+    // Bypass the buffer only if no earlier value waits, which can happen while other channels claim all receivers.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
     const receiver = isNext ? this.#take(this.receivers) : undefined
     if (receiver !== undefined) {
@@ -148,7 +148,7 @@ export class Home {
     if (!this.#isRetryScheduled) this.#retries = 0
   }
 
-  /** Fails the waiters that no partner can ever serve. All possible matches have been made by now, or are busy. */
+  /** Fails the waiting receivers if no sender is left, and the reverse, unless a possible match is still queued. */
   #failUnservable(): void {
     const { noReceiver, senders, receivers, buffer } = this
     // A stream whose producer has died stays open, because other code may still send or close.
@@ -180,7 +180,7 @@ export class Home {
     return any
   }
 
-  /** Removes and returns the first waiter in the queue that can be chosen. */
+  /** Dequeues the first waiter that this channel can win. Skips selects that another channel has claimed. */
   #take(queue: WaitQueue): Waiter | undefined {
     let next: Waiter | undefined
     for (let waiter = queue.first; waiter !== undefined; waiter = next) {
@@ -247,8 +247,8 @@ export class Home {
   }
 
   /**
-   * Schedules a retry for busy waiters: at first on the next event loop iteration, then after 1 ms, because claims by
-   * other nodes last longer.
+   * Schedules another attempt to match selects that other channels had claimed: at first on the next event loop
+   * iteration, later after 1 ms, because claims by other nodes last longer.
    */
   scheduleRetry(soon = ++this.#retries < MAX_IMMEDIATE_RETRIES): void {
     if (this.#isRetryScheduled) return
@@ -284,7 +284,7 @@ export class Home {
     for (let waiter = this.#take(this.receivers); waiter !== undefined; waiter = this.#take(this.receivers))
       waiter.ended()
   }
-  /** Records that the channel has a new holder, so waiters may find a partner again. */
+  /** Clears the "no sender left" and "no receiver left" errors, because a new holder of the channel may be either. */
   joined(): void {
     this.noSender = this.noReceiver = undefined
   }
@@ -297,7 +297,7 @@ export class Home {
     this.#fail(this.receivers, noPartners, error)
   }
 
-  /** Takes back unused credit. */
+  /** Frees buffer slots that another thread had reserved and did not use, and serves the waiting senders. */
   reclaim(amount: number): void {
     this.granted -= amount
     this.#finishClosing()

@@ -11,8 +11,8 @@ import { End, hasHeldSender, Sender } from './ends.ts'
 
 const selfStopped = new WeakSet<Cell>()
 /**
- * Records that an actor called `ctx.stop()`, which fails no stream, like a goroutine that returns. The actor may have
- * finished its part of the stream, or handed its state on, as an idle keyed actor does.
+ * Records that an actor called `ctx.stop()`, so that the streams whose senders are in its state do not fail. The actor
+ * may have finished its part of a stream, or handed its state on, as an idle keyed actor does.
  */
 export function noteSelfStop(cell: Cell): void {
   if (hasHeldSender(cell)) selfStopped.add(cell)

@@ -32,7 +32,7 @@ export function loseThread(channels: Channels, thread: number): void {
   }
 }
 
-/** Breaks the channel for this thread only, after the loss of `thread`. */
+/** Fails this thread's current and later operations on a channel that depended on the lost `thread`. */
 export function breakOff(channels: Channels, entry: ChannelEntry, thread: number): void {
   const chan = entry.known
   if (chan === undefined || chan.broken !== undefined || chan.home !== undefined) return
@@ -45,7 +45,7 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
   proxy!.quit()
 }
 
-/** Breaks the channel for all threads, because frames to its home may have been lost. */
+/** Fails a channel on all threads, because frames to its home may have been lost with `thread`. */
 function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: number): void {
   const { chan, peers } = home
   chan.broken ??= lostError(chan, thread)
@@ -61,14 +61,14 @@ function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: 
   channels.entries.releaseIfUnshared(home)
 }
 
-/** Applies the thread losses known here to a home that has just arrived, and may have missed them. */
+/** Applies the known thread losses to a channel whose home has just moved here, and may have missed them. */
 export function checkArrived(channels: Channels, entry: ChannelEntry, home: Home): void {
-  // This thread's frames to the home may be lost, so their waiters would wait for ever.
+  // The channel broke here during the move: this thread's frames may be lost, so their waiters would never wake.
   if (home.chan.broken !== undefined) return breakHome(channels, entry, home, entry.lostWith)
   for (const { thread } of [...home.peers!.all]) if (home.core.peers.hasLost(thread)) losePeers(home, thread)
 }
 
-/** Removes the lost thread's peers, and fails the waiters that only that thread could have served. */
+/** Unregisters a lost thread from a channel, and fails the waiters that only that thread could have served. */
 function losePeers(home: Home, thread: number): void {
   const peers = home.peers!
   const lostPeers = peers.all.filter(peer => peer.thread === thread)

@@ -20,7 +20,7 @@ import type { Proxy } from './proxy.ts'
 // Invariants:
 // - `next` is the sequence number to apply next. The frames in `early` have higher numbers.
 // - `credit` is buffer space reserved for this peer that it has neither filled nor returned.
-/** A frame that arrived before its predecessors, with its value. */
+/** A channel frame that overtook earlier ones from the same thread, kept with its value until they arrive. */
 export interface OutOfOrderFrame {
   readonly frame: ChannelFrame
   readonly value: HeldValue
@@ -33,7 +33,7 @@ export class ChannelPeer {
   next: number
   early: Map<number, OutOfOrderFrame> | undefined = undefined
   credit = 0
-  /** True if the home has revoked the peer's credit and waits for its return. */
+  /** True if the channel has asked this peer to return its credit (reserved buffer space), and is waiting for it. */
   revoking = false
   sent = false
   received = false
@@ -46,24 +46,24 @@ export class ChannelPeer {
 
 // ── all peers of a channel ───────────────────────────────────────────────────────────────────────────────────
 
-/** The maximum number of values for which one grant gives credit. */
+/** The maximum number of buffer slots that one grant of credit reserves for a sender on another thread. */
 const MAX_CREDIT_PER_GRANT = 65_536
 
 export class ChannelPeers {
   readonly home: Home
-  /** The registered proxies. A thread has more than one only briefly, while an old proxy unregisters. */
+  /** The other threads' proxies for this channel. A thread has two only briefly, while its old one unregisters. */
   readonly all: ChannelPeer[] = []
   readonly placement: HomePlacement
   readonly waiters: RemoteWaiters
-  /** The proxies that were dropped without a BYE, as "thread incarnation". Their later frames are discarded. */
+  /** The proxies that unregistered abruptly (DROP), as "thread incarnation". Their later frames are discarded. */
   readonly dropped = new Set<string>()
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
-  /** The peer that sent most recently, and gets the next credit. */
+  /** The other thread that sent to the channel most recently. The next credit (reserved buffer space) goes to it. */
   #latestSender: ChannelPeer | undefined = undefined
-  /** The proxy that this thread used before the home moved here, while frames from it are still in transit. */
+  /** This thread's proxy from before the channel's home moved here. Set only while frames from it are in transit. */
   formerProxy: ChannelPeer | undefined = undefined
-  /** The number of frames that this thread's former proxy sent in total. */
+  /** The total number of frames that this thread's former proxy sent, to detect when all of them have arrived. */
   #formerProxySent = 0
   #afterFormerProxy: (() => void)[] = []
 
@@ -76,10 +76,7 @@ export class ChannelPeers {
   get hasOwnFramesInTransit(): boolean {
     return this.formerProxy !== undefined
   }
-  /**
-   * Handles the arrival of the home on this proxy's thread. The proxy's frames to earlier homes may still be in
-   * transit.
-   */
+  /** Takes over this thread's proxy when the channel's home moves here, and tracks its frames still in transit. */
   absorbProxy({ incarnation, sent }: Proxy): void {
     const thread = this.home.core.platform.thread
     let peer = this.find(thread, incarnation)
@@ -89,7 +86,7 @@ export class ChannelPeers {
     this.formerProxy = peer
     this.#formerProxySent = sent
   }
-  /** Calls `run` once all frames from this thread's former proxy have arrived. */
+  /** Calls `run` once all frames that this thread sent before the channel's home moved here have arrived. */
   afterOwnFrames(run: () => void): void {
     this.#afterFormerProxy.push(run)
   }
@@ -113,18 +110,18 @@ export class ChannelPeers {
 
   // ── incoming frames ─────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Handles a frame for the home. The caller may reuse `message` afterwards. The home takes ownership of `value`. */
+  /** Applies another thread's channel frame in sequence order. Takes ownership of `value`, but not of `message`. */
   receive(message: ChannelFrame, value: HeldValue): void {
     const { origin, life: incarnation, seq } = message
     if (message.op === frame.DROP) return this.#drop(origin, incarnation)
     if (this.home.core.peers.hasLost(origin) || this.dropped.has(`${origin} ${incarnation}`))
       return this.#discardStale(message, value)
-    // The peer still sends through an earlier home.
+    // The frame was forwarded, so its sender still uses an earlier home. The home must not move again meanwhile.
     if (message.from !== origin && origin !== this.home.core.platform.thread) this.placement.unsettled.add(origin)
     let peer = this.find(origin, incarnation)
     if (peer === undefined) this.all.push((peer = new ChannelPeer(origin, incarnation, 0)))
     if (seq !== peer.next) {
-      // A lower sequence number was skipped when a forwarding thread was lost, so that frame is ignored.
+      // Buffer a frame that came early. Ignore one from the past: it was skipped when a forwarding thread was lost.
       if (((seq - peer.next) | 0) > 0) (peer.early ??= new Map()).set(seq, { frame: message.copy(), value })
       return
     }
@@ -257,7 +254,9 @@ export class ChannelPeers {
     this.grantCredit()
   }
 
-  /** Grants credit to the latest remote sender if the buffer has enough room, which saves a round trip per value. */
+  /**
+   * Reserves buffer space for the latest remote sender if half the buffer is free, to save it a round trip per send.
+   */
   grantCredit(): void {
     const { home } = this
     const peer = this.#latestSender
@@ -275,7 +274,7 @@ export class ChannelPeers {
     home.core.channels.sendToPeer(peer.thread, home.chan.key!, frame.CREDIT, amount, 0, peer.incarnation)
   }
 
-  /** Revokes the unused credit of all peers. */
+  /** Asks all peers to return their unused credit (reserved buffer space), for a waiting sender, a move or a close. */
   revoke(): void {
     const { home } = this
     for (const peer of this.all) {
@@ -301,13 +300,13 @@ export class ChannelPeers {
     core.channels.sendToPeer(thread, chan.key!, frame.CLOSED, 0, 0, incarnation)
   }
 
-  /** Moves the home to a better thread, if there is one and no pending operation prevents the move. */
+  /** Moves the channel's home to the thread that uses it most (see HomePlacement), unless an operation prevents it. */
   #considerMove(): void {
     const { home, placement } = this
     const to = placement.betterThread(home.core.platform.now(), home.received, home.sent)
     // `to` may have no peer any more: frames from a proxy can arrive after it has left.
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
-    // On another node the channel would be lost with that node, which its creator does not expect.
+    // Never move to another node: the channel would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD) return placement.stay()
     if (home.granted > 0) {
       placement.leaving = true
@@ -345,27 +344,29 @@ export class ChannelPeers {
 // Invariants:
 // - The home moves rarely, because the thresholds double with every move.
 // - The home does not move until all frames sent to its earlier homes have arrived.
-/** The number of consecutive receives from one thread that triggers the first move. The next constant is for sends. */
+/** A channel's home first moves to a thread after this many consecutive receives from it. The next is for sends. */
 const RECEIVES_BEFORE_MOVE = 16
 const SENDS_BEFORE_MOVE = 64
 /** The number of changes of the receiving thread after which a channel counts as having several receivers. */
 const MIN_RECEIVER_CHANGES = 8
-/** The number of moves after which the thresholds stop doubling. */
+/** A channel's thresholds for moving its home double with each move, at most this many times. */
 const MAX_DOUBLINGS = 10
-/** The minimum stay of a home before it moves to a polling thread. It doubles with each move, up to 64 ms. */
+/** A channel's home stays this long before it moves to a polling thread. It doubles with each move, up to 64 ms. */
 const MIN_STAY_MS = 1
 const MAX_STAY_DOUBLINGS = 6
 
 export class HomePlacement {
   readonly moves: number
   readonly #since: number
-  /** The threads whose frames to an earlier home may still be in transit. */
+  /**
+   * The threads whose frames to an earlier home may still be in transit. The home does not move while there are any.
+   */
   readonly unsettled: Set<number>
-  /** True if the home is about to move, and waits for its credit to be returned. */
+  /** True if the channel's home is about to move, and waits for senders to return their reserved buffer space. */
   leaving = false
   #receiver = -1
   #receives = 0
-  /** The number of times that the receiving thread has changed. */
+  /** How often a different thread has received from the channel. Many changes mean that it has several receivers. */
   #receiverChanges = 0
   #sender = -1
   #sends = 0
@@ -399,15 +400,13 @@ export class HomePlacement {
     this.unsettled.delete(thread)
   }
 
-  /** Cancels a move that is not possible now, and resets the counters, so the thresholds must be reached again. */
+  /** Cancels a move of the channel's home that is impossible now, and resets the counters that triggered it. */
   stay(): void {
     this.leaving = false
     this.#receives = this.#sends = this.#receiverChanges = 0
   }
 
-  /**
-   * Returns the thread that the home should move to, if any. The two counts are of operations by code on this thread.
-   */
+  /** Returns the thread that the channel's home should move to, if any. The counts are this thread's own operations. */
   betterThread(now: number, localReceives: number, localSends: number): number | undefined {
     const to = this.unsettled.size > 0 ? undefined : this.#findBetterThread(now, localReceives, localSends)
     if (to === undefined) this.leaving = false

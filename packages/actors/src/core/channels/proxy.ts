@@ -17,27 +17,27 @@ import type { ChannelOverflow } from './channel.ts'
 import type { Wait } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** Unused credit is returned after this time. */
+/** A remote sender returns its credit (buffer space reserved for it) after not using it for this long. */
 const CREDIT_IDLE_MS = 1
-/** The minimum interval between two requests for the home to move to this thread. */
+/** The minimum interval between two requests that a channel's home move to this thread. */
 const MOVE_REQUEST_INTERVAL_MS = 1
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
   readonly key: ChannelKey
   readonly overflow: ChannelOverflow
-  /** The last known thread of the home. `epoch` is the number of times that the home had moved by then. */
+  /** The last known thread of the channel's home. `epoch` is the number of times that it had moved by then. */
   homeThread: number
   epoch: number
   /** Distinguishes this proxy from earlier proxies of this thread for the same channel. */
   readonly incarnation: number
-  /** The number of frames sent to the home, modulo 2^32. */
+  /** The number of frames sent to the channel's home, modulo 2^32. It is the next frame's sequence number. */
   sent = 0
   closed = false
   routes: number[] = []
   #credit = 0
   #used = false
-  /** The number of sends that wait for the home's answer. */
+  /** The number of this thread's sends that wait for the home's answer. Later sends must not overtake them. */
   #sending = 0
   #lastMoveRequestAt = -Infinity
   /** True if the channel is broken for this thread. The proxy then sends no more frames. */
@@ -61,11 +61,11 @@ export class Proxy extends TimerNode {
     return posted
   }
 
-  /** Registers with the home a channel end that this thread received from thread `via`. */
+  /** Registers this thread with the channel's home, after receiving an end of the channel from thread `via`. */
   register(via: number): void {
     this.#post(frame.GREET, via)
   }
-  /** Unregisters from the home. Returns false if the channel is broken, so that no BYE was sent. */
+  /** Unregisters this thread from the channel's home (BYE). Returns false, and sends nothing, if it is broken. */
   leave(): boolean {
     if (this.slot >= 0) this.core.timers.clear(this)
     this.#credit = 0 // BYE returns the credit
@@ -111,7 +111,7 @@ export class Proxy extends TimerNode {
     if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(wait.value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
-  /** Gives a wait a ticket, by which the remote home's answer finds it. */
+  /** Gives a wait a ticket, the id by which the answer from the channel's remote home finds it. */
   await(wait: Wait): void {
     this.core.channels.ticket(wait)
     if (wait.sends) this.#sending++
@@ -123,7 +123,7 @@ export class Proxy extends TimerNode {
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
   }
-  /** Answers the home's HOLD for the select with this ticket. `op` is HELD or BUSY. */
+  /** Answers the home's request to reserve the select with this ticket: `op` is HELD (reserved) or BUSY. */
   answer(op: number, ticket: number): void {
     this.#post(op, ticket)
   }
@@ -133,7 +133,7 @@ export class Proxy extends TimerNode {
     this.#post(frame.CLOSE, this.#takeCredit())
   }
 
-  /** Asks the home to move to this thread, after a non-blocking operation that only the home could have answered. */
+  /** Asks the channel's home to move to this thread, because a poll such as `tryReceive` works only at the home. */
   requestHome(): void {
     const now = this.core.platform.now()
     if (now - this.#lastMoveRequestAt < MOVE_REQUEST_INTERVAL_MS) return
@@ -156,7 +156,7 @@ export class Proxy extends TimerNode {
     this.#credit = 0
     return credit
   }
-  /** Timer callback: returns the credit if it was not used since the last check. */
+  /** Timer callback: gives the reserved buffer space back to the home if no send has used it since the last check. */
   fire(): void {
     if (this.#credit === 0) return
     if (this.#used) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
@@ -173,7 +173,7 @@ export class Proxy extends TimerNode {
     this.homeThread = to
     this.epoch = epoch
   }
-  /** Records that all frames sent through earlier homes have arrived. */
+  /** Records that this proxy's frames via earlier homes have all arrived, so losing those threads is now harmless. */
   settled(epoch: number): void {
     if (epoch === this.epoch) this.routes.length = 0
   }

@@ -31,7 +31,7 @@ type PackedPeer = [
   early: [frame: ChannelFrameData, value: PackedValue][],
 ]
 
-/** A home with more buffered values than this moves only if it must, because serializing them blocks its thread. */
+/** A channel with more buffered values changes threads only if it must, since serializing them blocks its thread. */
 const MAX_VALUES_TO_MOVE = 4_096
 
 export interface ChannelState {
@@ -47,14 +47,15 @@ export interface ChannelState {
   readonly receivers: readonly PackedWaiter[]
   readonly peers: readonly PackedPeer[]
   readonly dropped: readonly string[]
-  /** Release 8 sends neither `isShared` nor `stream`. */
+  /** Nodes of release 8 send neither `isShared` nor `stream`, so both are optional. */
   readonly isShared?: boolean
   readonly stream?: StreamStatus
 }
 
 /**
- * Serializes the home's values and peers for a move. Returns undefined, and changes nothing, if a user's codec fails,
- * there are too many values, or no claim words are free for the selects that wait here.
+ * Serializes a channel's values and peers to move its home (its authoritative state) to another thread. Returns
+ * undefined, and changes nothing, if a user's codec fails, there are too many values, or a select that waits here
+ * cannot get a claim word.
  */
 export function pack(home: Home, entry: ChannelEntry, maxValues = MAX_VALUES_TO_MOVE): Packing | undefined {
   const { buffer, senders, receivers, core } = home
@@ -83,8 +84,8 @@ interface Packing {
 }
 
 /**
- * Returns the home's state for the new thread. `proxy` replaces the home here, and gives local waiters tickets. Cannot
- * fail.
+ * Commits a channel's move after `pack`, and returns the state for the new home thread. Local waiters pass to `proxy`,
+ * which represents the channel here from now on. Cannot fail.
  */
 export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy): ChannelState {
   const { senders, receivers, state } = home
@@ -138,7 +139,7 @@ function packPeer(core: ChannelThread, peer: ChannelPeer, exportedKeys: ChannelK
   return [thread, incarnation, next, sent, received, waiting]
 }
 
-/** Rebuilds a home that arrives from thread `from`. `proxy` is this thread's proxy for the channel, if it had one. */
+/** Rebuilds a channel's home that has moved here from thread `from`. `proxy` stood in for it here, if any did. */
 export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefined, from: number): Home {
   const { core } = chan
   const here = core.platform.thread
@@ -159,7 +160,7 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   return home
 }
 
-/** Returns the values in an arriving home that belong to senders on this thread, which still have the originals. */
+/** Returns an arriving channel's copies of values whose waiting senders are on this thread and have the originals. */
 export function duplicateValues({ senders }: ChannelState, here: number): HeldValue[] {
   return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpackValue(value))
 }
@@ -205,7 +206,7 @@ export type ForwardingRecord = [
   overflow: ChannelOverflow,
 ]
 
-/** Hands over as many channels to thread `to` as is possible now. Resolves to true if none is left. */
+/** For a retiring thread: hands over all channels that can move now to thread `to`. True if none is left. */
 export async function leaveChannels(channels: Channels, to: number): Promise<boolean> {
   const forwardingRecords: ForwardingRecord[] = []
   let left = false
@@ -222,7 +223,7 @@ export async function leaveChannels(channels: Channels, to: number): Promise<boo
   return true
 }
 
-/** True if the entry remains only to forward frames from threads that still take this thread for the home. */
+/** True if the channel's entry only forwards frames from threads that still think that its home is here. */
 function isForwardingOnly({ isFormerHome, pendingByes, pins, proxy, known }: ChannelEntry): boolean {
   return isFormerHome && pendingByes === 0 && pins === 0 && proxy === undefined && known?.home === undefined
 }

@@ -56,10 +56,10 @@ export class RemoteWaiter extends Waiter {
   }
 }
 
-/** The queued remote waiters of one channel, by thread and ticket. */
+/** The sends and receives of other threads that wait on one channel, by thread and ticket (the wait's id there). */
 export class RemoteWaiters {
   readonly #core: ChannelThread
-  /** The selects on other nodes that this home has asked to hold, or that are held for it. */
+  /** The selects on other nodes that this channel has reserved, or asked to reserve, in order to choose them. */
   readonly onRemoteNodes = new Set<RemoteNodeWaiter>()
   readonly #all = new Map<number, RemoteWaiter>()
 
@@ -74,14 +74,14 @@ export class RemoteWaiters {
     this.#all.delete(key(waiter.thread, waiter.ticket))
   }
 
-  /** Handles another node's answer to HOLD. `held` is true if its select is now reserved for this home. */
+  /** Handles another node's answer to HOLD, the request to reserve a select. `held` is true if it is now reserved. */
   answered(thread: number, ticket: number, held: boolean): void {
     const waiter = this.#all.get(key(thread, ticket)) as RemoteNodeWaiter | undefined
     if (waiter?.asked !== true) return
     if (held) waiter.held()
     else waiter.refused()
   }
-  /** Releases the selects that were held for this home but not chosen. */
+  /** Releases the selects on other nodes that were reserved for this channel but not chosen. */
   letGo(): void {
     for (const waiter of this.onRemoteNodes) waiter.letGo()
   }
@@ -119,16 +119,16 @@ function key(thread: number, ticket: number): number {
 //   is busy. The later one is released.
 // - A home does not move while it has an asked or held select.
 /**
- * The delay before a select that was busy or released is asked again. It exceeds the retry delay of other homes
- * (home.ts), so that they get their turn.
+ * The delay before a channel asks again to reserve a select on another node that was busy or released. It exceeds the
+ * retry delay of other channels (home.ts), so that they get a chance to claim the select.
  */
 const HOLD_RETRY_DELAY_MS = 2.5
 
 export class RemoteNodeWaiter extends RemoteWaiter {
   #state: 'free' | 'asked' | 'held' = 'free'
-  /** True if the select stays held without being chosen, because the other select of its pair is busy. */
+  /** True if the select must stay reserved although not chosen, because the select that it matches is busy. */
   #kept = false
-  /** The earliest time at which the select may be asked again. */
+  /** The earliest time at which this channel may ask again to reserve the select. */
   #notBefore = 0
 
   override get asked(): boolean {
@@ -149,19 +149,19 @@ export class RemoteNodeWaiter extends RemoteWaiter {
   override removed(): void {
     super.removed()
     const { onRemoteNodes } = this.home.peers!.waiters
-    // Another select may have been kept held as the partner of this one.
+    // Another select may still be reserved as the match of this one. A retry releases it.
     if (onRemoteNodes.delete(this) && onRemoteNodes.size > 0) this.home.scheduleRetry()
   }
   held(): void {
     this.#state = 'held'
     this.home.settle()
   }
-  /** Handles BUSY: another home had claimed the select. */
+  /** Handles the BUSY answer to a reservation request: another channel has claimed the select, so retry later. */
   refused(): void {
     this.#free()
     this.home.scheduleRetry(false)
   }
-  /** Releases a held select that was not chosen, unless it is kept for a busy partner. */
+  /** Releases the reservation of a select that was not chosen, unless its matching select is still busy. */
   letGo(): void {
     const kept = this.#kept
     this.#kept = false
@@ -193,8 +193,8 @@ export function waiterOf(
 }
 
 /**
- * Handles a home's HOLD or LET_GO for a select on this thread. A completed select sends no answer, as it has withdrawn
- * its waits.
+ * Handles another node's request to reserve (HOLD) or release (LET_GO) a select on this thread. A completed select
+ * sends no answer, as it has withdrawn its waits.
  */
 export function handleHoldRequest(wait: Wait | undefined, toHold: boolean): void {
   if (!toHold) return wait?.letGo()

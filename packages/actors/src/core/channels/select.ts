@@ -149,11 +149,12 @@ export class Selection implements WaitNode {
   readonly #timers: TimerNode[] = []
   /** The functions that remove the select's listeners from promises and from its signal. */
   readonly #cleanups: (() => void)[] = []
-  /** True once the select has ended, or has been chosen without a claim word. */
+  /** True once the select has ended or, if it waits only on this thread, once a channel has chosen it. */
   settled = false
   #claimAt = -1
   /**
-   * The case for whose remote home the select is held. `#postponed` has the attempts to choose the select since then.
+   * Set while a channel on another node has reserved the select: the case for that channel. Local attempts to choose
+   * the select wait in `#postponed` meanwhile.
    */
   #held: Wait | undefined = undefined
   readonly #postponed: (() => void)[] = []
@@ -212,7 +213,9 @@ export class Selection implements WaitNode {
     this.#cleanups.push(() => signal.removeEventListener('abort', abort))
   }
 
-  /** Allocates a claim word, so that other threads can choose the select. Throws InvalidCall if none is free. */
+  /**
+   * Gives the select a claim word in shared memory, so other threads can choose it. Throws InvalidCall if none is free.
+   */
   publish(): void {
     if (this.#claimAt >= 0) return
     const { claims } = this.core
@@ -231,7 +234,7 @@ export class Selection implements WaitNode {
 
   // ── completion ──────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Chooses the select from this thread and calls `then`. Does nothing if the select was already chosen. */
+  /** Wins the select for a local event, such as a timeout, and calls `then`. Does nothing if another case has won. */
   #chosenBy(then: () => void, lost = -1): void {
     if (this.settled) return
     if (this.#held !== undefined) return void this.#postponed.push(() => this.#chosenBy(then, lost))
@@ -247,7 +250,7 @@ export class Selection implements WaitNode {
   }
 
   /**
-   * Reserves the select for the remote home of this wait's channel. Only that home may choose it until it is released.
+   * Reserves the select for this wait's channel, whose home is on another node. No other case can win until `letGo`.
    */
   hold(wait: Wait): ClaimOutcome {
     if (this.settled || this.#claimAt < 0) return 'gone'

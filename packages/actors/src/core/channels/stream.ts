@@ -15,12 +15,12 @@ import type { Chan, Received } from './channel.ts'
 import type { Channels } from './channels.ts'
 import { Wait } from './waiter.ts'
 
-/** The ticket that marks a FAILED frame as a stream notice. */
+/** The ticket value that marks a FAILED frame as a stream status notice, rather than the failure of a wait. */
 export const NO_TICKET = -1
 
-/** The status of a stream, as the home sends it to its peers. The field names are fixed. */
+/** The status of a streamed reply, as the channel's home sends it to other threads. The field names are fixed. */
 export interface StreamStatus {
-  /** Increases with each change, because a status from an earlier home may arrive late. */
+  /** Increases with each change of the status, so that a late status from the channel's earlier home is ignored. */
   readonly version: number
   /** The number of callers that read the stream. Undefined until the first one arrives. */
   readonly readers?: number
@@ -64,12 +64,14 @@ export class Stream {
     return failure && (core.copyFor(unpackError(failure), core) as Error)
   }
 
-  /** The stream's failure, if a producer's death caused it. */
+  /** The error for waiting receivers if a producer died and left the channel open; otherwise undefined. */
   get orphanError(): Error | undefined {
     return this.status.death && this.failure
   }
 
-  /** Applies a change at the home, or sends it there. */
+  /**
+   * Changes the stream's status if the channel's home is on this thread, and otherwise sends the change to the home.
+   */
   report(change: StreamChange): void {
     const chan = this.#chan
     const { home } = chan
@@ -156,8 +158,8 @@ export function receiveNotice(channels: Channels, key: ChannelKey, notice: Strea
 }
 
 /**
- * True if the sender works only for the current reader: a goroutine, or code outside a turn. Its sends are rejected
- * once the reader has left, whereas a handler may still fill the buffer for a reader that returns.
+ * True if the sending code is a goroutine, or runs outside a turn. Its sends are rejected once the stream's reader has
+ * left, whereas a handler may still fill the buffer for a reader that returns.
  */
 export const isProducer = (owner: Cell | undefined): boolean =>
   owner?.turn === undefined || owner.extra?.run !== undefined

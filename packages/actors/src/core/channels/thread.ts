@@ -18,14 +18,14 @@ export interface ChannelThread extends MessagingThread {
   /** Returns a promise that user code will await. In a simulation, also records what that code waits for. */
   noted<T>(promise: Promise<T>, what: string): Promise<T>
   readonly calls: MessagingThread['calls'] & {
-    /** Sends this thread's successor the current homes of the channels whose home used to be here. */
+    /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
-    /** Moves a channel's home to another thread. */
+    /** Sends a channel's state to the thread that becomes its home. */
     send(thread: number, operation: 'adopt', state: ChannelState): void
   }
 }
 
-/** The recipient of a channel end: an actor, or only a thread for code outside actors. */
+/** The receiver of a value that contains channel ends: an actor, or only a thread for code outside actors. */
 export interface ChannelReceiver {
   readonly core: ChannelThread
   readonly cell: Cell | undefined

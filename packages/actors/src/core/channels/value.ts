@@ -13,7 +13,9 @@ import { EndsParcel, Parcel } from '../frames/frame.ts'
 import { MovedBytes } from '../values/transfer.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** A copy that holds refs or channel ends. */
+/**
+ * Wraps a channel value that contains refs or channel ends, so that it is copied again to bind them to the receiver.
+ */
 class Carrier {
   readonly value: unknown
   constructor(value: unknown) {
@@ -24,7 +26,7 @@ class Carrier {
 /** A value inside a channel: a primitive, a plain copy, a Carrier, a Parcel or MovedBytes. */
 export type HeldValue = unknown
 
-/** Copies a value from its sender. Throws NotSendable, or InvalidCall for bytes that cannot be transferred. */
+/** Copies a sent value for a channel to hold. Throws NotSendable, or InvalidCall for untransferable bytes. */
 export function hold(core: ChannelThread, value: unknown): HeldValue {
   if (typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' || value === undefined) {
     return value
@@ -46,14 +48,12 @@ function copied(core: ChannelThread, value: unknown): HeldValue {
 export function isDetached(value: HeldValue): boolean {
   return value instanceof MovedBytes && value.isTransferred
 }
-/** Takes the value that a select offered, now that its case is chosen. */
+/** Takes ownership of the value of a select's send case once it is chosen. Only now are `moved` bytes transferred. */
 export function takeOffered(value: HeldValue): HeldValue {
   return value instanceof MovedBytes ? value.takeOrCopy() : value
 }
 
-/**
- * Converts a held value to the receiver's value. Throws if a user's codec fails or is not registered on this thread.
- */
+/** Converts a value in a channel to the receiver's own. Throws if a user's codec fails or is not registered here. */
 export function release(core: ChannelThread, value: HeldValue, to: Cell | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Parcel) return core.platform.codec.decode(value.bytes, value.start, value.end, to ?? core)
@@ -72,7 +72,7 @@ export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   return packed(core, packable(value))
 }
 
-/** Copies a value whose bytes are borrowed for one call, so that it can be retained. */
+/** Copies an encoded channel value out of its frame's buffer, which is reused after the call. */
 export function retain(value: HeldValue): HeldValue {
   if (!(value instanceof Parcel)) return value
   const bytes = value.bytes.slice(value.start, value.end)
@@ -82,9 +82,10 @@ export function retain(value: HeldValue): HeldValue {
 const TICK = Promise.resolve()
 
 /**
- * Drops a possibly borrowed value, and releases the channel ends in it so that their sender can unpin them. Releasing
- * decodes the value, which may run a user's codec. That is deferred by a microtask, so that the codec never sees a
- * channel in mid-update. Call this once per value, or a thread would forget an end that is still in transit.
+ * Drops a channel value that no receiver will get. If it is encoded and contains channel ends, decodes it, so that
+ * their sender can stop retaining those channels. Decoding may run a user's codec, so it is deferred by a microtask
+ * until no channel is in mid-update. Call this once per value, or a thread would forget an end that is still in
+ * transit.
  */
 export function discard(core: ChannelThread, value: HeldValue): void {
   if (!(value instanceof EndsParcel)) return

@@ -22,7 +22,7 @@ export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
   previous: Waiter | undefined = undefined
   next: Waiter | undefined = undefined
-  /** The waiting thread. `ticket` identifies the wait on that thread, and is -1 while no ticket is needed. */
+  /** The waiting thread. `ticket` is the wait's id on that thread, which a remote home answers to; -1 if unneeded. */
   thread = 0
   ticket = -1
   /** The index of the select's claim word (claims.ts) if the select also waits on other threads; otherwise -1. */
@@ -45,15 +45,15 @@ export abstract class Waiter {
   /** Called when the waiter leaves its queue. */
   abstract removed(): void
 
-  /** Tries to choose the waiter's select, which waits on several threads. */
+  /** Tries to win this waiter's select by an atomic update, since channels on other threads compete for it. */
   claim(claims: Claims): ClaimOutcome {
     return claims.choose(this.claimAt, this.claimWord)
   }
-  /** True if the select is on another node and a HOLD request is outstanding, so no retry is needed. */
+  /** True while a request to reserve this waiter's select on another node is pending. Its answer triggers the retry. */
   get asked(): boolean {
     return false
   }
-  /** Keeps a select on another node held while its partner is busy. */
+  /** Keeps this waiter's select on another node reserved while the select that it matches is busy. */
   keep(): void {}
 }
 
@@ -90,7 +90,8 @@ function chooseInOrder(first: Waiter, last: Waiter, core: Chooser): 'won' | 'bus
   return 'won'
 }
 /**
- * Like `choosePair`, if a select is on another node. That select is held first, and chosen when it is sent its result.
+ * Like `choosePair`, when a select is on another node. That select must be reserved by a HOLD request first, and counts
+ * as chosen once its result is sent.
  */
 function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' | Waiter {
   const inOrder = isOnRemoteNode(b) && (!isOnRemoteNode(a) || comesBefore(b, a, core)) ? [b, a] : [a, b]
@@ -104,8 +105,8 @@ function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' 
 const isOnRemoteNode = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_REMOTE_THREAD
 
 /** True if the first select precedes the second in the global order of selects: by node, then by claim word. */
-function comesBefore(first: Waiter, second: Waiter, { threadIds: places }: Chooser): boolean {
-  const [a, b] = [places.node(first.thread), places.node(second.thread)]
+function comesBefore(first: Waiter, second: Waiter, { threadIds }: Chooser): boolean {
+  const [a, b] = [threadIds.node(first.thread), threadIds.node(second.thread)]
   return a === b ? first.claimAt < second.claimAt : a < b
 }
 
@@ -218,7 +219,7 @@ export class Wait extends Waiter implements WaitNode {
     this.letGo()
     this.selection.lostHome(thread, error)
   }
-  /** Releases the select after a home on another node has held it. */
+  /** Ends the reservation that this wait's channel, whose home is on another node, had on the wait's select. */
   letGo(): void {
     this.selection?.letGo(this)
   }
@@ -232,7 +233,7 @@ export class Wait extends Waiter implements WaitNode {
       const what = this.sends ? 'send' : 'receive'
       return this.reject(new SystemClosed(`${this.chan.id}: the system was closed while a ${what} waited`))
     }
-    // A handler that has returned does not await its sends, so report the value as a dead letter.
+    // The sending actor has ended and may never see the rejection, so report the value as a dead letter.
     if (this.sends && error instanceof TurnEnded) this.chan.dropped('stopped')
     this.reject(error)
     if (this.sends && error instanceof TurnEnded) this.chan.stream?.producerDied(error)
@@ -248,7 +249,8 @@ export function pendingStop(owner: Cell | undefined): Promise<never> | undefined
   return owner.status === 'stopped' ? rejectAsEnded(owner) : owner.extra?.waits?.takeDue()
 }
 /**
- * Rejects with TurnEnded on a later event loop iteration, so that code that ignores the error cannot starve the loop.
+ * Rejects an operation of a stopped actor with TurnEnded. It does so on a later event loop iteration, so that a retry
+ * loop cannot starve the thread.
  */
 export function rejectAsEnded(owner: Cell): Promise<never> {
   const rejection = owner.core.platform.yieldToEventLoop().then(() => {

@@ -17,9 +17,9 @@ import type { ClusterThread } from './thread.ts'
 
 /** The pause between two checks for remaining actors. */
 const POLL_INTERVAL_MS = 5
-/** The time within which a thread learns of a node that the application already knows. */
+/** How long a drain waits for this thread to learn of other nodes, before it concludes that no other node is up. */
 const NODE_DISCOVERY_MS = 100
-/** How long after the deadline a committed move may still be confirmed. */
+/** How long past its deadline a drain still waits for committed moves to be confirmed. */
 const COMMIT_GRACE_MS = 1_000
 
 /** An actor that could not be moved off the node, and the reason. */
@@ -46,7 +46,10 @@ export class Drain {
   #sawMove = false
   #nextTarget = 0
 
-  /** `last`: this is the final drain, so no actor may start on this thread from now on. */
+  /**
+   * Marks the thread as leaving. `until` is the deadline. `last`: this is the final drain, so no actor may start here
+   * any more.
+   */
   constructor(core: ClusterThread, until: number, last: boolean) {
     this.#core = core
     core.leaving = true

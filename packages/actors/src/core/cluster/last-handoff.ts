@@ -7,10 +7,10 @@
 import type { SystemScope } from '../context/scope.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** The total time for all last handoffs, including rejoining and leaving. */
+/** The total time that a node declared down has to rejoin, hand over data that only it holds, and leave again. */
 const LAST_HANDOFF_TIMEOUT_MS = 10_000
 
-/** The temporary node as which this process has rejoined the cluster. */
+/** The temporary node as which a process that was declared down rejoins the cluster, to hand over its data. */
 export interface RejoinedNode {
   readonly system: SystemScope
   leave(): Promise<unknown>

@@ -17,9 +17,12 @@ import { stopHookedActors } from '../supervision/close.ts'
 import { threadNumbers } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How long a thread has to agree to be the replacement before the next candidate is asked as well. */
+/** How long a leaving node waits for a remote thread to agree to replace it, before it also asks the next candidate. */
 const REPLACEMENT_TIMEOUT_MS = 500
-/** How long the actors that cannot move go on after a leave has begun, so that other nodes stop sending to them. */
+/**
+ * How long actors pinned to a leaving node keep serving after the leave begins, so that other nodes stop sending to
+ * them.
+ */
 const NOTICE_MS = 300
 
 /** The result of `drain` and `leave`. */
@@ -104,13 +107,13 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
  * Lists one thread of each node that is up, the best first. The replacement will forward messages for the actors that
  * were spawned here, so a host thread is better than a main thread, which the application may block.
  */
-function replacementCandidates({ nodes, threadIds: places, names, stalls }: ClusterThread): number[] {
+function replacementCandidates({ nodes, threadIds, names, stalls }: ClusterThread): number[] {
   const threadOf = ({ id, release, threads }: NodeInfo): number =>
-    places.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
+    threadIds.number(`${id}/${release >= RELEASE_9 ? (threads[0]?.[0] ?? 0) : 0}`)
   const rank = (thread: number): number => {
-    const risk = stalls.isBlocked(thread) ? 4 : places.isMain(thread) ? 2 : 0
+    const risk = stalls.isBlocked(thread) ? 4 : threadIds.isMain(thread) ? 2 : 0
     // The node with the name registry is the oldest, and so the likeliest to stay.
-    return places.mainOf(thread) === names.registryThread ? risk : risk + 1
+    return threadIds.mainOf(thread) === names.registryThread ? risk : risk + 1
   }
   const up = nodes.others.filter(({ state }) => state === 'up')
   return up.map(threadOf).toSorted((a, b) => rank(a) - rank(b))

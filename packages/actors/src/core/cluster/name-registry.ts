@@ -21,7 +21,7 @@ interface Entry {
   readonly address: Address
   /** The main thread of the process that has the actor; 0 for this process. */
   readonly claimer: number
-  /** Set if the claimer's process has not claimed the name itself, so the actor is being probed. */
+  /** Set while the claimer has not confirmed the name, after a move or a thread loss. The actor is probed meanwhile. */
   readonly isDoubtful?: true
 }
 
@@ -38,13 +38,13 @@ export class NameRegistry {
 
   /** Clears the table because the registry has moved. `isHere`: it has moved to this thread. */
   reset(isHere: boolean): void {
-    const { nodes, threadIds: places, peers } = this.#core
+    const { nodes, threadIds, peers } = this.#core
     this.#entries.clear()
     this.#unreported.clear()
     this.#cancelReminder?.()
     if (!isHere) return
     for (const { id, state } of nodes.all) {
-      const thread = places.number(`${id}/0`)
+      const thread = threadIds.number(`${id}/0`)
       // Also wait for a departed node while other nodes may still host actors from there.
       if (peers.awaitsReplacement(thread) || (state !== 'joining' && !peers.hasLost(thread)))
         this.#unreported.add(thread)
@@ -68,15 +68,15 @@ export class NameRegistry {
     this.#unreported.delete(thread)
   }
 
-  /** Throws NodeRefused while it is not known whether the name is free. */
+  /** Looks up an actor by name. Throws NodeRefused if there is no entry but some node has yet to report its names. */
   find(key: string): Address | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined) this.#checkComplete()
     return entry?.address
   }
   /**
-   * Registers a name. `isNew`: the actor has not had it before. Throws NameTaken, or NodeRefused if that is still
-   * unknown.
+   * Registers a name. Throws NameTaken if another actor has it, or NodeRefused if it is not known yet whether it is
+   * free. `isNew`: the actor has not had the name before.
    */
   claim(name: string, address: Address, isNew: boolean, claimer: number): void {
     const key = keyOf(name, address)
@@ -94,12 +94,14 @@ export class NameRegistry {
     this.#entries.set(key, { name, address, claimer })
   }
   /**
-   * True if the holder's node is down. A claim by another incarnation of that node implies this, even before the
-   * notice.
+   * True if the node that holds a name is down. A claim from another incarnation of that node proves this, even before
+   * the hub reports it.
    */
   #isDown(holder: number, claimer: number): boolean {
-    const { nodes, threadIds: places } = this.#core
-    return nodes.isDown(holder) || (holder !== claimer && nameOf(places.node(holder)) === nameOf(places.node(claimer)))
+    const { nodes, threadIds } = this.#core
+    return (
+      nodes.isDown(holder) || (holder !== claimer && nameOf(threadIds.node(holder)) === nameOf(threadIds.node(claimer)))
+    )
   }
   release(name: string, address: Address): void {
     const key = keyOf(name, address)

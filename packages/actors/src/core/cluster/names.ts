@@ -18,10 +18,13 @@ import { ThreadNumber } from '../values/local-numbers.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How much longer a host thread waits than its main thread, whose timeout error is more precise. */
+/**
+ * Extra time that a host thread waits for a name request, so that the main thread's more precise timeout error comes
+ * first.
+ */
 const MAIN_THREAD_SLACK_MS = 500
 
-/** The name of an actor of this process. */
+/** A registered name whose actor lives in this process, as the main thread tracks it. */
 interface LocalName {
   readonly name: string
   readonly address: Address
@@ -36,7 +39,7 @@ export class Names {
   readonly #core: ClusterThread
   readonly #client: RegistryClient
   readonly #registry: NameRegistry
-  /** The ids of this thread's actors whose first claim is under way. */
+  /** The ids of this thread's actors whose first claim of a name is still waiting for the registry's answer. */
   readonly #claiming = new Set<string>()
   /**
    * On the main thread: the names of this process, by actor id. Two actors may have one name until the registry
@@ -47,7 +50,7 @@ export class Names {
   readonly #localByKey = new Map<string, Address>()
   /** By actor id: transfers of a name to another node that the registry has not confirmed yet. */
   readonly #transfers = new Map<string, Promise<unknown>>()
-  /** On the main thread: the registry that all names are being reported to. */
+  /** On the main thread: set while this process is claiming all its names again at a new registry. */
   #reporting: { readonly registryThread: number } | undefined
 
   constructor(core: ClusterThread) {
@@ -78,24 +81,25 @@ export class Names {
   #claimByMain(name: string, address: Address): Promise<unknown> {
     const { calls } = this.#core
     const call = this.#claimCall(name, address, true, () => this.#claiming.has(address.id))
-    // The probe lists the name on the main thread, or releases it if the actor has stopped meanwhile.
+    // After claiming directly, probe the actor. That lists its name on the main thread, or frees it if the actor has
+    // stopped.
     return this.#askMain(call, () => this.#client.call(call).then(() => calls.named(address, name)))
   }
   /** Releases a name. In a cluster, returns a promise that resolves when other nodes see the name as free. */
   release(name: string, address: Address): Promise<void> | undefined {
-    const { calls, threadIds: places, stalls } = this.#core
+    const { calls, threadIds, stalls } = this.#core
     this.#claiming.delete(address.id)
     forgetNameAtHub(this.#core, address)
     if (this.#isMain) return this.#releaseLocal(name, address)
     const args = [name, refTo(address)]
-    if (places.self === '') {
+    if (threadIds.self === '') {
       calls.send(0, 'release', args)
       return undefined
     }
     const direct = (): Promise<unknown> => this.#client.call({ operation: 'release', args, here: ignore })
     return stalls.unlessMainStalls(calls.ask(0, 'release', args), direct).then(ignore, ignore)
   }
-  /** A probe of the registry has found the actor alive on this thread. */
+  /** Claims an actor's name again, after a liveness probe has found the actor on this thread. */
   confirm(name: string, address: Address): void {
     this.moved(name, address, this.#core.platform.thread)
   }
@@ -118,9 +122,9 @@ export class Names {
     return this.findFor(nameKey(behavior.name, name))
   }
   async findFor(key: string): Promise<Address | undefined> {
-    const { threadIds: places, isClosed: over } = this.#core
+    const { threadIds, isClosed } = this.#core
     // A standalone process can still answer after closing: all names are free.
-    if (over && places.self !== '') throw new SystemClosed('lookup: the system is closed')
+    if (isClosed && threadIds.self !== '') throw new SystemClosed('lookup: the system is closed')
     // A local name resolves even while the registry is unreachable.
     const local = this.#localByKey.get(key)
     if (local !== undefined) return local
@@ -134,14 +138,14 @@ export class Names {
   }
 
   /**
-   * Sends a registry call through the main thread, or `direct` if that stalls. A standalone process waits without
-   * limit.
+   * Sends a registry call through the main thread, or calls `direct` if the main thread is stalled. Outside a cluster
+   * the call has no timeout.
    */
   #askMain(call: RegistryCall, direct: () => Promise<unknown>): Promise<unknown> {
-    const { calls, threadIds: places, limits, stalls } = this.#core
+    const { calls, threadIds, limits, stalls } = this.#core
     if (stalls.isMainStalled) return direct()
     const asked = calls.ask(0, call.operation, call.args)
-    if (places.self === '') return asked
+    if (threadIds.self === '') return asked
     const answer = stalls.unlessMainStalls(asked, direct)
     return this.#client.within(answer, call, limits.askDeadline + MAIN_THREAD_SLACK_MS, 0)
   }
@@ -151,7 +155,10 @@ export class Names {
     if (!isNew) return call
     return { ...call, label: `the claim of '${name}'`, undo: () => this.#core.calls.named(address, name) }
   }
-  /** Notifies the registry of the actor's new process, which may be lost before it has claimed the name itself. */
+  /**
+   * Tells the registry that a named actor has moved to another process, so the name is freed even if that process dies
+   * before claiming it.
+   */
   #transfer(name: string, address: Address, to: number): Promise<unknown> {
     const claimer = this.#core.threadIds.mainOf(to)
     const passed = Promise.withResolvers<unknown>()
@@ -210,7 +217,7 @@ export class Names {
       .call({ operation: 'release', args: [name, refTo(address)], here, isWanted })
       .then(ignore, ignore)
   }
-  /** Does the work of `moved` on the main thread, for any thread of this process. */
+  /** On the main thread: updates a name after its actor has moved to thread `to`, into or out of this process. */
   movedBy(name: string, address: Address, to: number): void {
     this.#forget(name, address)
     if (to >= FIRST_REMOTE_THREAD) return void this.#transfer(name, address, to)
@@ -241,7 +248,10 @@ export class Names {
     this.#registry.reset(thread === 0)
     void this.#reportAll(thread)
   }
-  /** Reports all names again, because the registry has not received this process's confirmation. */
+  /**
+   * Claims all names of this process again, when the registry on `from` has not received the notice that they are
+   * complete.
+   */
   reportAgain(from: number): void {
     if (this.#isMain && from === this.#client.registryThread && this.#reporting === undefined)
       void this.#reportAll(from)
@@ -264,7 +274,9 @@ export class Names {
     if (from < FIRST_REMOTE_THREAD) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
     this.#checkedRegistry.claim(name, address, isNew, this.#core.threadIds.mainOf(from))
   }
-  /** Records that the process of `from` has claimed all its names. */
+  /**
+   * On the registry: records that the process of `from` has claimed all its names again since the registry moved here.
+   */
   claimedBy(from: number): void {
     this.#checkedRegistry.reported(from)
   }
@@ -310,8 +322,8 @@ export class Names {
     }
   }
   /**
-   * Handles the end of a revival. `keys`: the names of the revived actors. The others have stopped or moved, so probe
-   * them.
+   * Handles the end of a revival on `replacement`. `keys` are the names of the revived actors. The lost thread's other
+   * named actors are probed, and their names freed if they have stopped.
    */
   revived(replacement: number, keys: readonly string[]): void {
     if (replacement >= FIRST_REMOTE_THREAD) return
@@ -333,8 +345,8 @@ export class Names {
     }
   }
   /**
-   * Releases a name if its actor has stopped. It may have moved to a lost thread unnoticed, and its release been lost
-   * there.
+   * Frees a name if its actor has stopped. The actor may have moved unnoticed to a thread that was lost before it could
+   * free the name.
    */
   async #releaseIfEnded({ name, address }: LocalName): Promise<void> {
     if (!this.#core.closing && (await this.#core.calls.hasEnded(address))) await this.release(name, address)

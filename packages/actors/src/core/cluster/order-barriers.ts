@@ -1,21 +1,23 @@
-// Keeps the messages of an actor in order that has moved while their receiver, a main thread, was stalled.
+// Keeps an actor's messages in order if the actor moves while their receiver, a main thread, is stalled.
 //
 //   old thread ── messages, flush ─────────────▶ main thread
 //   old thread ── "wait for my flush" ─▶ new thread ── barrier, messages ─▶ main thread
 //
-// A moved actor normally waits until every thread has answered the flush of its old thread (core/moving/sender-fence.ts).
-// A stalled thread does not answer, so the actor goes on, and the stalled thread restores the order itself later.
-// Invariant: what a thread sends behind a barrier is taken in only after that flush, or after its sender is lost.
+// A moved actor normally waits until every thread has answered its old thread's flush (core/moving/sender-fence.ts). A
+// stalled thread does not answer, so the actor goes on, and the stalled thread restores the order itself later.
+// Invariant: frames behind a barrier are processed only after that flush, or after a thread involved is lost.
 import { RELEASE_9 } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** How often a barrier is checked. Barriers exist only while a main thread catches up. */
+/**
+ * How often a main thread that catches up after a stall checks whether it may release the frames held behind a barrier.
+ */
 const CHECK_INTERVAL_MS = 1
 
 interface Barrier {
-  /** The thread and ticket of the flush that must be read first. */
+  /** The moved actor's old thread, and the ticket of its flush. The frames are held until that flush has been read. */
   readonly source: number
   readonly ticket: number
   readonly frames: Uint8Array[]
@@ -37,14 +39,14 @@ export class OrderBarriers {
   // ── on the old thread ─────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Calls `goOn` if `main` stalls while its answer to a flush `isAwaited`. `targets`: the threads that the actors moved
-   * to. The hub does not vouch for a main thread that actors have left: it may forward messages, which no barrier
-   * orders.
+   * Lets a flush round go on (`goOn`) without the thread `main` if that stalls while its answer `isAwaited`. The
+   * actors' new threads (`targets`) then send it a barrier. This never applies to a main thread that actors have left:
+   * it may forward messages, which no barrier orders.
    */
   excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
-    const { calls, nodes, threadIds: places, stalls } = this.#core
+    const { calls, nodes, threadIds, stalls } = this.#core
     if (targets.some(to => to === main || (to >= FIRST_REMOTE_THREAD && nodes.releaseOf(to) < RELEASE_9))) return
-    stalls.requestVouch(main, { nodes: [places.node(main)] }, isAwaited, () => {
+    stalls.requestVouch(main, { nodes: [threadIds.node(main)] }, isAwaited, () => {
       for (const to of new Set(targets)) calls.send(to, 'sendBarrier', [new ThreadNumber(main), ticket])
       goOn()
     })
@@ -82,7 +84,7 @@ export class OrderBarriers {
     const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
     return isLost || (this.#flushes.get(source) ?? 0) >= ticket
   }
-  /** Keeps a copy of a frame if its sender is behind a barrier. */
+  /** Holds a copy of an incoming frame, and returns true, if a barrier from its sender is still waiting for a flush. */
   holds(bytes: Uint8Array, start: number, length: number, from: number): boolean {
     return this.raised?.get(from)?.frames.push(new Uint8Array(bytes.subarray(start, start + length))) !== undefined
   }

@@ -7,11 +7,12 @@
 import { Expired, isLoss, NodeRefused } from '../errors.ts'
 import type { RegistryOperation, ClusterThread } from './thread.ts'
 
-/** The pause between two attempts while the location of the registry is unsettled. */
+/** The delay before a call to the name registry is retried, after its node was lost or refused the call. */
 const RETRY_DELAY_MS = 20
 
 /**
- * The reply to a release or transfer by a node that does not host the registry. An error would become a dead letter.
+ * The reply of a node that does not host the name registry to a release or transfer of a name. The caller retries. An
+ * error would become a dead letter.
  */
 export const NOT_HERE = false
 
@@ -20,11 +21,11 @@ export interface RegistryCall {
   readonly args: unknown[]
   /** Runs instead of the remote call if the current thread hosts the registry. */
   here(): unknown
-  /** No further attempt is made once this returns false. */
+  /** Returns false once the call is obsolete, for example because its actor has stopped, which ends the retries. */
   isWanted?(): boolean
-  /** Names the call in an error. Without it, the call has no deadline. */
+  /** Describes the call in its timeout error. A call without a label has no deadline. */
   readonly label?: string
-  /** Runs if the call succeeds after its deadline. */
+  /** Reverts the call's effect if it succeeds after the caller has already received a timeout. */
   undo?(): void
 }
 

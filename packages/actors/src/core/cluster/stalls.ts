@@ -12,31 +12,39 @@ import { RELEASE_9 } from '../peers/release.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
-/** The first delay before the hub is asked, and the longest. The hub must see the thread stall between two requests. */
+/**
+ * The first delay before a hub is asked whether its main thread is stalled; later delays grow up to `MAX_RETRY_MS`. The
+ * hub confirms only if the thread made no progress between two requests.
+ */
 const FIRST_RETRY_MS = 200
 const MAX_RETRY_MS = 2_000
 const RETRY_GROWTH = 1.25
 
-/** What a hub is asked to confirm about its main thread, in addition to the stall. */
+/**
+ * The conditions that a hub must confirm about its stalled main thread, so that the asker can go on without that
+ * thread.
+ */
 export interface VouchRequest {
   /**
-   * The thread has never had an actor that came from one of these nodes, was spawned there, or has its parent there. If
-   * its own node is listed, no actor has ever left the thread either.
+   * The hub must confirm that its main thread never had an actor that came from one of these nodes, was spawned there,
+   * or has its parent there. If its own node is listed, also that no actor ever left the thread.
    */
   readonly nodes: readonly string[]
   /** If set, the hub must also have stopped accepting frames from these nodes. */
   readonly areGone?: boolean
 }
 
-/** Called when the hub has vouched, with the threads of the hub's node. */
+/**
+ * Called when a hub has confirmed that its stalled main thread need not be awaited. Receives the threads of that node.
+ */
 type OnVouched = (threads: readonly number[]) => void
 
 export class Stalls {
   readonly #core: ClusterThread
-  /** The pending vouch requests, by ticket. */
+  /** By ticket: the unanswered requests to hubs to confirm that their stalled main thread need not be awaited. */
   readonly #requests = new Map<number, { readonly thread: number; readonly onVouched: OnVouched }>()
   #lastTicket = 0
-  /** On the main thread: the nodes that its hub has been notified of. */
+  /** On the main thread: the nodes with which it has exchanged actors, as already reported to its hub. */
   readonly #guestNodes = new Set<string>()
   /** On a host thread: how many of its calls the stalled main thread has yet to answer. */
   #overdueCalls = 0
@@ -47,16 +55,19 @@ export class Stalls {
 
   /** True if `thread` is the main thread of another node, and its hub reports it as blocked. */
   isBlocked(thread: number): boolean {
-    const { nodes, threadIds: places } = this.#core
-    return places.isMain(thread) && nodes.infoOf(thread)?.computes === true
+    const { nodes, threadIds } = this.#core
+    return threadIds.isMain(thread) && nodes.infoOf(thread)?.computes === true
   }
 
-  /** On the main thread: notifies the hub that an actor related to the nodes of these threads arrives or leaves. */
+  /**
+   * On the main thread: tells the hub that an actor related to these threads' nodes arrives or leaves. The hub then no
+   * longer answers in this thread's place when one of those nodes fails.
+   */
   noteGuest(...threads: number[]): void {
-    const { platform, threadIds: places, calls } = this.#core
-    if (platform.thread !== 0 || places.self === '') return
+    const { platform, threadIds, calls } = this.#core
+    if (platform.thread !== 0 || threadIds.self === '') return
     for (const thread of threads) {
-      const id = places.node(thread)
+      const id = threadIds.node(thread)
       if (this.#guestNodes.has(id)) continue
       this.#guestNodes.add(id)
       calls.tellHub('hubNotice', ['guest', id])
@@ -64,8 +75,9 @@ export class Stalls {
   }
 
   /**
-   * Repeatedly asks the hub of `thread` to vouch for it, while `isAwaited` returns true. Does nothing unless `thread`
-   * is a main thread in a cluster. Returns a function that cancels the request.
+   * While `isAwaited` returns true, repeatedly asks the hub of `thread` to confirm that the thread is stalled and need
+   * not be awaited. Does nothing unless `thread` is a main thread in a cluster. Returns a function that cancels the
+   * request.
    */
   requestVouch(thread: number, request: VouchRequest, isAwaited: () => boolean, onVouched: OnVouched): () => void {
     const core = this.#core
@@ -92,13 +104,13 @@ export class Stalls {
     })
     return end
   }
-  /** Handles the hub's answer to a vouch request. The answer has the main thread as its sender. */
+  /** Handles a hub's confirmation that its stalled main thread need not be awaited. `from` is that main thread. */
   vouched(ticket: number, from: number, threads: readonly number[]): void {
     const request = this.#requests.get(ticket)
     if (request?.thread === from) request.onVouched(threads)
   }
 
-  /** Settles as `answer` does, or as `instead` does once the hub has vouched for `thread`. */
+  /** Settles like `answer`, or falls back to `instead` once the hub of `thread` confirms that the thread is stalled. */
   unlessVouched<T>(
     thread: number,
     request: VouchRequest,
@@ -116,7 +128,10 @@ export class Stalls {
   get isMainStalled(): boolean {
     return this.#overdueCalls > 0
   }
-  /** On a host thread: the answer of the main thread of this process, or what `instead` gives if that is stalled. */
+  /**
+   * On a host thread: resolves with the main thread's `answer`, or with the result of `instead` if that thread is
+   * stalled.
+   */
   unlessMainStalls<T>(answer: Promise<T>, instead: () => T | Promise<T>): Promise<T> {
     if (this.#core.threadIds.self === '') return answer
     const fallBack = (): T | Promise<T> => {

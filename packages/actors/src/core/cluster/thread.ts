@@ -26,7 +26,10 @@ export interface ClusterThread extends GroupThread {
   readonly lastHandoffs: Map<string, LastHandoff>
   leaving: boolean
   retired: boolean
-  /** Handles the end of a thread. `reason`: the cause, if known. `inOrder`: it had moved all its actors away first. */
+  /**
+   * Handles the end of another thread. `reason`: the cause, if known. `inOrder`: it ended gracefully, with no actors
+   * left.
+   */
   lostThread(thread: number, reason?: unknown, inOrder?: boolean): void
   /** Records the replacement of a lost thread; NOBODY if it has none. */
   setReplacement(lost: number, replacement: number): void
@@ -37,7 +40,7 @@ export interface ClusterThread extends GroupThread {
     ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>
     send(thread: number, operation: ClusterNotice, args: unknown): void
     sendInOrder(thread: number, operation: 'barrier', args: unknown): void
-    /** Sends the local hub what it needs to answer for a stalled main thread. */
+    /** Gives this node's hub the data with which it answers other nodes while the main thread is stalled. */
     tellHub(operation: 'claim' | 'hubNotice' | 'vouch', args: unknown): void
   }
 }

@@ -40,7 +40,7 @@ export class GoroutineRunner {
   readonly ended: Promise<unknown>
   /** Set once the goroutine is asked to stop. The body's pending waits are rejected with this error. */
   stopped: ActorStopped | undefined = undefined
-  /** The local actor that receives the result, if any. */
+  /** The local actor that started the goroutine, if any. The result is copied for it. */
   readonly #by: Cell | undefined
   /** The goroutines that this one has started and that are still running. */
   readonly #started = new Set<Task>()
@@ -123,7 +123,7 @@ export class GoroutineRunner {
     this.stopped = stopped
     this.#grace = new Alarm(() => beginStopping(cell, 'stopped', undefined))
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
-    // Awaited runs and tasks also reject on a stop, so they notify the body too.
+    // A stop also rejects offloaded runs and awaited tasks, so a body that waits for one will notice the stop.
     const waits = core.offloads.has(cell) || this.#started.values().some(task => task.isObserved)
     const notified = abandon(cell, stopped) || waits
     for (const task of this.#started) void task.stop()

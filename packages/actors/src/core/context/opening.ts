@@ -3,7 +3,7 @@
 // Invariant: only the `opening` key identifies a hosted behavior, because some of them have the type of a behavior.
 import type { SystemScope } from './scope.ts'
 
-/** A hosted behavior: holds the function that opens its host in a system. */
+/** A hosted behavior, such as a sharded or replicated one. `system.spawn` calls its `opening` function to start it. */
 export interface HostedValue {
   readonly [opening]: (system: SystemScope, ...args: unknown[]) => Promise<unknown>
   readonly [opened]?: (system: SystemScope, handle: unknown) => void

@@ -19,7 +19,7 @@ export class PendingStarts {
     this.#core = core
   }
 
-  /** Tracks a start. At the limit, returns a promise that resolves when there is room for the next one. */
+  /** Tracks an actor spawned with `wait: false`. At the limit, returns a promise that resolves when there is room. */
   add(address: Address, started: Promise<unknown>): Promise<void> | undefined {
     started.then(this.#settled, (error: unknown) => this.#failed(address, error))
     if (++this.#count < MAX_PENDING_STARTS) return undefined

@@ -51,10 +51,10 @@ abstract class Scope {
   }
 }
 
-/** The scope of a system or a simulation. */
+/** The base class that gives a system or a simulation its `spawn`, `go` and `move`. Their results have no owner. */
 export abstract class SystemScope extends Scope {
   /**
-   * True once `close` has been called. From then on, only actors may still start others, from their `stopping` hooks.
+   * True once `close` has been called. The system then refuses `spawn` and `go`, but `stopping` hooks may still spawn.
    */
   protected abstract readonly isClosing: boolean
 
@@ -65,7 +65,7 @@ export abstract class SystemScope extends Scope {
     this.#refuseIfClosing('go')
     return super.go(what, ...rest)
   }
-  /** Moves all the actors. Throws a single failure as it is, and several as an AggregateError. */
+  /** Moves the given actors to a thread. Throws a single failure as it is, and several as an AggregateError. */
   async move(refs: ActorRef | readonly ActorRef[], to: ThreadLocation): Promise<void> {
     const all = Array.isArray(refs) ? (refs as readonly ActorRef[]) : [refs as ActorRef]
     const moved = await Promise.allSettled(all.map(ref => ref.move(to)))
@@ -89,7 +89,7 @@ export abstract class SystemScope extends Scope {
   }
 }
 
-/** The scope of a turn or a goroutine. */
+/** The base class of a handler's or goroutine's `ctx`. The actor owns everything that is created through it. */
 export abstract class ActorScope extends Scope {
   abstract override [scopeOwner](): Cell
 
@@ -125,7 +125,7 @@ export abstract class ActorScope extends Scope {
   }
 }
 
-/** Validates the `as` option: the keyed ref for a child, which must run on the thread of its parent, the router. */
+/** Validates the `as` option, which makes a router's child the actor of a key. The child must stay on its thread. */
 function checkedRoute(cell: Cell, as: unknown, { on, name }: SpawnOptions): RoutedRef {
   const { id } = cell.address
   if (!(as instanceof RoutedRef)) {

@@ -140,8 +140,8 @@ export class Spawning {
   }
 
   /**
-   * Spawns a top-level actor. Resolves when it has started, unless `wait` is false. With `isHost`, the caller handles a
-   * taken name or a lost node itself, so these emit no `spawnFailed` event.
+   * Spawns a top-level actor. Resolves when it has started, unless `wait` is false. `isHost` marks a spawn for a group,
+   * which handles a taken name or a lost node itself, so these emit no `spawnFailed` event.
    */
   async root(known: BehaviorValue, init: unknown, rootOptions: RootSpawnOptions, isHost = false): Promise<Address> {
     const behavior = this.#core.upgrades.newest(known)
@@ -352,7 +352,7 @@ export class Spawning {
   }
 
   /**
-   * Returns the behavior if this thread has already loaded it from that module, so the actor can start in this slice.
+   * Returns the behavior if this thread has loaded it from the same module, so a spawn needs no asynchronous import.
    */
   #loadedFrom(from: SpawnCall[0], protocol: Protocol): LoadedBehavior | undefined {
     const loaded = this.#core.upgrades.known(protocol)

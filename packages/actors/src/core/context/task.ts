@@ -78,7 +78,7 @@ export class Task {
     const { id, home } = this.#address
     if (error instanceof ActorFault && error.actor === id && error.method === 'body') return error.cause ?? error
     const about = { actor: id, method: 'body', ran: 'unknown' as const, cause: (error as Error).cause }
-    // The loss was reported for the internal call that awaited the end. Restate it for the goroutine.
+    // The loss error names the internal call that awaited the goroutine. Rebuild it to name the goroutine.
     if (isLoss(error)) return this.#core.nodes.lossOf(home, what => `${id}: ${what}`, about)
     if (error instanceof SystemClosed) return new SystemClosed(`${id}: the system was closed`, about)
     return error

@@ -13,12 +13,12 @@ export interface ContextThread extends FailoverThread {
   readonly spawning: Spawning
   /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
   readonly offloads: {
-    /** Starts a run. It is cancelled when the incarnation of `owner` ends. */
+    /** Starts an offloaded function call. It is cancelled when the incarnation of `owner` ends. */
     run(work: unknown, args: readonly unknown[], owner: Cell | undefined): Promise<unknown>
-    /** True if the actor has a run in progress. */
+    /** True if the actor has an offloaded function call in progress. */
     has(cell: Cell): boolean
   }
-  /** The number of unsettled promises piped on this thread. Their actors may have moved since. */
+  /** The number of unsettled `ctx.pipe` promises on this thread. Their actors may have moved away since. */
   piping: number
   log(cell: Cell, level: string, text: string, data: unknown): void
   readonly names: FailoverThread['names'] & {
@@ -32,7 +32,8 @@ export interface ContextThread extends FailoverThread {
      */
     begin(thread: number, call: 'spawn' | 'go', args: SpawnCall, ordered: true, by?: Address): Promise<unknown>
     /**
-     * Resolves when earlier messages from `thread` have reached the actor, so that a promise may report an end to it.
+     * Resolves once the messages that `thread` sent earlier have reached the actor, so that news of a stop or of a
+     * goroutine's end cannot overtake them.
      */
     afterMessagesFrom(thread: number, cell: Cell): Promise<void>
     /** Registers a goroutine as a child of `parent`, the parent of the goroutine that started it. */

@@ -24,7 +24,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { stateFrom } from '../behaviors/registry.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** The vault records of one actor. */
+/** An actor of a lost thread, as saved in that thread's vault: its spawn record and its last checkpoint, if any. */
 export class SavedActor {
   readonly #core: FailoverThread
   readonly #source: Source | Uint8Array

@@ -100,11 +100,11 @@ export class RecordWriter {
     const end = flat < 0 ? this.#copy(HEAD_BYTES, packState(cell, refuse)) : flat
     this.#repack(cell, packing)
     this.#writeHeader(epochOf(cell), extra!.endedIncarnations, flat < 0 ? PACKED : FLAT, end - HEAD_BYTES)
-    const { runtimeState: things } = packing
-    if (things.length === 0) return end
-    this.#reserve(end + things.length)
-    this.bytes.set(things, end)
-    return end + things.length
+    const { runtimeState } = packing
+    if (runtimeState.length === 0) return end
+    this.#reserve(end + runtimeState.length)
+    this.bytes.set(runtimeState, end)
+    return end + runtimeState.length
   }
   /** Serializes the actor's runtime state (timers, watches, system calls), but only if it may have changed. */
   #repack(cell: Cell, packing: Checkpoint): void {
@@ -115,15 +115,17 @@ export class RecordWriter {
     if (!packing.stale && !calls && !packing.calls) return
     packing.stale = false
     packing.calls = calls
-    const { timerCount: timersMade, restarts, origin } = extra
+    const { timerCount, restarts, origin } = extra
     const follows = extra.feed !== undefined || extra.subscriptions !== undefined
-    const has = timersMade > 0 || restarts.length > 0 || origin !== undefined || follows
+    const has = timerCount > 0 || restarts.length > 0 || origin !== undefined || follows
     const any = calls || has || (extra.watching?.size ?? 0) > 0
-    const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade, restarts })
+    const extras = (): StateExtras => ({ ...runtimeStateOf(cell), timersMade: timerCount, restarts })
     packing.runtimeState = any ? copyBytes(core.platform.codec.pack(extras())) : NOTHING
   }
 
-  /** Releases a buffer that has grown large. Call this after the record has been copied into the vault. */
+  /**
+   * Shrinks the write buffer if a large record has grown it. Call this only after the record is copied into the vault.
+   */
   shrink(): void {
     if (this.bytes.length > MAX_RETAINED_BYTES) this.#resize(INITIAL_BUFFER_BYTES)
   }

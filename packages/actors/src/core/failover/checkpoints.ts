@@ -121,8 +121,8 @@ export class Checkpoints {
     return undefined
   }
   /**
-   * Saves an actor that resumes after a fault. Its held messages are sent even if saving fails; a fault event reports
-   * that.
+   * Checkpoints an actor that resumes after a fault, and sends its held messages even if that fails. A failure to save
+   * is emitted as a `fault` event.
    */
   resumed({ extra, core, address }: Cell, fault: unknown): void {
     const checkpoint = extra?.checkpoint
@@ -131,7 +131,10 @@ export class Checkpoints {
     checkpoint.outbox?.release()
     if (error !== undefined) core.emit('fault', { ...identify(address), method: CHECKPOINT, error, decision: 'resume' })
   }
-  /** Saves an actor after its pre-move hook. Errors are ignored: the move is about to fail on the same state. */
+  /**
+   * Checkpoints a moving actor after its `stopping` hook. Errors are ignored: the move is about to fail on the same
+   * state.
+   */
   leaving({ extra }: Cell): void {
     const checkpoint = extra?.checkpoint
     if (checkpoint === undefined) return
@@ -193,8 +196,8 @@ export class Checkpoints {
 const CHECKPOINT = '(checkpoint)'
 
 /**
- * True for root actors, named actors and actors with checkpoints. Parents respawn the others. Goroutines are never
- * revived.
+ * True if the actor is revived after its thread is lost: a root actor, a named one, or one with checkpoints. Parents
+ * respawn the others. Goroutines and group actors are never revived.
  */
 function canBeRevived({ parent, extra, loaded }: Cell): boolean {
   const { behavior } = loaded!

@@ -11,7 +11,7 @@ export class Quarantine {
   readonly #crashes = new Map<ActorId, number[]>()
   readonly #all = new Set<ActorId>()
 
-  /** A thread was lost in the middle of a turn of this actor. */
+  /** Records that a thread crashed during a turn of this actor, and quarantines the actor if that happens too often. */
   note(actor: ActorId, now: number): void {
     const recent = (this.#crashes.get(actor) ?? []).filter(at => now - at < CRASH_WINDOW_MS)
     recent.push(now)

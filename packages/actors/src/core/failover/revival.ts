@@ -50,9 +50,9 @@ export class Revival {
    */
   #others: ReadonlySet<number> = new Set()
   #unreported: Set<number> | undefined = undefined
-  /** By lost thread: the threads that have sent a report after noticing that loss. */
+  /** By lost thread: the surviving threads that have reported their actor locations since they noticed that loss. */
   readonly #noticed = new Map<number, Set<number>>()
-  /** Frames for actors that are not known here yet. */
+  /** By actor id: frames held during a revival, because it is not known yet whether or where their actor lives. */
   readonly #unknown = new Map<ActorId, HeldFrame[]>()
   /** Reports to other replacements that are deferred until the current revival is done. */
   #deferredReports: (() => void)[] = []
@@ -84,7 +84,7 @@ export class Revival {
     }
     if (this.#unreported !== undefined && this.#hasReported(from)) this.#markReported(from)
   }
-  /** Stops waiting for the report of a thread that is lost. */
+  /** Stops waiting for a thread's report of actor locations, because that thread is now lost too. */
   lost(thread: number): void {
     this.#markReported(thread)
   }
@@ -101,7 +101,10 @@ export class Revival {
   #isDue(thread: number): boolean {
     return this.#tasks.some(({ lost }) => lost.includes(thread))
   }
-  /** Sends this thread's report to another replacement, now or after the current revival. */
+  /**
+   * Sends this thread's report of actor locations to another replacement. If that one started after this thread's
+   * current revival, the report waits until the revival is done.
+   */
   reportTo(replacement: number, sendReport: () => void): void {
     if (this.#tasks.length === 0) sendReport()
     else if (this.#others.has(replacement)) this.#readVaultsAndReport(sendReport)
@@ -133,12 +136,12 @@ export class Revival {
 
   #awaitReports(): void {
     const { lost } = this.#tasks[0]!
-    const { nodes, threadIds: places, retirements, stalls } = this.#core
+    const { nodes, threadIds, retirements, stalls } = this.#core
     const threads = retirements.partedFrom(lost[0]!)
     const others = nodes.everywhere.filter(thread => !lost.includes(thread) && threads?.has(thread) !== false)
     this.#others = new Set(others)
     const silent = (this.#unreported = new Set(others.filter(thread => !this.#hasReported(thread))))
-    const request = { nodes: [places.node(lost[0]!)] }
+    const request = { nodes: [threadIds.node(lost[0]!)] }
     for (const thread of silent)
       stalls.requestVouch(
         thread,
@@ -163,7 +166,7 @@ export class Revival {
     if (lost[0]! < FIRST_REMOTE_THREAD && core.threadIds.self !== '') await this.#awaitOtherNodes()
     for (const thread of lost) {
       core.platform.emptyVault(thread)
-      if (thread >= FIRST_REMOTE_THREAD) this.#noticed.delete(thread) // a local thread may be handed to this one again
+      if (thread >= FIRST_REMOTE_THREAD) this.#noticed.delete(thread) // a local thread's entry may be needed again
     }
     this.#notifyOrigins()
     const threads = threadNumbers(lost)

@@ -15,7 +15,8 @@ import { threadOf } from './thread.ts'
 export type SubscriptionData = readonly [token: number, hearing: SubscriptionWire]
 
 /**
- * Replaces the last event id once the followed actor has stopped. All events of the next actor of its key are then new.
+ * Stands in for a subscription's last event id once the followed actor has stopped, so that the subscription continues
+ * with the first event of the next actor of that key.
  */
 const ENDED = '~ended'
 const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({

@@ -27,14 +27,14 @@ export interface FollowRequestWire {
   /** The event after which to resume. */
   readonly after?: ResumePoint
   /**
-   * `here` lists the pages that have joined through this follower, each with a number. `gone` lists those that have
-   * left.
+   * `here` lists the pages (connected clients) that have joined through this follower, each with a number and its
+   * identity. `gone` lists the numbers of those that have left.
    */
   readonly here?: readonly (readonly [number: number, who: Identity | undefined])[]
   readonly gone?: readonly number[]
-  /** True to request one notice when the actor's state may have changed. */
+  /** True to request a single notice the next time that the followed actor's state may have changed. */
   readonly armed?: boolean
-  /** The `checksumOf` the follower's pages. If the actor computes a different one, a message was lost. */
+  /** A checksum of the follower's pages (connected clients). If the actor's differs, a join or leave was lost. */
   readonly checksum?: string
 }
 /** An update from a feed to a follower. The field names are fixed. */
@@ -45,9 +45,9 @@ export interface FeedUpdateWire {
   readonly events: readonly FeedEvent[]
   readonly missed?: boolean
   readonly changed?: boolean
-  /** The numbers of the pages that have been dismissed. */
+  /** The numbers of the follower's pages (connected clients) that the actor has unsubscribed with `dismiss`. */
   readonly out?: readonly number[]
-  /** Set if a turn has called `dismiss`. Pages with higher numbers had not yet joined, and were not tested. */
+  /** Set after `dismiss`: the highest page (client) number that its test saw. Later pages have not been tested. */
   readonly testedUpTo?: number
   /** True if the actor does not know this follower or has stopped, so the follower must subscribe again. */
   readonly lost?: true
@@ -66,7 +66,7 @@ interface Follower {
   readonly here: Map<number, Identity | undefined>
   out: number[]
   testedUpTo: number | undefined
-  /** True if the follower still waits for a change notice that was already sent, and may have been lost. */
+  /** True if a renewal shows that the follower missed a "state changed" notice, so the notice is sent again. */
   isStale: boolean
 }
 interface PendingChange {
@@ -116,8 +116,8 @@ export class Feed implements ActorFeed {
     return (more.feed ??= new Feed(cell, new History(newGeneration(ctx.random())))) as Feed
   }
   /**
-   * Restores a feed from plain data. If `isOld`, later events may have existed, so a new generation avoids reusing
-   * their ids.
+   * Restores a feed after a move or from a checkpoint. If the data may be outdated (`isOld`), event ids get a new
+   * prefix, so that the ids of later, lost events are not reused.
    */
   static from(cell: Cell, [generation, last, kept, followers]: FeedData, isOld: boolean): Feed {
     const feed = new Feed(
@@ -173,7 +173,7 @@ export class Feed implements ActorFeed {
       return Promise.all(
         all.map(({ store, events }) => store.bound(undefined, { deadline: Infinity }).askUnknown(STORE, [events])),
       )
-    // The leader of the replicas resends the message until the events are stored.
+    // A replicated actor cannot wait, so it sends a tell. Its leader resends that until the events are stored.
     for (const { store, events, logTime } of all) store.bound(this.#cell).tellUnknown(STORE, [events, logTime])
     return undefined
   }
@@ -207,7 +207,7 @@ export class Feed implements ActorFeed {
     }
     this.#cell.extra!.touch()
   }
-  /** Records that the actor restarts or stops, which ends its watches and discards its state about present pages. */
+  /** Records that the actor's incarnation has ended, so the next one must watch followers and get their joins again. */
   lifeEnded(): void {
     this.#hasIncarnationEnded = true
   }
@@ -268,7 +268,7 @@ export class Feed implements ActorFeed {
     this.#hasChanged = true
     announce(this.#cell, 'join', who, keyOf(ref, token), number)
   }
-  /** Removes a page, and returns true if it was present. */
+  /** Removes a page (connected client) and calls the actor's `leave` presence handlers. False if it was not present. */
   #leave({ ref, token, here }: Follower, number: number): boolean {
     const who = here.get(number)
     if (!here.delete(number)) return false
@@ -311,7 +311,7 @@ export class Feed implements ActorFeed {
       sendUpdate(ref, token, testedUpTo === undefined ? update : { ...update, out, testedUpTo })
     }
     if (this.#unsent.length > 0) this.#unsent = []
-    if (this.#hasChanged) this.publish() // pages have left with an unreachable follower
+    if (this.#hasChanged) this.publish() // dropping an unreachable follower removed its pages, which is a change
   }
   end(): void {
     const { id } = this.#history
@@ -340,8 +340,8 @@ const clearedFlags = () => ({ missed: false, isStale: false, out: [] as number[]
 /** The behavior name of a thread's listener: the actor that follows feeds on behalf of programs. */
 export const LISTENER = '~listener'
 /**
- * True if the follower is a thread's listener. Only listeners are watched: updates to other stopped followers are
- * harmless.
+ * True if the follower is a thread's listener, the actor that follows feeds for programs and gateways. Only listeners
+ * are watched: updates to other stopped followers are harmless.
  */
 const isListener = ({ address }: ActorRef): boolean => address.protocol.name === LISTENER
 function sendUpdate(ref: ActorRef, token: number, update: FeedUpdateWire): void {

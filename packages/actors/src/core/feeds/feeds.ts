@@ -20,7 +20,7 @@ import { scopeOwner } from '../context/scope.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { type FeedThread, threadOf } from './thread.ts'
 
-/** The interval at which followers renew their subscriptions. */
+/** The interval at which followers renew their feed subscriptions, to recover lost events and messages. */
 const RENEW_INTERVAL_MS = 10_000
 /** The delay before followers renew their subscriptions after the loss of a thread or node. */
 const RENEW_AFTER_LOSS_MS = 250
@@ -47,7 +47,7 @@ const handlers: Record<string, Handler> = {
 }
 const contextAndCell = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[scopeOwner]()]
 
-/** The behavior of the listener actor, which has only the built-in feed handlers. */
+/** The behavior of the actor that receives feed updates for code outside actors. It has only built-in handlers. */
 const listener: BehaviorValue = {
   name: LISTENER,
   version: 1,
@@ -135,8 +135,8 @@ export class ThreadFeeds {
     if (this.#followings.delete(following.token)) this.#unfollow(following, UNFOLLOW_TRIES)
   }
   /**
-   * Sends UNFOLLOW, and retries until it is acknowledged. A lost message would leave the follower's pages present for
-   * ever.
+   * Sends UNFOLLOW, and retries until it is acknowledged. If it were lost, the actor would consider the follower's
+   * clients present for ever.
    */
   #unfollow(following: Following, tries: number): void {
     following.end().catch((error: unknown) => {

@@ -16,11 +16,11 @@ export interface FeedUpdate {
   readonly events: readonly FeedEvent[]
   /** True if events before these were missed. */
   readonly missed: boolean
-  /** True if the actor's state may have changed. Reported once after each `arm`. */
+  /** True if the followed actor's state may have changed. Reported once for each call of `arm`. */
   readonly changed: boolean
-  /** The numbers of the pages that have been dismissed. */
+  /** The numbers of the pages (connected clients) that the actor has unsubscribed with `dismiss`. */
   readonly out: readonly number[]
-  /** Set after a dismissal. Pages with higher numbers joined too late to be tested. */
+  /** Set after `dismiss`: the highest page (client) number that its test saw. Later pages have not been tested. */
   readonly testedUpTo: number | undefined
 }
 
@@ -36,15 +36,15 @@ export class Following {
   readonly #pages = new Map<number, Identity | undefined>()
   #isArmed = false
   #isBeginning = false
-  /** True once the first request has been sent, so that later requests arrive after it. */
+  /** True once the subscribe request has been sent. Until then, changes are not sent, since that request has them. */
   #hasBegun = false
   #isEnded = false
   /**
-   * True if the actor has stopped and all its events have arrived. All events of the next actor of its key are then
-   * new.
+   * True if the followed actor has stopped and all its events have arrived. The subscription then continues with the
+   * first event of the next actor of that key.
    */
   #awaitsSuccessor = false
-  /** True if the actor did not know this follower, so changes may have gone unreported. */
+  /** True if the actor had lost this subscription, so it must be made again and a state change must be assumed. */
   #wasLost = false
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined
@@ -94,7 +94,7 @@ export class Following {
     this.#isArmed = true
     this.#sendRequest({ armed: true })
   }
-  /** Reports to the actor that a page has joined through this subscription. */
+  /** Reports to the followed actor that a page (a connected client) has joined through this shared subscription. */
   pageJoined(number: number, who: Identity | undefined): void {
     this.#pages.set(number, who)
     this.#sendRequest({ here: [[number, who]] })
@@ -128,7 +128,7 @@ export class Following {
     const [generation, last] = parseEventId(at)
     const first = last - events.length
     const known = this.history
-    // The actor's `missed` flag may be wrong: it may refer to events that were in transit during the renewal.
+    // Detect gaps by event number: the actor's `missed` flag may count events that were in transit during a renewal.
     const continues = known?.born === generation && first <= known.last
     const isComplete = known === undefined ? !missed : continues || (this.#awaitsSuccessor && first === 0)
     if (!continues) this.history = new History(generation, first)

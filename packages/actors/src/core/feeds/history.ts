@@ -8,10 +8,10 @@
 
 /** An event: its name and its data. */
 export type FeedEvent = readonly [name: string, data: unknown]
-/** Where a follower starts: the id of the last event that it received, or the number of past events that it wants. */
+/** A follower's starting point: the id of the last event that it received, or how many past events it wants. */
 export type ResumePoint = string | number
 
-/** The number of events that a history retains. */
+/** The number of recent events that an actor's feed retains for followers that reconnect. */
 export const MAX_RETAINED_EVENTS = 100
 
 export class History {
@@ -54,5 +54,5 @@ export function parseEventId(id: string): [born: string, number: number] {
   const dot = id.lastIndexOf('.')
   return [id.slice(0, dot), Number(id.slice(dot + 1))]
 }
-/** Returns a new random generation id. `random` is a number from 0 to 1. */
+/** Returns the random prefix of a feed's event ids, which tells them from an earlier feed's. `random` is 0 to 1. */
 export const newGeneration = (random: number): string => Math.floor(random * 36 ** 6).toString(36)

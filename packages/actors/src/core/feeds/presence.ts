@@ -6,7 +6,7 @@ import type { Identity } from '../actors/caller.ts'
 import { calledAs } from '../behaviors/built-in.ts'
 import type { Cell } from '../turns/cell.ts'
 
-/** Calls the handlers for `change` on behalf of the identity `who`. `follower` and `number` identify the page. */
+/** Queues the actor's presence handlers for a client that joins or leaves, with its identity `who` as the caller. */
 export function announce(
   cell: Cell,
   change: 'join' | 'leave',
@@ -19,13 +19,13 @@ export function announce(
     if (options?.presence !== change) continue
     const args = [cell.core.copyFor(who, cell), `${hashOf(follower)}-${number}`]
     const { recorded, as: self } = cell.extra!
-    // A replica has no queue of its own, so the call goes through the log.
+    // A replicated actor has no local queue, so the call goes through its replicated log.
     if (recorded !== undefined) self!.bound(cell).tellUnknown(calledAs(name), args)
     else cell.notify(cell.core.platform.methods.intern(calledAs(name)), args)
   }
 }
 
-/** Hashes with FNV-1a. Programs show page ids to their users, so the ids must not reveal node names. */
+/** Hashes a follower's id (FNV-1a) for use in a page id, which users may see and so must not reveal node names. */
 function hashOf(text: string): string {
   let hash = 0x811c9dc5
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)

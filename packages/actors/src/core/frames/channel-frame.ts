@@ -30,7 +30,7 @@
 //   HELD      the ticket's select is reserved for this home (core/channels/remote-waiter.ts)
 //   BUSY      the ticket's select is claimed by another channel
 // From the home:
-//   TAKEN, VALUE, ENDED, FAILED   complete the operation with this ticket. In FAILED, seq is the lost thread
+//   TAKEN, VALUE, ENDED, FAILED   complete the operation with this ticket. The value of FAILED is the error
 //   CREDIT    ticket: the amount of buffer room reserved for the receiver
 //   REVOKE    asks for the unused credit back
 //   CLOSED    the channel has been closed
@@ -78,7 +78,7 @@ export function isToHome(op: number): boolean {
   return op < TAKEN
 }
 
-/** The flag of a frame that carries the claim of a select. */
+/** The flag of a channel frame for a case of a select. The frame then names the select's claim word (claims.ts). */
 export const CLAIM = 1
 /** The flag of a frame whose value contains channel ends. */
 export const ENDS = 2

@@ -43,11 +43,12 @@ export const ROUTED = 16
 /** The flag of a call that targets an actor, and is forwarded to wherever the actor runs. */
 export const ADDRESSED = 32
 export const ROUTED_WORDS = 2
-/** The index of the ROUTED section's epoch word. The section comes first, so forwarding need not parse the rest. */
+/** The index of the word with the target's move count as the sender knew it. It comes first, for fast forwarding. */
 export const STAMP = 6
 export const FIRST_SENDER = 7
 /**
- * Replaces the epoch in a held frame that belongs to this thread's own message stream, even if another thread asked.
+ * A STAMP value that marks a held frame as sent by this thread, so that it stays in order with this thread's messages,
+ * even if it is another thread's forwarded ask.
  */
 export const OWN = -1
 export const SENDER_WORDS = 3
@@ -93,7 +94,7 @@ export function highOf(protocolWord: number): number {
   return protocolWord >>> 16
 }
 
-/** A deadline that is further away than this is sent as no deadline. */
+/** An ask whose deadline is more ms away than this is sent without a deadline, since a frame has 32 bits for it. */
 export const MAX_DEADLINE_MS = 2 ** 31 - 2
 /** Decodes a 32-bit deadline word to the matching time that is nearest to `now`. `now` may be stale by days. */
 export function deadlineOf(word: number, now: number): number {

@@ -16,42 +16,43 @@ import type { ActorNumbers, Packed } from '../platform.ts'
 
 export const HANDOFF_WORDS = 9
 
-/** Source to target: offers the packed actor, with the epoch that it will have after the move. */
+/** Starts a move: the source thread sends the target the serialized actor, and its move count after this move. */
 export const OFFER = 1
-/** Target to source: the actor is restored and ready. REFUSED reports a failure, with the reason as its value. */
+/** The target's answer to OFFER: the actor is restored and ready. REFUSED reports a failure, with its reason. */
 export const READY = 2
 export const REFUSED = 3
-/** Source to target: the actor now runs on the target. The value lists the threads that track its location. */
+/** Source to target: commits the move, so the actor runs there. The value lists the threads that track the actor. */
 export const COMMIT = 4
 /** Source to target: the move is cancelled, and the actor stays on the source. */
 export const CANCEL = 5
-/** To any thread that tracks the actor: announces its new location. */
+/** Announces a moved actor's new thread to each thread that tracks its location. */
 export const MOVED = 6
-/** A ticket value in MOVED: the actor was revived on that thread, which overrides what its home thread knows. */
+/** A ticket value in MOVED: the actor was revived after a thread loss, which overrides what its home thread knows. */
 export const REVIVED = 1
-/** The actor's home thread to its current thread: acknowledges the new location. */
+/** From a moved actor's home thread to its current thread: acknowledges that the home knows the new location. */
 export const KNOWN = 7
-/** Follows the same route as messages. When it reaches the actor, its sender receives FENCED. */
+/** An ordering marker sent along the route of an actor's messages. FENCED confirms that it, and so they, arrived. */
 export const FENCE = 8
 export const FENCED = 9
-/** To any thread that tracks the actor: the actor has ended. */
+/** Announces to each thread that tracks a moved actor's location that the actor has ended. */
 export const ENDED = 10
 /** Asks a thread to answer FLUSHED once it has processed all earlier frames from the sender. */
 export const FLUSH = 11
 export const FLUSHED = 12
 /** To an actor's new thread: all messages that the actor sent from its old thread have been delivered. */
 export const SETTLED = 13
-/** To an actor's old thread: asks it to send a fence to a target on behalf of the actor's new thread. */
+/** Asks a moved actor's old thread to send a fence to a receiver, to confirm that its earlier messages arrived. */
 export const MARK = 14
 
 /**
- * Asks for an actor's location with a higher epoch. It may be forwarded, and is answered by MOVED, ENDED or not at all.
+ * Asks for a newer location of an actor than the sender knows. The query may be forwarded, and is answered by MOVED,
+ * ENDED or not at all.
  */
 export const WHERE = 15
 
 /**
- * Target to source on another node: the commit has arrived. The actor runs on the target once the source answers
- * CONFIRMED, or the source's node is down.
+ * In a move between nodes, target to source: the commit has arrived. The actor runs on the target once the source
+ * answers CONFIRMED, or the source's node is down.
  */
 export const ARRIVED = 16
 /** Source to target: acknowledges ARRIVED. The source has discarded its copy of the actor. */
@@ -60,12 +61,14 @@ export const CONFIRMED = 17
 /** To an asking thread: the ask with this number has been forwarded to this actor. */
 export const FORWARDED = 18
 
-/** Sent to a thread of a lost node. It returns to its sender after all earlier frames for that thread. */
+/**
+ * A marker sent to a thread of a lost node. Its return shows that all earlier frames for that thread have come back.
+ */
 export const BOUNCE = 19
 
 /**
- * The purpose of a fence. `way`: a message stream changes its route. `end`: the stream is about to be discarded.
- * `mark`: reports that all earlier messages have been delivered.
+ * The purpose of a fence, an ordering marker behind a thread's messages to an actor. `way`: the messages switch to a
+ * new route. `end`: the route is about to be discarded. `mark`: it only confirms that earlier messages were delivered.
  */
 export type FenceKind = 'way' | 'end' | 'mark'
 /**
@@ -76,8 +79,8 @@ export type FenceAnswer = FenceKind | 'gone'
 export const FENCE_KINDS: readonly FenceAnswer[] = ['way', 'end', 'mark', 'gone']
 
 /**
- * The payload of an OFFER (core/moving/snapshot.ts). `rest` is everything but the state, and `sealed` is its encoding
- * if it holds more than primitives. `state` is valid only until the next value is packed.
+ * A serialized actor, as sent to the target of a move (core/moving/snapshot.ts). `rest` is everything but the state,
+ * and `sealed` is its encoding if it holds more than primitives. `state` is valid only until the next value is packed.
  */
 export interface PackedActor {
   readonly rest: readonly unknown[]

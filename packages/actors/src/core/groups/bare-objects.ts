@@ -1,10 +1,10 @@
-// Objects without a prototype in a replicated state. A copy of one is an ordinary object, on which `dictionary[name]`
-// finds `constructor` and `valueOf`: a replica that restores a snapshot would answer differently from the others.
+// Finds the objects without a prototype in a replicated state. Their copies are ordinary objects, on which
+// `dictionary[name]` finds `constructor` and `valueOf`, so a replica that restores a snapshot would answer differently.
 //
-// Invariant: a snapshot lists these objects beside the state. Shared references survive sealing, so the list of the
-// copy names the objects of the copy. Release 8 ignores the list.
+// Invariant: a snapshot lists these objects beside the state. Serialization keeps shared references, so the restored
+// list points at the restored objects, whose prototypes are then removed. Release 8 ignores the list.
 
-/** The objects without a prototype, within plain objects, arrays, maps and sets. A class is left to its codec. */
+/** Lists the null-prototype objects in a value, searching objects, arrays, maps and sets, but not class instances. */
 export function bareObjectsIn(root: unknown): object[] {
   const bare: object[] = []
   const seen = new Set<object>()

@@ -23,13 +23,16 @@ import type { GroupThread } from './thread.ts'
 /** The pause between two checks on proxies that are to stop. */
 const POLL_INTERVAL_MS = 1
 
-/** The target for one slot of keys: an actor, or another group that routes the message further. */
+/**
+ * The next hop for the keys of one hash slot of a group: a router actor, or another group that routes the message
+ * further.
+ */
 export type GroupRouter = Address | Group
 
 export class Group implements KeyedGroup {
   readonly core: GroupThread
   readonly name: string
-  /** The protocol of the group's proxies. */
+  /** The protocol of the group's proxies: the actors, one per thread, that forward messages to wherever a key lives. */
   readonly protocol: Protocol
   readonly #mayBeKey: boolean
   #proxy: Address | undefined = undefined
@@ -92,7 +95,8 @@ export class Group implements KeyedGroup {
     return (this.#proxy = spawnProxy(this))
   }
   /**
-   * Installs the routers that the proxy `by` publishes. Returns false if it is outdated, or still has messages queued.
+   * Installs the routers that the proxy `by` publishes, so that senders can bypass it. Returns false if `by` is no
+   * longer this group's proxy, or still has messages queued, which would be overtaken.
    */
   route(by: Cell, routers: readonly (GroupRouter | undefined)[]): boolean {
     if (by.address !== this.#proxy || by.mailbox?.count || by.extra?.interleavedQueue?.count) return false
@@ -119,7 +123,9 @@ export class Groups {
   readonly #keyedNames = new Set<string>()
   /** The group of each router, by actor id, including routers that have stopped. */
   readonly #routers = new Map<ActorId, Group>()
-  /** The groups whose behavior has a wrapper, which may be a host. */
+  /**
+   * The groups whose behavior is wrapped, and so may host each key as an inner group of its own (see `Group.outer`).
+   */
   readonly layered = new Set<Group>()
 
   constructor(core: GroupThread) {
@@ -140,11 +146,16 @@ export class Groups {
       if (this.#keyedNames.has(id.slice(0, at))) return id.slice(at + 1)
     return undefined
   }
-  /** Records that an actor is a router of the group. */
+  /**
+   * Records that an actor is a router of the group, so that its messages can go to the proxy if it stops or is lost.
+   */
   serves({ id }: Address, group: Group): void {
     this.#routers.set(id, group)
   }
-  /** True if the route leads to the actor of a key, or to a router. */
+  /**
+   * True if the route leads to a keyed actor or to a group's router. Asks to those wait, rather than fail, while a move
+   * is in doubt.
+   */
   isKeyed({ address, cell }: LiveRoute): boolean {
     return cell?.extra?.as !== undefined || this.#routers.has(address.id)
   }
@@ -178,8 +189,7 @@ export class Groups {
     }
   }
   /**
-   * Stops this thread's proxies that have finished forwarding, which senders rely on. `force`: also stops the busy
-   * ones.
+   * Stops this thread's group proxies that have no messages left to forward. With `force`, also stops the busy ones.
    */
   endSettled(force: boolean): void {
     for (const cell of [...this.#core.directory]) {

@@ -19,7 +19,7 @@ export class LeaseGate {
     this.#core = core
   }
 
-  /** Subjects an actor to the lease check from now on, also after it moves. */
+  /** Makes an actor start turns only while its node holds leases from a majority, from now on and after any move. */
   bind(cell: Cell): void {
     if (this.#core.platform.leased === undefined) return
     cell.ensureExtra().leased = cell.ensureExtra().attention = true

@@ -97,9 +97,12 @@ export interface RecordedCall extends Moment {
 /** An effect that a turn has requested. Effects are listed in the order of their requests. */
 export type RecordedEffect =
   | { readonly do: 'tell'; readonly to: ActorRef; readonly method: string; readonly args: readonly unknown[] }
-  /** A deferred reply of this actor. `late` is the number that the earlier turn returned as its answer. */
+  /**
+   * The effect of resolving one of this actor's deferred replies. `late` is the reply's id, from the turn that deferred
+   * it.
+   */
   | { readonly do: 'reply'; readonly late: number; readonly outcome: RecordedAnswer }
-  /** A deferred reply that another actor created. */
+  /** The effect of resolving a deferred reply that another actor created. */
   | { readonly do: 'resolve'; readonly reply: DeferredReply; readonly outcome: RecordedAnswer }
   | { readonly do: 'watch' | 'unwatch'; readonly ref: ActorRef }
   | { readonly do: 'log'; readonly level: string; readonly text: string; readonly data: unknown }
@@ -142,7 +145,10 @@ interface RecordedSnapshotWire {
   readonly recoveredAt?: number
 }
 
-/** How many of the latest events count for the hash of the state. The whole history would make each state large. */
+/**
+ * How many of the actor's latest emitted events go into the state hash that replicas compare. Hashing all would be
+ * slow.
+ */
 const HASHED_EVENTS = 8
 
 export class RecordedActor {
@@ -302,7 +308,7 @@ export class RecordedActor {
     let hash = 'value' in answer ? hasher.hash(answer.value) : hasher.hash(answer)
     for (const effect of effects) {
       if (effect.do === 'log') continue
-      // built-in messages carry packed values, whose bytes differ between threads
+      // Hash only the method of a built-in message: it carries packed values, whose bytes differ between threads.
       const isBuiltIn = effect.do === 'tell' && effect.method.startsWith('~') && !hasCaller(effect.method)
       hash = mix(hash, hasher.hash(isBuiltIn ? effect.method : effect))
     }

@@ -59,11 +59,16 @@ export class RecordingContext extends Context {
   override now(): number {
     return this.#call.time
   }
-  /** Counts from the actor's start, because the time of the first call may differ between replicas. */
+  /**
+   * Returns the ms since the actor's start. Unlike the time of the first call, the start is the same on all replicas.
+   */
   override elapsed(): number {
     return this.now() - this.#recorded.origin
   }
-  /** Mulberry32, by Tommy Ettinger. Each wrapper layer starts again from the turn's seed. */
+  /**
+   * Returns a deterministic random number (Mulberry32, by Tommy Ettinger), so that all replicas get the same. Each
+   * wrapper layer starts again from the turn's seed.
+   */
   override random(): number {
     let t = (this.#randomState = (this.#randomState + 0x6d2b79f5) | 0)
     t = Math.imul(t ^ (t >>> 15), t | 1)

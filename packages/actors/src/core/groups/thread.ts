@@ -1,4 +1,6 @@
 // The part of a thread's core that actor groups depend on.
+//
+// `Core` (core/thread/core.ts) implements it, so core/groups need not import the layers above it.
 import type { Groups } from './groups.ts'
 import type { LeaseGate } from './lease-gate.ts'
 import type { FeedThread } from '../feeds/thread.ts'

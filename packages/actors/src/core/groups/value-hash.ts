@@ -1,8 +1,8 @@
 // A 32-bit hash of a value, with which replicas compare their replies and states.
 //
 // Invariants: a value and its copy have the same hash, on every thread and node and after a restart. Hashes are stored
-// on disk, so the algorithm never changes. What differs between equal runs is left out: the order of an object's keys,
-// the message and stack of an error, and the thread number in a late reply.
+// on disk, so the algorithm never changes. Data that differs between equal runs is left out: the order of an object's
+// keys, the message and stack of an error, and the thread number in a deferred reply.
 import { DeferredReply } from '../actors/deferred-reply.ts'
 import { ActorRef } from '../actors/ref.ts'
 import { TroupeError } from '../errors.ts'
@@ -13,10 +13,10 @@ import { serializerOf } from '../values/sendable.ts'
 const [UNDEFINED, NULL, FALSE, TRUE, NUMBER, BIGINT, STRING, BYTES, ARRAY, OBJECT, CYCLE, OPAQUE] = [
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12,
 ]
-/** Hashing this many characters or bytes takes about as long as hashing one value. */
+/** The characters or bytes that count as one value in `ValueHasher.size`, since they take about as long to hash. */
 const UNITS_PER_VALUE = 16
 
-/** An object with fewer values is hashed again when it is shared: that costs less than remembering each one. */
+/** The number of values from which an object's hash is cached. Hashing a smaller shared object again is cheaper. */
 const MIN_REMEMBERED_VALUES = 64
 
 const float = new DataView(new ArrayBuffer(8))
@@ -41,7 +41,7 @@ export class ValueHasher {
     this.#core = core
   }
 
-  /** Throws what the codec of a value throws. */
+  /** Returns the 32-bit hash of a value. Throws if the codec of a class instance in it throws. */
   hash(value: unknown): number {
     this.size++
     switch (typeof value) {

@@ -23,7 +23,10 @@ export interface Verdicts<C> {
 export class LinkChoice<C> {
   readonly #verdicts: Verdicts<C>
   #current: C | undefined
-  /** The peer's stamp when it confirmed the current connection; undefined until then. */
+  /**
+   * The peer's handshake counter when it confirmed the current connection, or undefined. A later connection with a
+   * higher counter may be a reconnect; any other is a duplicate.
+   */
   #confirmed: number | undefined
   #waiting: Candidate<C> | undefined
   #generation = 0
@@ -32,7 +35,10 @@ export class LinkChoice<C> {
     this.#verdicts = verdicts
   }
 
-  /** Offers a connection whose peer is authenticated. `standing`: the link state that the peer reported on it. */
+  /**
+   * Adopts a newly authenticated connection, lets it wait, or rejects it as a duplicate. `standing`: the counters that
+   * the peer sent on it.
+   */
   offer(connection: C, standing: LinkState): void {
     if (this.#current === undefined) return this.#go(connection)
     if (this.#confirmed === undefined) {
@@ -45,7 +51,9 @@ export class LinkChoice<C> {
     else this.#verdicts.duplicate(connection)
   }
 
-  /** The peer has adopted the current connection. */
+  /**
+   * Records that the peer has switched to the current connection, and decides on any connection that waited for that.
+   */
   confirm(connection: C, stamp: number): void {
     if (connection !== this.#current) return
     this.#confirmed = stamp
@@ -54,7 +62,7 @@ export class LinkChoice<C> {
     if (waiting !== undefined) this.offer(waiting.connection, waiting.standing)
   }
 
-  /** A connection has ended. */
+  /** Forgets a connection that has closed. If it was the current one, switches to a waiting connection, if any. */
   ended(connection: C): void {
     if (this.#waiting?.connection === connection) this.#waiting = undefined
     if (this.#current !== connection) return

@@ -31,8 +31,8 @@ export interface Hello {
   readonly release: number
 }
 /**
- * A node's link state. `stamp`: a counter of its handshake messages. `generation`: that of its connection to this peer,
- * or 0.
+ * The data with which two nodes tell a duplicate connection from a reconnect (choice.ts). `stamp`: a counter of the
+ * sender's handshake messages. `generation`: the number of its current connection to this peer, or 0.
  */
 export interface LinkState {
   readonly stamp: number
@@ -40,7 +40,7 @@ export interface LinkState {
 }
 export interface Proof extends LinkState {
   readonly type: 'proof'
-  /** The sender's lineage (lineage.ts). Omitted if it is 0. */
+  /** Identifies the recovery from disk that the sender's data descends from (lineage.ts). Omitted if there was none. */
   readonly lineage?: number
   /** The sender's protocol release; 0 if the message does not state it. */
   readonly release: number

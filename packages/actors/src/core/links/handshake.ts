@@ -35,7 +35,9 @@ export interface LinkPeer extends NodeIdentity {
   /** The recovery that the peer's data descends from (lineage.ts). Omitted if there was none. */
   readonly lineage?: number
 }
-/** What the transport itself proves about the other end. */
+/**
+ * The proof of the peer's identity that the transport itself provides, such as a TLS certificate, before any handshake.
+ */
 export type Credentials = Pick<LinkPeer, 'names'> & { readonly by: 'certificate' | 'user' | 'nobody' }
 
 export interface HandshakeDeps {
@@ -43,7 +45,7 @@ export interface HandshakeDeps {
   readonly self: NodeIdentity
   /** The protocol release to speak; by default the current one. */
   readonly release?: Release | undefined
-  /** Returns this node's current lineage. */
+  /** Returns the recovery from disk that this node's data descends from (lineage.ts), to be sent in its proof. */
   readonly lineage?: (() => number) | undefined
   /** The node that a dialer expects; by default any node. */
   readonly expects?: { readonly name: string; readonly incarnation?: number } | undefined
@@ -51,7 +53,7 @@ export interface HandshakeDeps {
   readonly credentials: Credentials
   /** Decides whether to accept an authenticated peer. Returns a refusal if not. */
   admit(peer: LinkPeer): LinkRefusal | undefined
-  /** Returns the link state that this node reports to a peer. */
+  /** Returns the counters that this node sends a peer in its proof, to tell a duplicate connection from a reconnect. */
   standing(peer: NodeIdentity): LinkState
   send(message: Uint8Array): void
 }
@@ -68,7 +70,10 @@ export class Handshake {
   readonly #deps: HandshakeDeps
   readonly #release: Release
   readonly #hello: Hello
-  /** The messages so far, in order: the dialer's HELLO, the acceptor's HELLO, the dialer's PROOF. */
+  /**
+   * The handshake transcript that the MACs cover, in order: the dialer's HELLO, the acceptor's HELLO, the dialer's
+   * PROOF.
+   */
   readonly #transcript: Uint8Array[] = []
   #peer: Hello | undefined
   #isDone = false
@@ -204,7 +209,9 @@ export class Handshake {
     this.#send(bytes)
   }
 
-  /** Handles a refusal from the peer. */
+  /**
+   * Handles a refusal from the peer. It counts as `trusted` only if the peer is authenticated and the MAC is correct.
+   */
   #onRefusal({ reason, message }: LinkRefusal, bytes: Uint8Array): HandshakeStep {
     const known = this.#deps.seal.mac !== undefined || this.#deps.credentials.by !== 'nobody'
     return this.#refused(

@@ -11,12 +11,15 @@ import type { LinkRefusal } from './errors.ts'
 
 /** The lineage of a cluster that was never recovered, and of all nodes of release 8. */
 export const NEVER_RECOVERED = 0
-/** The node has no data yet, and takes the lineage of the cluster that it joins. */
+/** The lineage of a node that has no data yet. Such a node adopts the lineage of the cluster that it joins. */
 export const BLANK = 1
 
 const REFUSAL = 'the cluster was recovered from one disk'
 
-/** True if `why` says that a node was expelled for its lineage. Rejoining would fail in the same way. */
+/**
+ * True if `why` says that a node was expelled because its data predates the cluster's recovery. Rejoining would fail
+ * too.
+ */
 export const isOutdated = (why: string): boolean => why.startsWith(REFUSAL)
 
 export interface LineageHost {
@@ -39,11 +42,17 @@ export class Lineage {
   get value(): number {
     return this.#value
   }
-  /** Fixes the lineage when this node becomes a member. */
+  /**
+   * Called when this node becomes a member. If it has not adopted a recovered cluster's lineage by now, it counts as
+   * never recovered.
+   */
   settle(): void {
     if (this.#value === BLANK) this.#value = NEVER_RECOVERED
   }
-  /** Checks the lineage of an authenticated peer. Returns a refusal if its data is outdated. */
+  /**
+   * Returns a refusal if an authenticated peer's data predates this cluster's recovery. A node without data adopts the
+   * peer's lineage.
+   */
   admit({ name, lineage = NEVER_RECOVERED }: { name: string; lineage?: number }): LinkRefusal | undefined {
     if (this.#value === BLANK) return lineage > BLANK ? this.#adopt(lineage) : undefined
     if (lineage !== BLANK && lineage < this.#value) {

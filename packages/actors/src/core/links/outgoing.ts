@@ -58,7 +58,8 @@ export class LinkOutgoing {
   #written = 0
   #acknowledged = 0
   /**
-   * The sequence numbers of the last segment written to any connection, and of the last one before the retained cursor.
+   * The sequence number of the last segment ever written to any connection, which the peer may have received. The next
+   * field is that of the segment before the first record not yet fully acknowledged.
    */
   #highestWritten = 0
   #beforeRetained = 0

@@ -18,13 +18,14 @@ export interface SessionLimits {
   readonly record: number
   /** The maximum number of bytes in flight without an acknowledgement. */
   readonly window: number
-  /** The number of unacknowledged bytes at which a session is `full`. */
+  /** The number of unacknowledged bytes at which a session reports `full`, so that senders wait. */
   readonly pending: number
 }
 
 const MiB = 1024 * 1024
 /**
- * A record fits the largest message with its header, even a chain of 1,000 calls. The window covers 40 ms at 100 MB/s.
+ * The default limits of a link. `record` fits the largest message with its header, even with a chain of 1,000 calls.
+ * `window` covers 40 ms at 100 MB/s.
  */
 export const SESSION_LIMITS: SessionLimits = {
   record: MAX_REMOTE_FRAME_BYTES + 64 * 1024,

@@ -15,9 +15,12 @@ import type { MembershipTimes } from './times.ts'
 import { type VoteRecord, VoteRecorder } from './vote-records.ts'
 import { type PaxosRoundWire, Votes } from './votes.ts'
 
-/** The number of voters in a cluster that has more members than this. */
+/** The default limit on voting members. In a smaller cluster, all members vote. */
 const MAX_VOTERS = 5
-/** After an outage without a quorum, members get as long again to reconnect, but at most this long. */
+/**
+ * The upper limit of the time that members get to reconnect after this node regains a quorum, before their silence
+ * counts. Below it, they get as long as the outage lasted.
+ */
 const MAX_RECONNECT_GRACE_MS = 5_000
 
 export class MembershipConsensus {
@@ -40,7 +43,7 @@ export class MembershipConsensus {
   /** Since when this node has had no contact with a quorum; and from when on the silence of members counts. */
   #isolatedSince: number | undefined
   #silenceCountsFrom = 0
-  /** Since when a reachable newcomer has waited without a new view; and when this node last checked that. */
+  /** Since when a reachable node has been waiting to be admitted; and when this node last checked for such nodes. */
   #unadmittedSince: number | undefined
   #newcomersCheckedAt = 0
 
@@ -117,7 +120,7 @@ export class MembershipConsensus {
     for (const id of this.isVoter(peer.id) ? voters : members) {
       if (id === this.self || id === peer.id) continue
       const silence = this.#peers.get(id)?.silence(now) ?? Infinity
-      // An unlisted member counts as just heard, so a late report would shorten its silence for good.
+      // A receiver treats an unlisted member as just heard. So keep listing one that the peer has reported as silent.
       if (silence < 1.5 * this.#times.every && !peer.ages.has(id)) continue
       ages.push([id, Math.min(this.age(id, now), Number.MAX_SAFE_INTEGER / 4)])
     }
@@ -213,7 +216,8 @@ export class MembershipConsensus {
     return this.view!.voters.find(id => this.#isReachable(id)) === this.self
   }
   /**
-   * True if this voter should propose a waiting newcomer. Each voter waits one timeout longer than the previous one.
+   * True if a joining node has waited so long that this voter should propose it in the coordinator's place. Each voter
+   * waits one timeout longer than the next more senior one.
    */
   #isNewcomerOverdue(now: number): boolean {
     if (now >= this.#newcomersCheckedAt + this.#times.every) {

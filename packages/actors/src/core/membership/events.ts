@@ -54,7 +54,7 @@ export interface MembershipSettings {
   readonly about: Uint8Array
   /** Returns a member's failure domains, the widest first. Members in one domain may fail together. */
   readonly placesOf?: (member: MemberRecordWire) => readonly string[]
-  /** The number of voters in a cluster that has more members than this. Default: 5. */
+  /** The maximum number of voting members. In a smaller cluster, all members vote. Default: 5. */
   readonly voters?: number
   readonly times?: Partial<MembershipTimes>
 }
@@ -83,13 +83,15 @@ export type MembershipEvent =
   | { readonly kind: 'received'; readonly from: NodeId; readonly message: MembershipMessage }
   /** This node could not receive for `ms`, so that time does not count as silence of its peers. */
   | { readonly kind: 'deaf'; readonly ms: number }
-  /** These nodes have not acknowledged some data that was sent to them. */
+  /** These nodes have not acknowledged data sent to them, so this node monitors them directly with heartbeats. */
   | { readonly kind: 'needed'; readonly ids: ReadonlySet<NodeId> }
   /** No other node exists, so this node may found a cluster although it was configured to join one. */
   | { readonly kind: 'alone' }
   /** The host names in `join` have been resolved again, to these seed addresses. */
   | { readonly kind: 'seeds'; readonly join: readonly string[] }
-  /** The record of a `store` is on disk; or the folder certainly has no record of this incarnation. */
+  /**
+   * Confirms a `store` effect: the vote record is on disk, or the folder certainly has no record of this incarnation.
+   */
   | { readonly kind: 'stored'; readonly record: VoteRecord }
   /** This node's metadata has changed. */
   | { readonly kind: 'about'; readonly about: Uint8Array }
@@ -107,7 +109,10 @@ export type MembershipEffect =
    * refused only while its name is taken, so only the connection is closed.
    */
   | { readonly kind: 'disconnect'; readonly id: NodeId; readonly why: string; readonly mayReturn?: boolean }
-  /** Replaces this incarnation's record in its folder. The driver answers with `stored`, in order. */
+  /**
+   * Writes this incarnation's vote record to disk, replacing the previous one. The driver answers with `stored`, in
+   * order.
+   */
   | { readonly kind: 'store'; readonly record: VoteRecord }
   | {
       readonly kind: 'changed'

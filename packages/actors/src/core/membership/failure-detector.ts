@@ -12,7 +12,10 @@ export interface DetectorLimits {
   readonly every: number
   /** The lower and upper bound of the silence after which a peer is suspected, in ms. */
   readonly silence: readonly [number, number]
-  /** The first and the longest probation of a suspected peer, in ms. */
+  /**
+   * The first and the longest time, in ms, for which a suspected peer's heartbeats must be steady before it is trusted
+   * again.
+   */
   readonly steady: readonly [number, number]
 }
 
@@ -29,7 +32,7 @@ export class FailureDetector {
   #mean: number
   #deviation = 0
   suspected = false
-  /** How often the peer was suspected recently. */
+  /** How often the peer was suspected recently. Each time doubles its probation before it is trusted again. */
   lapses = 0
   /** Since when heartbeats have arrived without a gap; undefined during a gap. */
   #steadySince: number | undefined

@@ -85,7 +85,10 @@ export class MemberReporter {
     const why = `this node is in touch with ${heard} of the ${of} ${who}. That is not a majority, so whatever needs one waits`
     yield has ? { kind: 'majority', heard, of } : { kind: 'minority', heard, of, why }
   }
-  /** True if this node is in contact with a voter. A non-voter relies on its sponsors' reports while they answer. */
+  /**
+   * True if this node is in contact with voter `id`. A non-voter that has a quorum relies on the voters' reports for
+   * this.
+   */
   #isInContact(id: NodeId, isAnswered: boolean, now: number): boolean {
     const { self, quorum } = this.#consensus
     if (this.#consensus.isVoter(self) || !isAnswered) return quorum.holds(id, now)

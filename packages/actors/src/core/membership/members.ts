@@ -69,7 +69,9 @@ export class Members {
   /** The changes in order, so that `since` need not scan the table. Some are superseded by later ones. */
   #log: { readonly entry: Entry; readonly changed: number }[] = []
   #remembered = MIN_REMEMBERED_MEMBERS
-  /** The members to check in the next step: those that changed or were dropped, and those that the caller has added. */
+  /**
+   * The members whose state must be rechecked in the next protocol step: changed, dropped, or added here by the caller.
+   */
   readonly touched = new Set<NodeId>()
   /** The sequence number of the latest change. */
   changes = 0
@@ -136,7 +138,10 @@ export class Members {
     for (const entry of this.#entries.values()) this.#logChange(entry)
   }
 
-  /** Merges a record, and returns the state change, if any. `isFirstHand`: new metadata alone need not be passed on. */
+  /**
+   * Merges a member record into the table, and returns the state change, if any. If `isFirstHand`, a change of metadata
+   * alone is not gossiped on.
+   */
   merge(incoming: MemberRecordWire, isFirstHand: boolean): MemberChange | undefined {
     const entry = this.#entries.get(incoming.id)
     if (entry === undefined) {
@@ -153,7 +158,10 @@ export class Members {
     if (rises || !isFirstHand) this.#logChange(entry)
     return rises ? { record: entry.record, from: ours.state } : undefined
   }
-  /** Raises a member's state. `isWitnessed`: this node has observed the change, and may be the only one that knows. */
+  /**
+   * Advances a member's state, never backwards. `isWitnessed`: this node observed the change itself, and so must spread
+   * it.
+   */
   raise(id: NodeId, state: RecordedState, why: string, isWitnessed = false): MemberChange | undefined {
     if (isWitnessed) this.#witnessed.add(id)
     const known = this.get(id)

@@ -76,8 +76,9 @@ export interface ViewChanges {
 }
 
 /**
- * Computes the next view: the members that stay, then the newcomers. Voters are added only while the `held` ones remain
- * a quorum, so a silent newcomer cannot cost the quorum. Other newcomers that are to vote wait for a later view.
+ * Computes the next view: the members that stay, then the newcomers. Voters are added only while those whose leases the
+ * proposer holds remain a quorum, so a silent newcomer cannot cost the quorum. Other newcomers that are to vote wait
+ * for a later view.
  */
 export function nextView(
   view: MembershipView,
@@ -99,7 +100,10 @@ export function nextView(
   const { cluster, number } = view
   return { cluster, number: number + 1, members, voters: members.filter(id => votes.has(id)), by }
 }
-/** How many voters can be added while the `held` ones remain a quorum; negative if they are not a quorum now. */
+/**
+ * How many voters can be added while those whose leases the proposer holds (`held`) remain a quorum; negative if they
+ * are not one now.
+ */
 function roomIn(voters: readonly NodeId[], held: (id: NodeId) => boolean): number {
   const count = voters.filter(held).length
   const senior = voters[0] !== undefined && held(voters[0])

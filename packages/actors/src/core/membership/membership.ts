@@ -29,10 +29,11 @@ const MAX_MEMBERS = 1_024
 const JOINER_TIMEOUT_MS = 10_000
 /** The longest time that a leaving voter waits for another member to take over its vote. */
 const VOTE_HANDOVER_TIMEOUT_MS = 2_000
-/** The minimum difference between the timestamps of two heartbeats. */
+/** The minimum step between heartbeat timestamps, which must increase strictly because peers ignore older ones. */
 const MIN_TIMESTAMP_STEP_MS = 1 / 1_024
 /**
- * With more peers than this, changes are not pushed at once. Peers get them with their next reply, or the next view.
+ * The most peers to which membership changes are pushed at once. With more, only voters get a push, and the others
+ * learn with their next heartbeat reply or the next view.
  */
 const MAX_PUSH_PEERS = 32
 
@@ -52,7 +53,10 @@ export class Membership {
   readonly #seeds: Seeds
   readonly #reporter: MemberReporter
   readonly #stranding: Stranding
-  /** The votes of this node's earlier incarnations. */
+  /**
+   * The vote records that this node's earlier incarnations stored. They can give a peer without a quorum its quorum
+   * back.
+   */
   readonly #records: readonly VoteRecord[]
   readonly #refusals = new Set<string>()
   #effects: MembershipEffect[] = []
@@ -222,14 +226,14 @@ export class Membership {
     const objection = this.objection(id)
     if (objection !== undefined) return this.#turnAway(id, objection)
     this.#peerOf(id).connect(this.#now)
-    // A newcomer sends the first heartbeat, and the reply depends on its content.
+    // A non-voting member lets a newcomer send the first heartbeat, because the reply depends on its content.
     if (this.#isRelay || !this.#consensus.isMember(this.id) || this.#consensus.isMember(id)) this.#urgent.add(id)
   }
   #turnAway(id: NodeId, { kind, why }: Objection): void {
     const mayReturn = kind === 'refused'
     this.#effects.push({ kind: 'send', to: id, message: { kind, by: this.id, why } })
     this.#effects.push({ kind: 'disconnect', id, why, mayReturn })
-    if (mayReturn) this.#peers.get(id)?.close(this.#now) // otherwise its silence would be mistaken for its end
+    if (mayReturn) this.#peers.get(id)?.close(this.#now) // so that the resulting silence is not mistaken for its end
   }
   #peerOf(id: NodeId): MemberPeer {
     let peer = this.#peers.get(id)
@@ -274,7 +278,7 @@ export class Membership {
     const peer = this.#peers.get(from)
     if (peer === undefined || !peer.connected || !peer.onHeartbeat(message, this.#now)) return
     if (message.lists) this.#seeds.listedBy(from)
-    // The peer's cluster must yield. Take nothing from its heartbeats, and do not add to its cluster.
+    // The peer belongs to another cluster. Take nothing from its heartbeats until one of the two clusters has yielded.
     if (this.#consensus.view !== undefined && isForeign) return
     if (message.asks && this.#owesAnswer(peer)) this.#answers.add(from)
     for (const record of message.records ?? []) this.#takeOverVote(record, from)
@@ -314,7 +318,10 @@ export class Membership {
     this.#effects.push({ kind: 'send', to: peer.id, message: { kind: 'refused', by: this.id, why: objection.why } })
     return true
   }
-  /** Takes over the last vote of an incarnation that has ended. `successor` has found this record in its folder. */
+  /**
+   * Takes over the last vote of a node's ended incarnation. `successor`, its restarted process, found the record on
+   * disk.
+   */
   #takeOverVote(record: VoteRecord, successor: NodeId): void {
     const { id, roster: view } = record
     if (this.#isExpelled || !this.#consensus.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor))
@@ -348,7 +355,7 @@ export class Membership {
     } else if (known !== undefined || this.#members.living < MAX_MEMBERS) {
       const { isLed } = this.#consensus
       const isVoter = this.#consensus.isVoter(this.id)
-      // If only some members vote, voters alone relay a member's metadata.
+      // If only some members vote, only voters gossip a member's metadata on.
       const change = this.#members.merge(member, isLed ? !isVoter : member.id === from)
       if (change === undefined || hasEnded(member.state)) return
       this.#peerOf(member.id)

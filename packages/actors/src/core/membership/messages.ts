@@ -31,8 +31,8 @@ export interface HeartbeatWire {
   readonly number: number
   readonly at: number
   /**
-   * `heard`: the receiver's latest `at` that the sender has seen. `echo`: the latest for which it grants a lease. -1:
-   * none.
+   * `heard`: the timestamp (`at`) of the receiver's latest heartbeat that the sender has seen. `echo`: that timestamp
+   * again if the sender grants a lease for it. Both are -1 for none.
    */
   readonly heard: number
   readonly echo: number
@@ -48,7 +48,7 @@ export interface HeartbeatWire {
   readonly facts: readonly MemberRecordWire[]
   /** Members that have been silent to the sender and to the voters that it reaches, each with the silence in ms. */
   readonly ages: readonly (readonly [NodeId, number])[]
-  /** Between voters: the silence of all members, encoded by silences.ts. */
+  /** Sent only between voters: how long each member has been silent, encoded by silences.ts. */
   readonly silences: Uint8Array
   /** The sender's membership view, if the receiver may need it. */
   readonly roster: MembershipView | null
@@ -63,7 +63,10 @@ export interface HeartbeatWire {
    * clusters.
    */
   readonly isNameTaken?: boolean | undefined
-  /** The votes of the sender's earlier incarnations, for a receiver that is stalled. */
+  /**
+   * The vote records of the sender's earlier incarnations, sent to a receiver without a quorum so that it can regain
+   * one.
+   */
   readonly records?: readonly VoteRecord[] | undefined
 }
 export type MembershipMessage =
@@ -118,7 +121,10 @@ const id: Check<NodeId> = (value, path) =>
 const idOrNone: Check<NodeId> = (value, path) => (value === '' ? '' : id(value, path))
 const bytes: Check<Uint8Array> = (value, path) =>
   value instanceof Uint8Array && value.length <= LIMITS.about ? value : wrong(path, `bytes, ${LIMITS.about} at most`)
-/** Validates the silences: two bytes per member, one from the sender and one from other voters. */
+/**
+ * Validates a heartbeat's `silences`: per member, one byte for its silence to the sender and one for that to other
+ * voters.
+ */
 const silences: Check<Uint8Array> = (value, path) => {
   if (value === undefined) return new Uint8Array()
   return value instanceof Uint8Array && value.length <= 2 * LIMITS.members ? value : wrong(path, 'list of silences')

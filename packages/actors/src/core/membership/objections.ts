@@ -6,7 +6,10 @@ import { hasEnded, type Members } from './members.ts'
 import { type HeartbeatWire, isNodeName } from './messages.ts'
 import { compareIds, nameOf, type NodeId, outweighs, type MembershipView } from './membership-view.ts'
 
-/** The room for seed addresses in a reason, which may have at most 1,000 characters. */
+/**
+ * The maximum length of the list of seed addresses in a refusal message, which may have at most 1,000 characters in
+ * all.
+ */
 const MAX_SEEDS_CHARS = 600
 
 /** Why a node is turned away. `expelled`: it can never be a member again. `refused`: it cannot become one now. */

@@ -38,7 +38,10 @@ export class MemberPeer {
   /** When the lease that this node holds from the peer expires; and when the lease granted to the peer expires. */
   lease = 0
   granted = 0
-  /** When the peer's quorum expires. */
+  /**
+   * When the peer's quorum expires, by this node's clock; 0 if it has none. This node may rely on that quorum until
+   * then.
+   */
   quorum = 0
   /**
    * The sequence numbers of the peer's changes that this node has merged, and of this node's changes that the peer has.
@@ -48,7 +51,7 @@ export class MemberPeer {
   number = 0
   cluster: NodeId = ''
   founds = false
-  /** True if the peer counts toward the expected size of a cluster that this node founds. */
+  /** True if the peer supports this node as the founder of a new cluster, and so counts toward the `expect` setting. */
   supports = false
   /** True if this node's address is one of the peer's seeds. */
   lists = false
@@ -61,7 +64,7 @@ export class MemberPeer {
   isStalled = false
   /** True once the peer has been notified that its name is taken. */
   wasRefused = false
-  /** True if this node and the peer exchange no regular heartbeats. */
+  /** True if this node and the peer exchange no regular heartbeats, because at least one of them does not vote. */
   isDistant = false
   /** The last known contact with the peer: by this node, by a voter that reported it first-hand, and by any node. */
   directContact: number
@@ -138,7 +141,10 @@ export class MemberPeer {
     if (isFirstHand) this.reportedContact = Math.max(this.reportedContact, at)
     this.#learn(Math.max(this.#lastKnownContact, at))
   }
-  /** On a non-voter: adopts a voter's time of last contact with the peer, even if it is earlier than the known one. */
+  /**
+   * On a non-voter: adopts a voter's time of last contact with the peer, even if it is earlier than the known one, but
+   * never before this node's own last direct contact.
+   */
   correct(at: number): void {
     this.#learn(Math.max(this.directContact, at))
   }
@@ -146,7 +152,9 @@ export class MemberPeer {
     this.#lastKnownContact = known
     if (this.connected && known > this.detector.last) this.detector.heard(known)
   }
-  /** Sets whether the peer is distant. Returns true if regular heartbeats must start now. */
+  /**
+   * Sets whether the peer is monitored only through voters' reports. Returns true if regular heartbeats must start now.
+   */
   setDistant(isDistant: boolean, now: number): boolean {
     const begins = this.isDistant && !isDistant
     if (begins) this.reached = this.#steadySince = now
@@ -154,7 +162,10 @@ export class MemberPeer {
     this.isDistant = isDistant
     return begins
   }
-  /** Sets whether the peer owes an acknowledgement. If so, it must answer heartbeats itself, even if it is distant. */
+  /**
+   * Sets whether the peer has unacknowledged data. If so, it must answer heartbeats itself, as voters' reports are not
+   * enough.
+   */
   need(isNeeded: boolean, now: number): void {
     this.#neededSince = isNeeded ? (this.#neededSince ?? now) : undefined
   }
@@ -176,7 +187,7 @@ export class MemberPeer {
     this.#grants = true
     this.granted = this.#receivedAt + this.#times.lease + this.#times.margin
   }
-  /** The timestamp of the peer's heartbeat for which it holds a lease; -1 if the newest one has none. */
+  /** The timestamp to echo to the peer, which grants it a lease for its newest heartbeat; -1 if no lease is granted. */
   get echo(): number {
     return this.#grants ? this.at : -1
   }
@@ -192,15 +203,16 @@ export class MemberPeer {
     if (this.#neededSince !== undefined) this.#neededSince += ms
   }
   /**
-   * The ms without contact in one or both directions. For a distant peer: the ms since any node had contact with it.
+   * The ms since the last two-way contact with the peer. Without regular heartbeats: since any node had contact with
+   * it.
    */
   silence(now: number): number {
     if (this.isDistant) return Math.max(0, now - this.#lastKnownContact)
     return Math.max(this.detector.silence(now), this.#unreached(now))
   }
   /**
-   * Like `silence`, but also counts the time for which a distant peer has not answered this node, although others reach
-   * it.
+   * The ms of silence by which the peer is suspected. Unlike `silence`, it includes the time in which a peer with
+   * unacknowledged data has not answered this node, even if others reach it.
    */
   absence(now: number): number {
     const unanswered =
@@ -208,15 +220,15 @@ export class MemberPeer {
     return Math.max(this.silence(now), unanswered)
   }
   /**
-   * Updates the suspicion of the peer, and returns true if it has changed. Reports on a distant peer get time to
-   * arrive.
+   * Updates whether the peer is suspected, and returns true if that has changed. A peer known only from voters' reports
+   * gets two more heartbeat intervals.
    */
   judge(now: number): boolean {
     return this.detector.judge(now, this.absence(now) - (this.isDistant ? 2 * this.#times.every : 0)) !== undefined
   }
   /**
-   * The ms for which the peer has not received this node's heartbeats. For a distant peer, it counts from the first one
-   * sent.
+   * The ms for which the peer has not confirmed this node's heartbeats, minus a round trip. Without regular heartbeats,
+   * it counts from the first unconfirmed one.
    */
   #unreached(now: number): number {
     const since = this.isDistant ? (this.#unconfirmedSince ?? now) : Math.max(this.reached, this.#steadySince)

@@ -14,14 +14,17 @@ export class Quorum {
   readonly #peers: ReadonlyMap<NodeId, MemberPeer>
   readonly #times: MembershipTimes
   readonly #maxVoters: number
-  /** By ended voter that may be excluded: when this node learned of its end. */
+  /** By voter that has ended and may be left out of the quorum count: when this node learned of its end. */
   readonly #ends = new Map<NodeId, number>()
   /**
    * All voters known to have ended, with or without a quorum at the time; and when this node last learned of an end.
    */
   readonly #known = new Set<NodeId>()
   #lastEnd = -Infinity
-  /** The peers that have recently reported a quorum. There are few of them, even in a large cluster. */
+  /**
+   * The peers that recently reported a quorum, on which this node may rely while it holds their lease. There are only a
+   * few.
+   */
   readonly #lenders = new Set<MemberPeer>()
 
   /** `maxVoters`: the number of voters in a cluster that has more members than this. */
@@ -66,7 +69,9 @@ export class Quorum {
     for (const one of this.#lenders) if (one.quorum <= now) this.#lenders.delete(one)
     this.#lenders.add(peer)
   }
-  /** Records the voters that have ended. They may be excluded only if this node has a quorum now. */
+  /**
+   * Records the voters that have ended. They may be left out of the quorum count only if this node has a quorum now.
+   */
   noteEnded(views: readonly MembershipView[], ended: (id: NodeId) => boolean, now: number): void {
     const newlyEnded = views[0]!.voters.filter(id => !this.#ends.has(id) && ended(id))
     for (const id of newlyEnded) {
@@ -76,7 +81,10 @@ export class Quorum {
     }
     if (newlyEnded.length > 0 && this.#hasDirectQuorum(views, now)) for (const id of newlyEnded) this.#ends.set(id, now)
   }
-  /** Excludes an ended voter whose last vote this node knows. That is safe even without a quorum. */
+  /**
+   * Leaves an ended voter out of the quorum count. That is safe even without a quorum, as this node knows its last
+   * vote.
+   */
   exclude(id: NodeId, now: number): void {
     if (this.#ends.has(id)) return
     this.#ends.set(id, now)

@@ -22,7 +22,10 @@ interface Seed {
   absent: boolean
   /** True if the address is known not to be this node's own. */
   isForeign: boolean
-  /** True if this node has reached itself there. Behind a load balancer, another node may answer the next time. */
+  /**
+   * True if dialing this seed address reached this node itself. Behind a load balancer, another node may answer next
+   * time.
+   */
   isSelf: boolean
   /** Why the last attempt to connect failed. */
   reason: string
@@ -35,7 +38,10 @@ export class Seeds {
   readonly #ownAddresses: readonly string[]
   readonly #expect: number
   readonly #start: number
-  /** When the newest seed was added. It gets as much time to answer as the first ones. */
+  /**
+   * When the newest seed was added. The time that seeds get to answer before this node founds a cluster counts from
+   * here.
+   */
   #addedAt = -Infinity
   /** The node that this node last supported as the founder, and when. */
   #supported: { readonly id: NodeId; readonly at: number } | undefined
@@ -107,7 +113,8 @@ export class Seeds {
   }
 
   /**
-   * Dials all seeds that are not linked. A member does so rarely, only to find a cluster that was founded separately.
+   * Dials the seeds that are not connected. An admitted member does so rarely, only to find a separately founded
+   * cluster.
    */
   *dial(linked: (id: NodeId) => boolean, member: boolean, now: number): Generator<MembershipEffect> {
     for (const [address, seed] of this.#seeds) {

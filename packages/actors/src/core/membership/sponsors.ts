@@ -10,12 +10,15 @@ const SPONSORS = 2
 
 export class Sponsors {
   readonly #self: NodeId
-  /** The time within which a sponsor must answer, in ms. */
+  /**
+   * The ms within which a voter must answer this non-voter's lease request, before another voter is polled in its
+   * place.
+   */
   readonly #timeout: number
   #chosen: NodeId[] = []
   /** By sponsor: when the oldest unanswered request was sent. */
   readonly #asked = new Map<NodeId, number>()
-  /** By voter: when it last failed as a sponsor. */
+  /** By voter: when it last failed to answer a poll, or answered without a quorum. Recent failures are chosen last. */
   readonly #failed = new Map<NodeId, number>()
 
   constructor(self: NodeId, timeout: number) {
@@ -23,7 +26,10 @@ export class Sponsors {
     this.#timeout = timeout
   }
 
-  /** Returns the sponsors to poll now: one of the two, and any that is new. */
+  /**
+   * Returns the voters that this non-voter polls for a lease now: its two sponsors take turns, and a new one is polled
+   * at once.
+   */
   next({ members, voters }: MembershipView, isConnected: (id: NodeId) => boolean, now: number): NodeId[] {
     const connected = voters.filter(isConnected)
     for (const id of this.#chosen) if (now - (this.#asked.get(id) ?? now) >= this.#timeout) this.fail(id, now)

@@ -11,12 +11,14 @@ import type { MemberPeer } from './peer.ts'
 import { isQuorum, nameOf, type NodeId } from './membership-view.ts'
 import type { MembershipTimes } from './times.ts'
 
-/** A reason for giving up. `MembershipTimes.stranded` has a timeout for each. */
+/** A reason why a node without a quorum ends itself. `MembershipTimes.stranded` has a timeout for each. */
 type Grounds = keyof MembershipTimes['stranded']
 export interface StrandedVerdict {
   readonly grounds: Grounds
   readonly why: string
-  /** Members of release 8, which would wait for ever, so this node expels them too. */
+  /**
+   * Voters of release 8 that have lost their quorum. They never give up by themselves, so this node expels them too.
+   */
   readonly stuck?: readonly NodeId[]
 }
 
@@ -31,8 +33,8 @@ export class Stranding {
   readonly #expect: number
   #checkedAt = 0
   /**
-   * How long each reason has applied since the last quorum, in ms. The periods add up, as waiting nodes give up and
-   * return.
+   * How long each reason to give up has applied since this node lost its quorum, in ms. Separate periods add up,
+   * because the nodes that wait to join may restart in between.
    */
   readonly #heldMs = new Map<Grounds, number>()
 
@@ -110,8 +112,8 @@ export class Stranding {
     )
   }
   /**
-   * Rates how well the waiting nodes replace the missing voters. `heardCount`: the number of members that are still
-   * reachable.
+   * Returns the reason to give up if the nodes waiting to join could form a majority with the `heardCount` members
+   * still reachable; otherwise undefined.
    */
   #weigh(waiting: ReadonlySet<string>, heardCount: number): Grounds | undefined {
     const { voters } = this.#consensus.view!

@@ -11,7 +11,10 @@ export interface MembershipTimes {
   readonly lease: number
   /** How much longer a lease lasts for its grantor: the tolerated clock drift during one lease. */
   readonly margin: number
-  /** The first and the longest probation of a suspected peer. It doubles with each relapse. */
+  /**
+   * The first and the longest time for which a suspected peer's heartbeats must be steady before it is trusted again.
+   * The time doubles with each relapse.
+   */
   readonly steady: readonly [number, number]
   /** The first and the longest delay before a connection is retried. */
   readonly retry: readonly [number, number]
@@ -21,11 +24,16 @@ export interface MembershipTimes {
   readonly found: number
   /** The times after which a node without a quorum gives up in favor of waiting nodes (stranding.ts). */
   readonly stranded: {
-    /** Applies when no quorum is possible any more. */
+    /** How long a node without a quorum waits before it gives up, if the quorum can never be restored. */
     readonly hopeless: number
-    /** Applies when the missing voters have successors, or another cluster has a quorum. */
+    /**
+     * The wait before giving up if new nodes wait to take the missing voters' places, or another cluster has a quorum.
+     */
     readonly replaced: number
-    /** Applies when new nodes form a majority with the remaining members. */
+    /**
+     * The wait before giving up if joining nodes form a majority with the remaining members, but do not replace the
+     * missing voters.
+     */
     readonly outnumbered: number
   }
   /** The longest interval between two `tick` events. A longer gap counts as a pause of this process. */

@@ -1,4 +1,4 @@
-// What a node stores of its votes, so that its next incarnation can prove them to a survivor without a quorum.
+// The votes that a node stores on disk, so that its next incarnation can prove them to a survivor without a quorum.
 //
 // A voter stores each proposal before it accepts it. The next process that locks the folder therefore knows two things:
 // the earlier incarnation has ended, and it accepted nothing later than its record. README.md has the safety argument.
@@ -11,18 +11,24 @@ export interface VoteRecord {
   /** The incarnation that wrote the record. */
   readonly id: NodeId
   /**
-   * The view that admitted the node, or on whose successor it last voted. Null if it never knew that it was a member.
+   * The membership view that admitted the node, or that was current at its last vote. Null if it never knew it was a
+   * member.
    */
   readonly roster: MembershipView | null
-  /** The node's last vote on the successor of that view. */
+  /** The proposal for the view after `roster` that the node last accepted; null if there is none. */
   readonly accepted: Proposal | null
 }
 
-/** A folder keeps this many records of members, and as many of incarnations that were never admitted. */
+/**
+ * How many vote records a node's `dataDir` keeps of incarnations that were members, and how many of those never
+ * admitted.
+ */
 const MAX_RECORDS_OF_KIND = 3
 export const MAX_RECORDS = 2 * MAX_RECORDS_OF_KIND
 
-/** The records that a folder keeps, oldest first. Failed attempts to join never push out the record of a member. */
+/**
+ * Adds a vote record and drops the oldest beyond the limit. Failed attempts to join never push out a member's record.
+ */
 export function withRecord(records: readonly VoteRecord[], record: VoteRecord): VoteRecord[] {
   const all = [...records.filter(({ id }) => id !== record.id), record]
   const members = all.filter(({ roster: view }) => view !== null).slice(-MAX_RECORDS_OF_KIND)

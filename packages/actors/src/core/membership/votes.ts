@@ -21,7 +21,8 @@ export interface Proposal {
 export interface Acceptance {
   readonly by: NodeId
   /**
-   * The voters and removed members whose leases from this acceptor expire within `wait` ms. Any other lease may be new.
+   * The nodes whose leases from this acceptor expire within `wait` ms. For all others, a full lease must be waited out
+   * before the view is decided.
    */
   readonly quiet: readonly NodeId[]
   readonly wait: number
@@ -46,7 +47,10 @@ export function compareBallots(a: Ballot, b: Ballot): number {
 const higher = (a: Proposal | null, b: Proposal | null): Proposal | null =>
   a === null || (b !== null && compareBallots(b.ballot, a.ballot) > 0) ? b : a
 
-/** Returns what a voter reports about the leases that it has granted, when it accepts the view `next`. */
+/**
+ * Returns the leases that a voter has stopped renewing, and the ms until they expire, to report as it accepts view
+ * `next`.
+ */
 export type Granted = (next: MembershipView) => { quiet: NodeId[]; wait: number }
 
 export class Votes {
@@ -64,7 +68,9 @@ export class Votes {
   /** By voter: when this node first saw its acceptance. */
   readonly #known = new Map<NodeId, number>()
 
-  /** `isStored`: this voter accepts a proposal only once this returns true for it (vote-records.ts). */
+  /**
+   * `isStored` returns true once a proposal is on disk (vote-records.ts). This voter accepts no proposal before that.
+   */
   constructor(self: NodeId, isStored: (proposal: Proposal) => boolean = () => true) {
     this.#self = self
     this.#isStored = isStored

@@ -14,9 +14,9 @@ import { HUB } from '../peers/thread-ids.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { MessagingThread } from './thread.ts'
 
-/** The definition of a control call on the receiving thread. */
+/** Defines an internal RPC between threads: which threads may send it, and how the receiving thread runs it. */
 export interface SystemCall<Thread> {
-  /** The permitted senders: only this process's hub, the threads of this node, or the threads of any node. */
+  /** The permitted senders: only this process's hub (its router to other nodes), this node's threads, or any thread. */
   readonly by: 'hub' | 'node' | 'all'
   /** Executes the call with its decoded arguments. `from` is the calling thread. */
   readonly run: (core: Thread, args: never, from: number) => unknown
@@ -28,7 +28,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   protected readonly core: Thread
   readonly #calls: readonly SystemCall<Thread>[]
   readonly #names: readonly Name[]
-  /** The retry function of each pending actor call that is repeated after a thread is lost. */
+  /** For each pending idempotent control call to an actor: the function that repeats it after a thread is lost. */
   readonly #pending = new Map<Ask, () => Promise<unknown>>()
   constructor(core: Thread, calls: Readonly<Record<Name, SystemCall<Thread>>>) {
     this.core = core
@@ -84,7 +84,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   ): Promise<unknown> {
     const { core } = this
     if (core.isClosed) return Promise.reject(new SystemClosed(`${operation}: the system is closed`))
-    // A call to a thread is never redirected to its replacement.
+    // Serial 0 addresses a thread, not an actor. Such a call is never redirected to a lost thread's replacement.
     const thread = to.serial > 0 ? core.routes.threadIdOf(to) : to.home
     if (thread >= FIRST_REMOTE_THREAD) core.nodes.meet(thread) // The thread's node may already be down.
     if (core.peers.hasLost(thread) && !(to.serial > 0 && core.peers.awaitsReplacement(thread))) {
@@ -133,14 +133,14 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   sendInOrder(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, true, true)
   }
-  /** Sends a one-way call to this process's hub. */
+  /** Sends a one-way control call to the hub, which connects this process to other nodes. */
   tellHub(operation: Name, args: unknown): void {
     this.core.outbound.call(HUB, this.#number(operation), -1, args, false)
   }
   protected sendActor(to: Address, operation: Name, args: unknown): void {
     this.core.outbound.callActor(this.core.routes.of(to), this.#number(operation), -1, args, false)
   }
-  /** Sends a one-way call to an actor behind all earlier messages, including those that `sender` holds after a move. */
+  /** Sends a one-way control call to an actor after all earlier messages, even those a just moved `sender` holds. */
   protected sendBehindMessages(address: Address, operation: Name, args: unknown, sender: LiveActor | undefined): void {
     const { routes, outbound } = this.core
     const to = routes.of(address)
@@ -151,7 +151,7 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     return this.#names.indexOf(operation)
   }
 
-  /** True if the thread `from`, which delivered the frame, may invoke the operation. The claimed origin is ignored. */
+  /** True if the thread `from` may invoke the operation. `from` delivered the frame; its claimed origin is ignored. */
   allows(operation: number, from: number): boolean {
     const by = this.#calls[operation]?.by // An unknown operation is allowed here, and fails in `receive`.
     return by === 'hub' ? from === HUB : by !== 'node' || from < FIRST_REMOTE_THREAD

@@ -57,7 +57,7 @@ export abstract class Messaging implements RefReceiver {
     }
   }
 
-  /** The estimated size of the last copy, and the number of class instances in it. */
+  /** The estimated bytes of the last copied value, and in `kinds` the number of class instances in it. */
   get copied(): { readonly bytes: number; readonly kinds: number } {
     return this.#copier
   }
@@ -126,7 +126,7 @@ export abstract class Messaging implements RefReceiver {
     if (!sent) this.deadLetter(to, name(), 'full', argument)
   }
 
-  /** Returns why an actor without a local cell cannot receive messages, or undefined if it may. */
+  /** For an actor not hosted here: returns why a message cannot reach it, or undefined if the message can be sent. */
   unreachable(to: Address): 'stopped' | 'lost' | undefined {
     if (to.route === undefined && to.local) return 'stopped'
     if (this.core.isClosed) return 'lost'
@@ -149,7 +149,7 @@ export abstract class Messaging implements RefReceiver {
     const copier = this.#copier
     return shape === MANY_ARGUMENTS ? copier.copyArguments(argument as unknown[], cell) : copier.copy(argument, cell)
   }
-  /** The UNBOUND flag if the last copy contains no class instances; otherwise 0. */
+  /** The UNBOUND flag if the last copy has no class instances such as refs, so it can be forwarded uncopied; else 0. */
   get #unbound(): number {
     return this.#copier.kinds === 0 ? UNBOUND : 0
   }
@@ -218,8 +218,8 @@ export abstract class Messaging implements RefReceiver {
 
   /**
    * Forwards a message that `owner` has received, in order with the owner's tells. `from` is the original sender or the
-   * pending ask. With `givenBytes`, the owner hands over an unbound argument of that size, and a local receiver gets it
-   * without a copy. Throws NotSendable.
+   * pending ask. With `givenBytes`, the owner gives up an argument of that size that contains no refs, and a local
+   * receiver gets it without a copy. Throws NotSendable.
    */
   forward(address: Address, owner: LiveActor, head: number, from: From, argument: unknown, givenBytes?: number): void {
     const to = address.cell === undefined ? this.routes.of(address) : address

@@ -32,7 +32,7 @@ import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../fr
 const SCRATCH_BYTES = 64 * 1024
 /** A scratch buffer that has grown beyond this size is replaced after use. */
 const MAX_KEPT_SCRATCH_BYTES = 1024 * 1024
-const MAX_PRIMITIVE_ARGUMENTS = 24 // The same limit as for the keys of a flat record.
+const MAX_PRIMITIVE_ARGUMENTS = 24 // Longer argument lists go through the codec.
 
 export class Outbound {
   protected readonly core: MessagingThread
@@ -42,7 +42,7 @@ export class Outbound {
   protected at = 0
   protected count = 0
   protected encoding = frame.PRIMITIVES
-  /** The high bits of the target's serial. */
+  /** The high bits of the target actor's serial, kept until `finish` writes the frame's header word. */
   protected high = 0
   /**
    * True if the arguments are probably for another node, and so use the wire encoding. Any thread can decode either
@@ -51,7 +51,7 @@ export class Outbound {
   protected isRemote = false
   /** By thread id: 1 if a frame for an actor has been sent there since the last `takeAddressed`. */
   readonly #addressed = new Uint8Array(65_536)
-  /** The channel of the last channel frame. The next three fields cache its header words. */
+  /** The key of the channel that was last sent to. The next three fields cache its encoded header words. */
   #key = -1
   #keyBirth = 0
   #keyLow = 0
@@ -84,7 +84,9 @@ export class Outbound {
     return this.#send(to, frame.TELL, flags, holder)
   }
 
-  /** Runs `tell`, and encodes `args` only once for all the messages that it sends. `args` must not change meanwhile. */
+  /**
+   * Runs the callback `tell`, and encodes `args` once for all the messages it sends. `args` must not change meanwhile.
+   */
   broadcast(args: readonly unknown[], tell: () => void): void {
     const before = this.#common
     this.#common = { args, isRemote: false, packed: undefined }
@@ -125,8 +127,8 @@ export class Outbound {
   }
 
   /**
-   * Encodes a message as a HeldFrame. It comes from the mailbox of a moved actor, or with `isOwn` from this thread's
-   * own stream.
+   * Encodes a message into a frame for later sending. The message comes from the mailbox of a moved actor, unless
+   * `isOwn` says that this thread sends it, in order with its other messages.
    */
   mail(to: Address, head: number, from: From, argument: unknown, isOwn = false): HeldFrame {
     const asker = (head & ASKED) === 0 ? undefined : (from as Asker)
@@ -190,7 +192,7 @@ export class Outbound {
     return this.#send(to, frame.CALL, flags, holder, !ordered)
   }
 
-  /** Sends a HANDOFF frame about the actor `of`, or about the whole thread if `of` is undefined. */
+  /** Sends a HANDOFF frame, a control message of the move protocol, about the actor `of` or else the whole thread. */
   handoff(
     thread: number,
     of: Address | undefined,
@@ -234,7 +236,7 @@ export class Outbound {
     this.shrink()
   }
 
-  /** Encodes the value of a channel's frame, if it has one; `channel` then posts it. Throws NotSendable. */
+  /** Encodes the value for the next channel frame, if `has` is true. `channel` then posts it. Throws NotSendable. */
   value(has: boolean, claims: boolean, value: unknown): void {
     const at = (CHANNEL_WORDS + (claims ? CLAIM_WORDS : 0)) * 4
     this.#ends = value instanceof EndsParcel
@@ -393,7 +395,7 @@ export class Outbound {
     this.count = list.length
   }
 
-  /** Writes the arguments in the encoding for the actor's last known thread. */
+  /** Writes the arguments, in the wire encoding if the actor was last known to run on another node. */
   protected argumentsFor({ route, home }: Address, at: number, shape: number, argument: unknown): void {
     this.argumentsTo(route?.threadId ?? home, at, shape, argument)
   }
@@ -417,7 +419,7 @@ export class Outbound {
     this.encoding = frame.PRIMITIVES
   }
 
-  /** Writes one object for a thread of this process, as a flat record if possible. */
+  /** Writes one object argument for a thread of this process, in the fast flat-record encoding if it fits. */
   #object(at: number, value: object): void {
     const { platform, channels } = this.core
     if (this.#common?.args === value) return this.packed(at, value)
@@ -431,7 +433,7 @@ export class Outbound {
       throw error
     }
     if (typeof result !== 'number') return this.#copyIn(at, result, 1)
-    // A getter sent a message so large that the buffer was replaced.
+    // A getter on the value sent a large message, which replaced the scratch buffer. Copy the result over.
     if (bytes !== this.bytes) this.bytes.set(bytes.subarray(at, result), at)
     this.at = result
     this.count = 1
@@ -471,7 +473,7 @@ export class Outbound {
     }
   }
 
-  /** Sends a held frame. Returns false if it is refused, which cannot happen with `system` or `mustDeliver`. */
+  /** Sends a frame that was held back. Returns false if the queue is full, unless `system` or `mustDeliver` is set. */
   send(to: number, held: HeldFrame, stamp: number, system: boolean, mustDeliver = true): boolean {
     wordsOf(held)[frame.STAMP] = stamp
     return this.#postHeld(to, held, held, system, mustDeliver)
@@ -493,14 +495,14 @@ export class Outbound {
     this.bytes.set(held)
     const words = this.words
     words[frame.STAMP] = stamp
-    // Frames from other threads are forwarded as system frames. A fence must stay behind this thread's own messages,
-    // whichever thread it belongs to.
+    // Frames from other threads are relayed as system frames, which may overtake messages. A fence (an ordering marker
+    // of a move) is not, because it must stay behind this thread's own messages.
     const fence = frame.kindIn(words[1]!) === frame.HANDOFF
     const passedOn = !fence && wordsOf(held)[frame.STAMP] !== frame.OWN
     this.#postHeld(thread, held, this.bytes, passedOn, true)
     this.shrink()
   }
-  /** Forwards a frame unchanged, as a system frame. */
+  /** Relays another thread's frame unchanged, as a system frame, which is never refused for lack of room. */
   pass(thread: number, bytes: Uint8Array, start: number, length: number): void {
     this.reserve(length)
     this.bytes.set(bytes.subarray(start, start + length))
@@ -508,11 +510,11 @@ export class Outbound {
     this.core.platform.post(thread, this.bytes, length, true)
     this.shrink()
   }
-  /** Records that a frame for an actor has been sent to the thread. */
+  /** Flags that a frame for an actor was sent to the thread. A main thread is flushed after a move only if flagged. */
   markAddressed(thread: number): void {
     this.#addressed[thread] = 1
   }
-  /** Returns whether a frame for an actor has been sent to the thread since the last call, and resets the flag. */
+  /** Returns and clears the flag that a frame for an actor was sent to the thread, so that it needs a flush. */
   takeAddressed(thread: number): boolean {
     const was = this.#addressed[thread] === 1
     this.#addressed[thread] = 0

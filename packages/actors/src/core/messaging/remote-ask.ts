@@ -36,8 +36,8 @@ export class RemoteAsk implements Asker {
   }
   begin(): void {}
   /**
-   * Notifies the asker that its ask was forwarded. A local target needs no notice: the asker already watches this
-   * thread.
+   * Notifies the asking thread that its ask was forwarded, so that the ask fails if the new target's thread is lost. A
+   * target on this thread needs no notice.
    */
   retarget(to: Address): void {
     const { outbound, platform, asks } = this.#core

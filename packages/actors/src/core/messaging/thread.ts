@@ -15,13 +15,13 @@ export interface MessagingThread extends TurnThread {
   readonly inbound: TurnThread['inbound'] & {
     /** Returns the address of the actor that a frame targets. */
     target(words: Int32Array, base: number): Address
-    /** Delivers a held frame to a local actor. */
+    /** Decodes a frame that was held back, and delivers it to a local actor. */
     takeIn(held: HeldFrame, cell: LiveActor): void
   }
   readonly routes: TurnThread['routes'] & {
     /**
-     * Takes a frame of this thread that is not posted now, because it must wait or its actor is local. Returns false if
-     * too many frames wait, unless `mustDeliver` is set.
+     * Handles a message for a moved actor that is not sent to another thread now: delivers it if the actor is local,
+     * and otherwise holds it. Returns false if too many frames are held, unless `mustDeliver` is set.
      */
     deliverOrHold(known: ActorLocation, threadId: number, held: HeldFrame, mustDeliver: boolean): boolean
     /** Sends a frame to the actor's home thread, or to that thread's replacement. */
@@ -32,7 +32,7 @@ export interface MessagingThread extends TurnThread {
     meet(thread: number): boolean
   }
   readonly retirements: {
-    /** True if the thread responsible for `home` is retiring or unknown, so frames for it must take the routed path. */
+    /** True if the thread responsible for `home` is retiring or unknown, so its actors' frames need a route lookup. */
     concern(home: number): boolean
   }
   readonly channels: {

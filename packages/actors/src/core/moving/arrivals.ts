@@ -28,7 +28,10 @@ interface Arrival {
   readonly ticket: number
   readonly epoch: number
   cell: Cell | undefined
-  /** The route's subscribers, taken from the commit. Once set, the actor only waits for the source's confirmation. */
+  /**
+   * The threads to notify of the actor's moves. Set by the commit, after which only the source's confirmation is
+   * awaited.
+   */
   subscribers: number[] | undefined
   /** Calls and fences that arrived during the move. They are delivered once the actor is live. */
   readonly waiting: HeldFrame[]
@@ -94,7 +97,7 @@ export class Arrivals {
       value: packError(failures.toTroupeError(error)),
     })
   }
-  /** A hook for subclasses, called when the copy is ready. */
+  /** A hook for subclasses, called when an arriving actor has been restored and waits for the source's commit. */
   protected installed(_route: LiveRoute): void {}
 
   cancelled(address: Address, from: number, ticket: number): void {

@@ -173,13 +173,15 @@ export class Departures {
     return [...this.#departures.values()].map(({ cell }) => cell)
   }
 
-  /** Moves an actor at a user's request, and pins it by default. Rejects like `request`. */
+  /**
+   * Moves an actor at a user's request, and pins it against balancing unless `pinned` was set. Rejects like `request`.
+   */
   async move({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     cell.pinned ??= true
     await this.request(cell, to, until)
   }
-  /** Moves an actor at the system's request. Rejects if the actor is pinned. */
+  /** Moves an actor for automatic balancing. Rejects if the actor is pinned or is a goroutine. */
   async shift({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     if (!isMovable(cell)) throw moveFailure(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
@@ -298,7 +300,7 @@ export class Departures {
     const request = extra!.moves?.[0]
     turns.endContext(cell)
     const route = core.routes.routeTo(address)
-    // The deadline has passed meanwhile, or the actor is stopping.
+    // Give up the move if its deadline passed during the `stopping` hook, or if the actor is being stopped.
     if (request === undefined || !extra!.departing || extra!.stopping || extra!.draining) return this.#resume(cell)
     if (request.to === core.platform.thread) {
       const error = upgradeInPlace(cell)
@@ -325,7 +327,8 @@ export class Departures {
   }
   #resume(cell: Cell, renewed = false): void {
     cell.extra!.departing = false
-    // A behavior whose `stopping` hook has run also gets its hook for arrival.
+    // The actor stays here. If its `stopping` hook has run or it was upgraded, run its arrival hook so that it can set
+    // up again.
     lifecycle.arrive(cell, renewed || cell.loaded!.behavior.stopping !== undefined)
   }
 
@@ -383,8 +386,8 @@ export class Departures {
   }
 
   /**
-   * Queues `later` and returns true if the actor has an outstanding offer. The call then runs wherever the actor ends
-   * up.
+   * If the actor has been offered to another thread, queues the call `later` and returns true. The call runs once the
+   * move has succeeded or failed, wherever the actor then is.
    */
   defers(cell: Cell, later: HeldFrame | (() => void)): boolean {
     if (cell.status !== 'leaving') return false
@@ -441,12 +444,13 @@ export class Departures {
     if (isOurs && route!.phase === 'given') route!.updateLocation(from, epoch)
   }
   /**
-   * Marks the unconfirmed commits to node `id` as in doubt while it is unreachable, and resumes them when it is back.
+   * Holds frames for actors whose move to node `id` is unconfirmed while it is unreachable (`doubted`), and sends them
+   * when it is back.
    */
   doubt(id: string, doubted: boolean): void {
-    const { threadIds: places, routes } = this.#core
+    const { threadIds, routes } = this.#core
     for (const [route, { request }] of [...this.#departures]) {
-      if (route.phase !== 'given' || places.node(request.to) !== id) continue
+      if (route.phase !== 'given' || threadIds.node(request.to) !== id) continue
       route.doubted = doubted
       if (doubted) routes.doubted(route)
       else routes.flush(route)
@@ -475,7 +479,10 @@ export class Departures {
 // Invariant: a success is cached for the lifetime of the other thread. A failure is not cached.
 export class LoadableBehaviors {
   readonly #core: MovingThread
-  /** By thread id and protocol number: true if the behavior is loaded, or the pending query. */
+  /**
+   * By target thread and protocol number: true if that thread has loaded the behavior, or else the pending request to
+   * load it.
+   */
   readonly #known = new Map<number, Map<number, Promise<unknown> | true>>()
 
   constructor(core: MovingThread) {

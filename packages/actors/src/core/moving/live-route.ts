@@ -16,7 +16,10 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   readonly address: Address
   /** The actor's cell, while the actor is live on this thread or arriving. */
   cell: Cell | undefined = undefined
-  /** The ticket of this thread's barrier that was sent after all forwarded frames; 0 if there is no such barrier. */
+  /**
+   * The ticket of the barrier that this thread sent behind all frames it forwarded, or 0. Its answer proves their
+   * delivery.
+   */
   barrierTicket = 0
   /** The cell that accepts frames: the live actor, or its arriving copy. */
   get receivingCell(): Cell | undefined {

@@ -14,7 +14,7 @@ import { SenderFences } from './sender-fence.ts'
 import { readPrimitives } from '../values/primitives.ts'
 import type { MovingThread } from './thread.ts'
 
-/** The decoded fields of a HANDOFF frame. */
+/** The decoded fields of a HANDOFF frame, a control message of the protocol that moves actors between threads. */
 export interface HandoffFrame {
   readonly op: number
   readonly address: Address
@@ -184,7 +184,7 @@ export class Handoffs {
     takeover.check(route)
   }
 
-  /** Handles the loss of a thread. */
+  /** Handles the loss of a thread: aborts or completes the moves to and from it, and stops waiting for its answers. */
   lost(thread: number): void {
     this.departures.lost(thread)
     this.arrivals.lost(thread)

@@ -50,11 +50,14 @@ export type RouteEffect =
   | { do: 'fence'; to: number; stamp: number; kind: FenceKind; ticket: number }
   /** Send the actor's location and epoch to a thread that may not know them. */
   | { do: 'tell'; to: number; place: number; epoch: number }
-  /** Sent by the origin: notify the actor's thread that the origin's stream now goes there directly. */
+  /**
+   * Sent by the origin (the spawning thread): notify the actor's thread that the origin now sends frames there
+   * directly.
+   */
   | { do: 'known'; to: number; epoch: number }
   /** Ask the replacement of the actor's lost thread where the actor is. */
   | { do: 'ask'; to: number; epoch: number }
-  /** Send the held frames. */
+  /** Send the frames that the route has held back, now that their next hop is known. */
   | { do: 'flush' }
   /** Delete the route, which is not needed any more. */
   | { do: 'forget' }
@@ -85,37 +88,43 @@ export class Route<Held = unknown> {
   /** The highest known epoch. The next field is the actor's thread in that epoch, which may have been lost since. */
   epoch: number
   threadId: number
-  /** True if only the epoch is known. The origin, which knows the real location, is then assumed to be the location. */
+  /**
+   * True if the actor is known to have moved, but not where to. Frames then go to the origin, which knows the location.
+   */
   guessed = false
   /** The stream's next hop (this thread while the actor is here). `stamp` is the epoch by which it was chosen. */
   via: number
   stamp: number
   /** True if all frames sent to `via` are known to have been delivered. */
   clean: boolean
-  fence = 0 // the ticket of the outstanding fence, or 0
+  fence = 0 // the ticket of the unanswered fence, or 0
   readonly held: Held[] = []
   /** True if frames from other threads were forwarded since the stream was last known to be clean. */
   hasForwarded = false
-  /** The lost thread that the stream went or would go through, until its replacement is known; otherwise -1. */
+  /** The lost thread on the way to the actor, or -1. While set, frames are held until a new next hop is known. */
   blockedByLossOf = -1
   /** True if the move was committed to an unreachable node. All frames are held until the outcome is known. */
   doubted = false
-  used = false // since the last sweep
+  used = false // true if a frame was routed since the last sweep for unused routes
   /**
    * True if this thread replaced the origin and has yet to check that the actor is alive. The old origin may have
    * received the only notice that the actor stopped.
    */
   needsLivenessCheck = false
-  /** The epoch with which the actor last answered a fence. */
+  /**
+   * The epoch (move count) at which the actor last answered this route's fence, which confirmed its location; or -1.
+   */
   confirmedEpoch = -1
   /** The threads that have sent a fence and are notified of each move. The list moves with the actor. */
   subscribers: number[] = []
   fences = 0
   /** The epoch that the arriving actor will have. Frames stamped with this epoch belong to its mailbox. */
   arrivingEpoch = 0
-  /** The highest epoch by which the origin is known to route its stream. */
+  /**
+   * The highest epoch by which the origin is known to route. The route is kept until this reaches the current epoch.
+   */
   originEpoch = 0
-  /** For each thread, the last epoch of which it was notified. */
+  /** By thread: the epoch of the last location update sent to it, so that no update is sent twice. */
   readonly notifiedEpochs = new Map<number, number>()
   readonly #emit: (effect: RouteEffect, of: Route<Held>) => void
 
@@ -136,7 +145,9 @@ export class Route<Held = unknown> {
   get isOrphan(): boolean {
     return this.origin < 0 || this.awaitsReplacement(this.origin)
   }
-  /** True if none of this thread's frames is still in transit back to this thread. A move can start only then. */
+  /**
+   * True if none of this thread's frames is still in transit back to the actor here. The actor can move on only then.
+   */
   get settled(): boolean {
     return this.via === this.self && this.fence === 0
   }
@@ -153,7 +164,9 @@ export class Route<Held = unknown> {
     const { self, origin, threadId } = this
     return !this.resident && self !== origin && ![threadId, self].includes(this.replacementOf(threadId))
   }
-  /** Points the stream at this thread, after a fence if the stream is not clean. The route then becomes `settled`. */
+  /**
+   * For an actor that has arrived here, switches to local delivery, after a fence if earlier frames may be in transit.
+   */
   settle(): void {
     if (!this.resident || this.fence !== 0 || this.via === this.self || this.blockedByLossOf >= 0) return
     if (this.clean) this.#switchTo(this.self)
@@ -194,10 +207,12 @@ export class Route<Held = unknown> {
 
   /** Like `send`, for a frame received from thread `from`, which routed it by the epoch `stamp`. May return NOWHERE. */
   forward(stamp: number, from: number): number {
-    // The actor's host would not send the frame back, so the actor stopped there while its origin was lost.
+    // The actor's thread would not send the frame back to the origin, so the actor stopped there while its origin was
+    // lost.
     const cameBack = this.self === this.origin && this.phase === 'away' && from === this.threadId
     if (cameBack && stamp === this.epoch) return NOWHERE
-    // Routes of orphans are never forgotten. So a stay here that this route does not know was the actor's last one.
+    // Without an origin, routes are kept until the actor stops. A stamp newer than this route thus means that it has
+    // stopped.
     if (this.origin < 0 && this.phase === 'away' && stamp > this.epoch) return NOWHERE
     if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.arrivingEpoch)
       return this.self
@@ -262,7 +277,7 @@ export class Route<Held = unknown> {
     if (!this.isLost(this.target)) this.blockedByLossOf = -1
     else if (this.phase === 'away') this.blockedByLossOf = this.threadId
     const hasHeldFrames = this.held.length > 0
-    // The actor may have arrived here meanwhile, or be arriving.
+    // Keep the route if frames are held, or if the actor has arrived here meanwhile or is arriving.
     if (kind === 'end' && !hasHeldFrames && this.phase === 'away') return this.#emit({ do: 'forget' }, this)
     if (this.blockedByLossOf >= 0) return this.ask()
     this.#switchTo(this.target)
@@ -273,7 +288,7 @@ export class Route<Held = unknown> {
     else this.#emit({ do: 'flush' }, this)
   }
 
-  /** Applies a location update. The higher epoch wins. */
+  /** Records a report that the actor is on thread `location`, unless a higher epoch (a later move) is already known. */
   updateLocation(location: number, epoch: number): void {
     const isCommitted = this.phase === 'given'
     if (epoch < this.epoch || (epoch === this.epoch && !isCommitted && !this.guessed)) return
@@ -286,7 +301,7 @@ export class Route<Held = unknown> {
     }
     this.#resumeAfterLoss()
     this.#followLocation()
-    if (doubted) this.#emit({ do: 'flush' }, this) // before any later frame
+    if (doubted) this.#emit({ do: 'flush' }, this) // send the held frames before any later frame
   }
   /**
    * Handles a sign that the actor was on this thread in an epoch that this route does not know. The actor has stopped
@@ -387,7 +402,7 @@ export class Route<Held = unknown> {
     this.#switchTo(this.self)
   }
 
-  /** On the source: the actor is serialized and waits for the target's answer. */
+  /** On the source of a move: records that the serialized actor was offered to the target, whose answer is pending. */
   offer(): void {
     this.#step('offer')
   }
@@ -395,7 +410,7 @@ export class Route<Held = unknown> {
   rollBack(): void {
     this.#step('rollBack')
   }
-  /** On the source: makes the copy on thread `to` the live one. */
+  /** On the source of a move: records the commit, after which the actor lives on thread `to` and frames go there. */
   commit(to: number): void {
     this.#step('commit')
     this.epoch++
@@ -446,7 +461,7 @@ export class Route<Held = unknown> {
   /** Handles the loss of a thread. Frames sent through that thread have been returned or lost by now. */
   lost(thread: number): void {
     this.#unsubscribe(thread)
-    this.confirmedEpoch = -1 // the actor may have moved there unnoticed, and stopped with the thread
+    this.confirmedEpoch = -1 // the actor may have moved to the lost thread unnoticed
     if (this.via === thread) {
       this.fence = 0
       this.clean = true
@@ -477,7 +492,7 @@ export class Route<Held = unknown> {
   askOriginAfterLoss(): boolean {
     const { self, origin } = this
     if (this.phase !== 'away' || origin === self || origin < 0 || this.isLost(origin)) return false
-    this.#notifyLocation(origin) // the origin may have an older epoch
+    this.#notifyLocation(origin) // the origin may not know of the latest move
     this.guessed = true
     this.#askOrigin(this.epoch)
     return true

@@ -36,8 +36,8 @@ export class Routes extends MovedAddresses {
   declare protected readonly core: MovingThread
   readonly #all = new Set<LiveRoute>()
   /**
-   * The routes that may have forwarded frames in transit, held frames or an outstanding fence. Flush rounds prune the
-   * set.
+   * The routes that may have forwarded frames in transit, held frames or an unanswered fence. A flush sends a barrier
+   * along each, and removes the idle ones.
    */
   readonly busy = new Set<LiveRoute>()
   #isSweepScheduled = false
@@ -60,7 +60,7 @@ export class Routes extends MovedAddresses {
     if (this.core.peers.hasNoReplacement(address.home)) route.orphaned()
     else if (this.core.peers.awaitsReplacement(route.target)) route.lost(route.target)
     if (cell !== undefined) route.begin((route.cell = cell).extra?.epoch ?? 0)
-    // a replacement knows it only second-hand
+    // A replacement of the origin knows the actor only from reports, so it must check that the actor is alive.
     else route.needsLivenessCheck = route.origin === route.self && address.home !== route.self
     this.scheduleSweep()
     return route
@@ -108,21 +108,24 @@ export class Routes extends MovedAddresses {
     return true
   }
   /**
-   * Holds a frame. While the move is in doubt, an ask fails at once instead, unless it is for a keyed actor or its
-   * router.
+   * Holds a frame until its route is open. If the actor's move to an unreachable node is unconfirmed, an ask fails at
+   * once instead, unless it is for a keyed actor or its router.
    */
   #hold(route: LiveRoute, heldFrame: HeldFrame): void {
     if (route.doubted && !this.core.groups.isKeyed(route) && frame.kindIn(wordsOf(heldFrame)[1]!) === frame.ASK)
       this.core.inbound.undeliverable(heldFrame, 'doubt')
     else route.held.push(heldFrame)
   }
-  /** Fails the pending asks to an actor whose move is in doubt, unless the actor is keyed. */
+  /** Fails the pending asks to an actor whose move to an unreachable node is unconfirmed, unless the actor is keyed. */
   doubted(route: LiveRoute): void {
     if (this.core.groups.isKeyed(route)) return
     for (const ask of this.core.asks.to(route.address))
       ask.fail(this.core.failures.undelivered(route.address, ask.method, 'doubt', ask.ran))
   }
-  /** Routes a frame that was held earlier. Returns false if the frame is refused, which `mustDeliver` prevents. */
+  /**
+   * Routes an already encoded frame to its actor. Returns false if a full queue refuses it, which `mustDeliver`
+   * prevents.
+   */
   dispatch(anyAddress: Address, heldFrame: HeldFrame, mustDeliver = true): boolean {
     const address = this.of(anyAddress)
     const core = this.core
@@ -280,7 +283,7 @@ export class Routes extends MovedAddresses {
   finished(address: Address): void {
     const { local } = address
     const route = routeOf(address)
-    // an actor taken over from a lost thread is in the table
+    // An actor revived from a lost thread has a canonical address even without a route.
     if (route === undefined && local) return this.removeCanonical(address)
     const { takeover, nodes, peers } = this.core
     takeover.endedHere(address)

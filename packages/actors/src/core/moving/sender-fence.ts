@@ -30,7 +30,7 @@ interface PendingFlush {
 }
 
 export interface FlushPort<Actor> {
-  /** Returns the threads that a round must ask. */
+  /** Returns the threads that must confirm delivery of this thread's frames before a flush round is complete. */
   others(): readonly number[]
   /** Asks a thread to answer once all frames that it has received from this thread have been delivered. */
   askFlush(thread: number, ticket: number): void
@@ -40,7 +40,9 @@ export interface FlushPort<Actor> {
    * `includeOwn` adds the streams with an outstanding fence of this thread.
    */
   mark(ticket: number, includeOwn: boolean): number
-  /** Notifies the actor's new thread that the actor is settled. */
+  /**
+   * Notifies a moved actor's new thread that all its messages from the old thread are delivered, so it may send freely.
+   */
   settled(actor: Actor, thread: number): void
 }
 
@@ -146,20 +148,23 @@ export class FlushRounds<Actor> {
     for (const [actor, to] of leaving) this.#port.settled(actor, to)
     if (this.next.length > 0) this.#startRound()
   }
-  #forget(ticket: number, { resentTicket: marking }: PendingFlush): void {
+  #forget(ticket: number, { resentTicket }: PendingFlush): void {
     this.pendingFlushes.delete(ticket)
-    if (marking !== undefined) this.#resentTickets!.delete(marking)
+    if (resentTicket !== undefined) this.#resentTickets!.delete(resentTicket)
   }
 }
 
-/** Holds the frames that a moved actor sends between its arrival and the notice that it is settled. */
+/**
+ * Holds the frames that a moved actor sends from its new thread, so that they cannot overtake those from its old
+ * thread.
+ */
 export class SenderFence<Target, Held> {
   /** The thread that the actor came from. */
   readonly from: number
   readonly #ask: (target: Target, ticket: number) => void
   readonly #release: (target: Target, held: Held[]) => void
   readonly held = new Map<number, { target: Target; held: Held[]; after: (() => void)[] }>()
-  /** The barrier ticket of each target, by the target's `keyOf`. */
+  /** By target (`keyOf`): the ticket of the barrier whose answer releases the frames held for that target. */
   readonly tickets = new Map<unknown, number>()
   readonly #keyOf: (target: Target) => unknown
   last = 0
@@ -180,7 +185,9 @@ export class SenderFence<Target, Held> {
     this.#release = release
   }
 
-  /** True if frames to the target must be passed to `hold` instead of being sent. */
+  /**
+   * True if frames to the target must be passed to `hold`, because earlier ones from the old thread may be in transit.
+   */
   holds(target: Target): boolean {
     const ticket = this.tickets.get(this.#keyOf(target))
     return ticket === undefined || this.held.has(ticket)
@@ -272,7 +279,7 @@ export class SenderFences {
     const targets = rounds.leaving.map(([, to]) => to)
     const isAwaited = (): boolean => rounds.pendingFlushes.get(ticket)?.threads.has(main) === true
     this.#core.barriers.excuse(main, ticket, targets, isAwaited, () => {
-      this.#core.outbound.markAddressed(main) // the next round has to ask again
+      this.#core.outbound.markAddressed(main) // this round skips the stalled thread, so the next must ask it
       rounds.answered(main, ticket)
     })
   }
@@ -281,7 +288,7 @@ export class SenderFences {
   get pending(): number {
     return this.#rounds.pendingFlushes.size + this.#fences.size + this.#barriers.size
   }
-  /** True if all actors that have left this thread are settled. */
+  /** True if all messages that actors sent from this thread before moving away are known to be delivered. */
   get isSettled(): boolean {
     return this.#rounds.round === 0
   }
@@ -289,13 +296,13 @@ export class SenderFences {
   flushed(thread: number): Promise<void> {
     return new Promise(done => this.#rounds.flush(thread, done))
   }
-  /** Starts to settle an actor that has moved to thread `to`. */
+  /** Starts confirming delivery of the messages that an actor sent from here before it moved to thread `to`. */
   left(address: Address, to: number): void {
     this.#core.stalls.noteGuest(this.#core.platform.thread)
     this.#core.outbound.markAddressed(to) // the target's answer shows that the actor has arrived
     this.#rounds.left(address, to)
   }
-  /** Handles a flush request from another thread. */
+  /** Handles another thread's request to confirm that all frames it has sent here have been delivered. */
   asked(from: number, ticket: number): void {
     this.#core.barriers.flushRead(from, ticket)
     this.#rounds.asked(from, ticket)
@@ -304,7 +311,10 @@ export class SenderFences {
     this.#rounds.answered(from, ticket)
   }
 
-  /** Installs a sender fence for an actor that has moved here from thread `from`. */
+  /**
+   * Holds back the messages of an actor that has moved here, until those it sent from thread `from` have been
+   * delivered.
+   */
   arrived(cell: Cell, from: number): void {
     const { outbound, routes, platform } = this.#core
     const senderFence: Fence = this.makeFence(
@@ -327,7 +337,10 @@ export class SenderFences {
     return new SenderFence(...args)
   }
 
-  /** Calls `then` once all frames that are now held for the actor have been sent. */
+  /**
+   * Calls `then` once the frames that this recently moved actor has sent, and that its sender fence holds, have gone
+   * out.
+   */
   afterHeld({ address }: Cell, then: () => void): void {
     const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
     let left = held.length

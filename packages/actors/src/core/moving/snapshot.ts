@@ -82,11 +82,11 @@ export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor 
     if (isAutomatic) refuseLoss(cell)
     return snapshot
   } catch (error) {
-    entries.undo() // the channel ends in the snapshot stay here
+    entries.undo() // the move has failed, so take back the channel ends that were serialized
     throw error
   }
 }
-/** Throws MoveFailed if the state would arrive changed. */
+/** Throws MoveFailed if serializing would silently alter the state. Only automatic moves make this check. */
 function refuseLoss({ core, address, loaded, state }: Cell): void {
   const loss = core.platform.codec.findLoss(copiedParts(loaded!.behavior, state))
   if (loss === undefined) return

@@ -49,10 +49,15 @@ export interface MovingThread extends SupervisionThread {
     moved(name: string, address: Address, to: number): void
   }
   readonly stalls: SupervisionThread['stalls'] & {
-    /** Records the threads involved with an actor that moves to or from this thread. */
+    /**
+     * Flags the remote threads involved in a move that the hub did not see, so that the hub allows for them if their
+     * node fails.
+     */
     noteGuest(...threads: number[]): void
   }
-  /** Orders messages for a stalled main thread (core/cluster/order-barriers.ts). */
+  /**
+   * Keeps message order for a stalled main thread, so that moves need not wait for it (core/cluster/order-barriers.ts).
+   */
   readonly barriers: {
     excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void
     flushRead(from: number, ticket: number): void
@@ -79,7 +84,7 @@ export interface MovingThread extends SupervisionThread {
     readonly met: readonly number[]
     /** All other threads in the cluster that may host actors. */
     readonly everywhere: readonly number[]
-    /** `bounced` reports that all frames that this thread sent to a lost node have been returned. */
+    /** `bounced` handles the hub's marker that every frame this thread sent to a lost node has come back. */
     readonly losses: { bounced(ticket: number): void }
   }
   readonly takeover: SupervisionThread['takeover'] & TakeoverForMoves
@@ -92,7 +97,9 @@ interface TakeoverForMoves {
    * Buffers a frame for a lost thread that may get a replacement. Returns false if the caller should send the frame.
    */
   keeps(thread: number, frame: HeldFrame): boolean
-  /** Checks whether the actor's thread is lost, after its route has changed. */
+  /**
+   * After a route's location has changed, checks whether the actor's new thread is lost, and if so handles that loss.
+   */
   check(route: LiveRoute): void
   /** Records that a moved actor has stopped, so that it is not revived from a lost thread's checkpoint. */
   endedHere(address: Address): void
@@ -105,14 +112,22 @@ interface TakeoverForMoves {
 /** Tracks the threads that are shutting down gracefully, and their replacements (core/cluster/retire.ts). */
 interface RetirementsForMoves {
   has(thread: number): boolean
-  /** True if messages may go to the thread only for actors that have answered a fence from there. */
+  /**
+   * True if the thread's node was already leaving when first seen. Messages then go only to actors confirmed to be
+   * there.
+   */
   isStrange(thread: number): boolean
-  /** True if the first message for an actor must wait for the actor's location instead of going to this thread id. */
+  /**
+   * True if the thread is retiring or its node is leaving, so an actor must be located before a message is sent there.
+   */
   avoids(thread: number): boolean
   /** True if this thread will replace `thread` as an origin, and so must keep the routes of actors spawned there. */
   inherits(thread: number): boolean
   readonly isReplacement: boolean
-  /** `ended` records that an actor has stopped on another thread, and `moved` that it has moved. */
+  /**
+   * `ended` and `moved` pass on reports that an actor has stopped or moved, between a retiring thread and its
+   * replacement.
+   */
   ended(address: Address): void
   moved(address: Address, epoch: number, threadId: number): void
 }

@@ -20,13 +20,14 @@ export interface Job {
   readonly url: string
   readonly name: string
   /**
-   * The arguments, with undefined in place of those in `beside`. A plain list if all are primitives, otherwise packed.
+   * The offloaded call's arguments: a plain list if all are primitives, otherwise serialized. Byte arguments that are
+   * sent separately in `beside` appear here as undefined.
    */
   readonly args: readonly unknown[] | PackedBytes
   /** True if the packed value is the only argument rather than a list. */
   readonly single: boolean
   readonly beside: readonly ByteArgument[]
-  /** The number of bytes copied for the job. */
+  /** The number of bytes copied for the job's arguments, which counts against the limit of the pool's queue. */
   readonly bytes: number
 }
 
@@ -75,7 +76,7 @@ function extractMoved(args: unknown[]): TransferredArgument[] {
   return found
 }
 
-/** Copies a byte argument out of the list if all other arguments are primitives, which cannot share its buffer. */
+/** Copies a byte argument into its own buffer, bypassing the codec, if no other argument could share its memory. */
 function extractSoleBytes(args: unknown[]): ByteArgument[] {
   const at = args.findIndex(argument => !isPrimitive(argument))
   if (at < 0 || !args.every((argument, other) => other === at || isPrimitive(argument))) return []

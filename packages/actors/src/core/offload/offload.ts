@@ -26,7 +26,7 @@ export class OffloadValue {
 const defined = new Map<string, OffloadValue>()
 const clashes = new Set<string>()
 
-/** The key is unambiguous because a URL contains no space. */
+/** Returns an offloaded function's registry key. It is unambiguous because a URL contains no space. */
 const keyOf = (url: string, name: string): string => `${url} ${name}`
 
 export function defineOffload(url: string, name: string, work: Work): OffloadValue {

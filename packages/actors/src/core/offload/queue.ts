@@ -13,7 +13,7 @@ import type { FrameCodec, SystemLimits } from '../platform.ts'
 export interface Offloading {
   /** The codec for arguments and results. Pool threads have no actor system, so it rejects refs and channel ends. */
   readonly codec: FrameCodec
-  /** The maximum number of concurrent runs. */
+  /** The maximum number of offloaded calls that run at the same time. */
   readonly width: number
   /** Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. */
   run(job: Job, signal: AbortSignal): Promise<JobOutcome>
@@ -21,7 +21,7 @@ export interface Offloading {
   close(): Promise<void>
 }
 
-/** A run that is queued or active. */
+/** A call of an offloaded function that waits for a pool thread or runs on one. */
 export class QueuedRun {
   readonly job: Job
   readonly outcome: Promise<JobOutcome>

@@ -15,7 +15,7 @@ import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
 import type { OffloadThread } from './thread.ts'
 
-/** The caller's side of a run, on the thread that started it. */
+/** The caller's side of one call of an offloaded function, on the thread that made the call. */
 class Run {
   readonly name: string
   readonly number: number
@@ -24,7 +24,7 @@ class Run {
   userPromise: Promise<unknown>
   /** The run's entry in the pool's queue. Set only on thread 0. */
   queued: QueuedRun | undefined = undefined
-  /** The sets that contain this run until it settles. */
+  /** The sets of open runs, of the thread and of the owning actor, from which this run is removed when it settles. */
   readonly #lists: readonly Set<Run>[]
   #settled = false
   #resolve!: (value: unknown) => void
@@ -63,7 +63,7 @@ class Run {
   }
 }
 
-/** On thread 0: the runs that one other thread has requested. */
+/** On thread 0, which owns the pool: the offloaded calls that one other thread has requested. */
 class RemoteCaller {
   newest = 0
   readonly open = new Map<number, QueuedRun>()
@@ -74,7 +74,7 @@ class RemoteCaller {
 export class Offloads {
   readonly #core: OffloadThread
   readonly #open = new Set<Run>()
-  /** The open runs of each incarnation, keyed by its context. */
+  /** The unsettled offloaded calls of each actor incarnation, keyed by its context, to cancel them when it ends. */
   readonly #runsByIncarnation = new WeakMap<object, Set<Run>>()
   #lastNumber = 0
   #queue: RunQueue | undefined = undefined
@@ -134,7 +134,7 @@ export class Offloads {
     return runs
   }
 
-  /** True if the actor has an open run. */
+  /** True if the actor has an offloaded call that has not settled. */
   has({ context }: Cell): boolean {
     const runs = context && this.#runsByIncarnation.get(context)
     return runs !== undefined && runs.size > 0

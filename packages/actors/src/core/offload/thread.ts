@@ -9,7 +9,7 @@ export interface OffloadThread extends ContextThread {
   readonly offloads: Offloads
   readonly platform: ContextThread['platform'] & { readonly offloading: Offloading }
   readonly calls: ContextThread['calls'] & {
-    /** Thread 0 owns the pool. 'run' runs a job there, and 'cancelRun' cancels it. */
+    /** Asks thread 0, which owns the offload pool, to run a job. 'cancelRun' cancels it. */
     ask(thread: 0, operation: 'run', args: [number: number, job: Job], ordered: true): Promise<unknown>
     send(thread: 0, operation: 'cancelRun', args: [number: number]): void
   }

@@ -77,7 +77,10 @@ export interface NodeSettings {
   readonly over: NodeTransport | undefined
   /** The node's failure zone; empty if it has none. */
   readonly zone: string
-  /** The recovery that the node's data descends from (core/links/lineage.ts). Omitted if it has no data. */
+  /**
+   * Identifies the recovery from disk that this node's data descends from, so that nodes with diverged data do not join
+   * each other (core/links/lineage.ts). Omitted if the node has no data.
+   */
   readonly lineage?: number
   /**
    * Set if the cluster was recovered from this node's disk. The node then founds a cluster regardless of other nodes.
@@ -85,7 +88,7 @@ export interface NodeSettings {
   readonly foundsAlone?: true
 }
 
-/** The bytes that are queued or in flight to a node, and that it has not acknowledged. */
+/** A node's id, and the number of bytes queued or in flight to that node that it has not acknowledged. */
 export type Unconfirmed = readonly [id: string, bytes: number]
 
 /** A command from the main thread to the hub. */
@@ -93,7 +96,8 @@ export type HubCommand =
   | { readonly kind: 'behaviors'; readonly behaviors: readonly string[] }
   | { readonly kind: 'leave' }
   /**
-   * Flushes. The hub answers `said` when peers have received all that was sent, and this node's vote is handed over.
+   * Asks the hub to flush before a leave. It answers `said` once peers have received everything sent, and another
+   * member has taken over this node's vote.
    */
   | { readonly kind: 'say' }
   /** Asks for the unacknowledged bytes of each link. The hub answers `unconfirmed`. */

@@ -42,7 +42,7 @@ export class Peers {
     }
     return peer
   }
-  /** Records that a thread is gone. Returns false if that was already known. */
+  /** Records that a thread is gone, gracefully if `inOrder`. Returns false if that was already known. */
   lose(thread: number, inOrder: boolean): boolean {
     const peer = this.#recordOf(thread)
     if (peer.end !== undefined) return false
@@ -72,7 +72,10 @@ export class Peers {
   hasLost(thread: number): boolean {
     return this.someLost && this.#all.get(thread)?.end !== undefined
   }
-  /** True if the thread ended gracefully. Its actors whose location is unknown have then stopped. */
+  /**
+   * True if the thread ended gracefully, so any actor of it that is not known to have moved has stopped and was not
+   * lost.
+   */
   hasEnded(thread: number): boolean {
     return this.someLost && this.#all.get(thread)?.end === 'ended'
   }
@@ -99,7 +102,10 @@ export class Peers {
   answersFor(home: number): boolean {
     return this.#someMine && this.#all.get(home)?.mine === true
   }
-  /** Like `answersFor`, but only if `home` ended abruptly, so the fate of its unknown actors is unknown too. */
+  /**
+   * True if the current thread has taken over from `home` after a crash, so an actor not found here may have been lost
+   * rather than stopped.
+   */
   answersForLost(home: number): boolean {
     return this.answersFor(home) && !this.hasEnded(home)
   }
@@ -129,7 +135,7 @@ export class Peers {
   get gone(): number[] {
     return this.#filter(({ end, replacement }) => end !== undefined || replacement !== undefined)
   }
-  /** The threads whose revival is known to have finished. */
+  /** The lost threads whose replacement is known to have finished reviving their actors. */
   get done(): number[] {
     return this.#filter(({ revived }) => revived)
   }

@@ -1,6 +1,6 @@
 // Identifies the threads of all nodes: by number within this process, and by text between processes.
 //
-//   number   below FIRST_FAR: a thread of this process; otherwise an index into a table that its threads share
+//   number   below FIRST_REMOTE_THREAD: a thread of this process; otherwise an index into a shared table
 //   text     `name~incarnation/thread`: the same everywhere; `name~incarnation` is the node's id
 //
 // Invariants:
@@ -114,7 +114,9 @@ export function nameOf(id: string): string {
 // A place is a thread of this node, another node, or a thread of another node.
 //
 // Invariant: an accepted thread number names a thread that has existed, and resolves to its current replacement.
-export type ThreadLocation = { readonly thread: number } | { readonly node: string; readonly thread?: number | undefined }
+export type ThreadLocation =
+  | { readonly thread: number }
+  | { readonly node: string; readonly thread?: number | undefined }
 
 /** True if the place names a node. Unlike threads, nodes can come and go at any time. */
 export function isOnNode(place: ThreadLocation): boolean {

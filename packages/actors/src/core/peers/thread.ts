@@ -1,4 +1,6 @@
 // The part of a thread's core that core/peers depends on.
+//
+// `Core` (core/thread/core.ts) implements it, so core/peers need not import the layers above it.
 import type { NodeInfo } from './node-settings.ts'
 import type { Peers } from './peers.ts'
 import type { ThreadIds } from './thread-ids.ts'

@@ -17,19 +17,19 @@ import { CLOSE_GRACE_MS, stopAll } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
 
 export type CloseRequest =
-  /** Answers with the ranks of the actors to stop first. */
+  /** Begins the close. The reply lists this thread's behaviors with `stopping` hooks, and their stop order (rank). */
   | { readonly stage: 'begin' }
   | { readonly stage: 'stop'; readonly rank: number; readonly graceMs: number }
-  /** Answers once the given threads have received all frames from this thread. */
+  /** The thread replies once the given threads have received all of its frames. */
   | { readonly stage: 'flush'; readonly threads: readonly number[] }
-  /** Answers once the messages from the stopped actors are handled. The answer is true if there were any. */
+  /** Replies once the messages from the stopped behaviors `senders` are handled; with true if there were any. */
   | { readonly stage: 'settle'; readonly senders: readonly string[] }
-  /** Answers once the group proxies have forwarded the messages that they accepted. */
+  /** The thread replies once its group proxies have forwarded the messages that they accepted. */
   | { readonly stage: 'passOn' }
-  /** Answers once all actors selected by the `stop` stage have stopped. */
+  /** The thread replies once all actors that earlier `stop` stages selected have stopped. */
   | { readonly stage: 'await' }
   | { readonly stage: 'finish'; readonly graceMs: number }
-  /** Answers with a number that grows while the close makes progress here. */
+  /** The thread replies with a counter that grows while its close makes progress, to detect a stall. */
   | { readonly stage: 'progress' }
   | { readonly stage: 'cutOff' }
 
@@ -43,14 +43,14 @@ export class CloseStages {
   #hookedAtBegin = new WeakSet<Cell>()
   /** The actors that the `stop` stage is waiting for. */
   readonly #stopping = new Map<Cell, Promise<void>>()
-  /** The ranks for which the `stop` stage has run. */
+  /** The ranks (positions of behaviors in the stop order) whose actors the `stop` stage has already stopped. */
   readonly #stoppedRanks = new Set<number>()
   #messages: HookMessages | undefined = undefined
   #failures: CutOff[] = []
-  /** The actors whose hooks were cut off before they started. */
+  /** The actors whose `stopping` hooks must not run, because the close ran out of time before they started. */
   readonly #skipped = new WeakSet<Cell>()
   #progress = 0
-  /** True while the close, not the turn limit, decides how long a hook may take. */
+  /** True during a close, when its deadline, and not the turn limit, bounds how long a `stopping` hook may take. */
   isActive = false
 
   constructor(core: SupervisionThread) {
@@ -65,7 +65,7 @@ export class CloseStages {
   }
   /** Starts to track an actor's `stopping` hook, once the actor has a state on this thread. */
   track(cell: Cell): void {
-    // Each thread creates group proxies on demand, so their hooks have nothing to save.
+    // Ignore a group proxy's hook: each thread creates proxies on demand, so they have nothing to save.
     if (cell.loaded!.behavior.stopping === undefined || cell.extra?.group !== undefined) return this.untrack(cell)
     this.#hooked.add(cell)
     this.#core.platform.publishHooks?.(this.#hooked.size)
@@ -77,8 +77,8 @@ export class CloseStages {
     if (this.#hookedAtBegin.delete(cell) || this.#core.closing) this.#progress++
   }
   /**
-   * True for a keyed actor whose rank has already been stopped. It must not start, as its hook would find its stores
-   * stopped.
+   * True if a keyed actor must not start because the close has already stopped the actors of its behavior. Its
+   * `stopping` hook would find the stores that it needs stopped.
    */
   refusesStart(cell: Cell): boolean {
     return this.isActive && cell.extra?.as !== undefined && this.#stoppedRanks.has(rankOf(cell))
@@ -87,8 +87,8 @@ export class CloseStages {
     return this.#skipped.has(cell)
   }
   /**
-   * Handles an error from a `stopping` hook. An expired ask means that the hook ran out of time, and counts as a
-   * cut-off.
+   * Records an error from a `stopping` hook during a close. Only an expired ask counts: the hook ran out of time, so
+   * its actor is reported as cut off.
    */
   hookFailed(cell: Cell, error: unknown): void {
     if (this.isActive && error instanceof Expired) this.#failures.push(describe(cell, 'expired'))
@@ -176,7 +176,7 @@ export class CloseStages {
     for (const cell of this.#messages?.giveUp() ?? []) this.#failures.push(describe(cell, 'unhandled'))
   }
 
-  /** Ends the hooks that the close waits for. Returns their actors, and all others that have lost work. */
+  /** Aborts the `stopping` hooks that the close still waits for. Returns all actors whose work was cut off. */
   #cutOff(): CutOff[] {
     const isAwaited = (cell: Cell): boolean => this.#core.closing || this.#stopping.has(topOf(cell))
     const cells = [...this.#hooked].filter(cell => cell.state !== NO_STATE && isAwaited(cell))
@@ -198,14 +198,14 @@ export class CloseStages {
 export type Ranked = readonly [rank: number, behavior: string]
 
 /**
- * Returns the actor's stop rank: its protocol number. Protocols are numbered in order of first use, and a behavior's
- * dependencies are usually spawned before it.
+ * Returns the actor's position in the close's stop order, highest first. It is the protocol number: protocols are
+ * numbered in order of first use, so a behavior usually stops before its dependencies.
  */
 function rankOf({ extra, address }: Cell): number {
   return (extra?.as ?? address).protocol.number
 }
 
-/** True if the actor hosts or serves others, as a group proxy, a shard, a replica or a store does. */
+/** True if the close must stop the actor last because it serves others, as a proxy, shard, replica or store does. */
 function stopsLast({ extra }: Cell): boolean {
   if (extra === undefined) return false
   return extra.stopsLast || (extra.as === undefined && (extra.resident || extra.leased || extra.group !== undefined))

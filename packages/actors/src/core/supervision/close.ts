@@ -16,8 +16,8 @@ import type { SupervisionThread } from './thread.ts'
 /** The options of `system.close`. */
 export interface CloseOptions {
   /**
-   * ms after which `stopping` hooks are cut off; may be `Infinity`. By default there is no such limit while hooks keep
-   * ending, and they are cut off when none has ended for 10 s.
+   * The time in ms after which `stopping` hooks are cut off; may be `Infinity`. By default there is no such limit while
+   * hooks keep ending, and they are cut off when none has ended for 10 s.
    */
   readonly deadline?: number | undefined
 }
@@ -25,16 +25,16 @@ export interface CloseOptions {
 /** Without a deadline, hooks are cut off when the close has made no progress for this long. */
 const STALL_TIMEOUT_MS = 10_000
 /**
- * A thread that has not answered for this long counts as blocked. It is also enough for open turns to end or be
- * revoked.
+ * During a close, a thread that has not answered for this long counts as blocked. The time exceeds the grace period, so
+ * that open turns can end or be revoked first.
  */
 const ANSWER_TIMEOUT_MS = CLOSE_GRACE_MS + 1_000
-/** The last stage gets at least this long, even after the deadline, so that stores can flush. */
+/** The close's last stage gets at least this long, even after the deadline, so that stores can flush. */
 const MIN_LAST_STAGE_MS = 500
-/** How long a thread may take to report the hooks that it cuts off. */
+/** How long the close waits for a thread to report the `stopping` hooks that it has aborted. */
 const CUT_OFF_TIMEOUT_MS = 1_000
 const PROGRESS_INTERVAL_MS = 100
-/** The maximum number of times that a hook's message may be forwarded while the close still waits for it. */
+/** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
 
 /** Validates the options of `system.close`. Throws InvalidCall. */
@@ -85,8 +85,8 @@ function describeCutOff(actors: readonly CutOff[], unnamed: number): string {
 }
 
 /**
- * Runs only the hook stages, for a node that leaves with actors that could not move. `close` later reports any
- * cut-offs.
+ * Stops only the actors with `stopping` hooks, for a node that leaves the cluster with actors that could not move. A
+ * later `close` reports the hooks that were cut off.
  */
 export async function stopHookedActors(core: SupervisionThread, others: readonly number[]): Promise<void> {
   const close = new Close(core, others, undefined)
@@ -98,9 +98,9 @@ export async function stopHookedActors(core: SupervisionThread, others: readonly
 class Close {
   readonly #core: SupervisionThread
   readonly threads: readonly number[]
-  /** When the deadline passes, by the platform's clock. Undefined if there is none. */
+  /** The close's deadline, in ms of the platform's clock. Undefined if there is none. */
   readonly #until: number | undefined
-  /** The last count of progress from each thread. */
+  /** Each thread's last reported progress counter. A change means that the close has not stalled. */
   readonly #progress = new Map<number, number>()
   /** For each thread, how long its answer to a progress query has been outstanding. */
   readonly #silentMs = new Map<number, number>()
@@ -116,7 +116,7 @@ class Close {
     this.#until = deadline === undefined ? undefined : core.platform.now() + deadline
   }
 
-  /** Stops the actors with hooks, one behavior after the other, and lets the rest handle what the hooks have sent. */
+  /** Stops the actors with `stopping` hooks, one behavior at a time, and waits until their messages are handled. */
   async stopHooked(): Promise<void> {
     const ranked = [...(await this.#stage<Ranked[]>({ stage: 'begin' })).values()].flat()
     const ranks = [...new Set(ranked.map(([rank]) => rank))].sort((a, b) => b - a)
@@ -143,7 +143,7 @@ class Close {
     await this.#ask(this.threads, { stage: 'await' }, () => this.#stalledMs >= STALL_TIMEOUT_MS)
   }
 
-  /** Stops all other actors, and waits for the hooks that are left. */
+  /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(hasHooks: () => boolean, pendingOn: (thread: number) => number): Promise<void> {
     const graceMs = Math.max(this.#remainingMs, MIN_LAST_STAGE_MS) / 3
     await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
@@ -156,8 +156,8 @@ class Close {
     })
   }
   /**
-   * True if the last stage has stalled. It may start after an earlier stall, so its open turns first get their full
-   * time.
+   * True if the close's last stage has stalled. The stall may have begun in an earlier stage, so open turns first get
+   * their full grace period.
    */
   #stalled(waitedMs: number, timeoutMs: number): boolean {
     return this.#stalledMs >= timeoutMs && waitedMs >= ANSWER_TIMEOUT_MS

@@ -33,9 +33,9 @@ export function dependentsOf({ routes, directory, platform }: SupervisionThread,
 }
 
 /**
- * Rechecks the watches, children and parent of an actor that has moved here, as it may have missed a loss while in
- * transit. If a node was lost, checks all remote ones, because this thread's routes may be stale. An actor from another
- * node also checks the local ones, which may have stopped meanwhile.
+ * Rechecks the watched actors, children and parent of an actor that has moved here, as it may have missed their loss
+ * while in transit. If any node was lost, checks all that run on other threads, because this thread's routes may be
+ * stale. For an actor from another node, also checks those on this thread, which may have stopped meanwhile.
  */
 export function recheckRelatives(cell: Cell, isFromRemoteNode: boolean): void {
   const core = threadOf(cell)

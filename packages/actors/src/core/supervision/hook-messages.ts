@@ -19,9 +19,9 @@ const PROXY_TIMEOUT_MS = 2_000
 export class HookMessages {
   readonly #core: SupervisionThread
   readonly #onProgress: () => void
-  /** For each actor, the number of the last turn that it had open or waiting when the close began. */
+  /** For each actor: the number of its last turn for messages from before the close, which are not waited for. */
   readonly #backlog = new WeakMap<Cell, number>()
-  /** The actors that the latest wait covers, each with the last turn number in which it can handle a hook's message. */
+  /** The actors that `handled` is waiting for, each with the last turn number that can hold a hook's message. */
   #receivers = new Map<Cell, number>()
 
   constructor(core: SupervisionThread, onProgress: () => void) {
@@ -31,12 +31,12 @@ export class HookMessages {
   }
 
   /**
-   * Resolves once the current messages from the behaviors in `senders` are handled. The result is true if there were
-   * any.
+   * Resolves once the messages that the `senders` behaviors have sent so far during the close are handled. The result
+   * is true if there were any.
    */
   async handled(senders: ReadonlySet<string>): Promise<boolean> {
     const cells = [...this.#core.directory].filter(cell => this.#hasMessageFrom(cell, senders))
-    // An actor's self-calls alternate with its messages, so allow for their turns too.
+    // An actor's timers and notices take turns between its messages, so allow KINDS turns per message.
     const receivers = new Map(cells.map(cell => [cell, cell.turns + KINDS * waitingFor(cell)]))
     this.#receivers = receivers
     for (let pause = 1; receivers.size > 0 && this.#receivers === receivers; pause = nextPause(pause)) {
@@ -71,7 +71,7 @@ export class HookMessages {
     }
   }
 
-  /** Abandons the current wait, and returns the actors that it still covered. */
+  /** Stops waiting for the hooks' messages, and returns the actors that have not handled theirs. */
   giveUp(): Cell[] {
     const cells = [...this.#receivers.keys()]
     this.#receivers = new Map()

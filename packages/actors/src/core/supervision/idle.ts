@@ -15,7 +15,7 @@ import { threadOf } from './thread.ts'
 
 /** True if the actor has work in progress. `asking` is the actor's turn that makes the check, which does not count. */
 export function hasWork(cell: Cell, asking?: Turn): boolean {
-  // Do not short-circuit these checks: each refreshes data that the next call relies on.
+  // Do not short-circuit these checks: each clears a flag or queries other threads for the next idle check.
   const hasCalledItself = takeSelfCalls(cell)
   const childrenWork = hasWorkingChildren(cell)
   return owesReplies(cell) || childrenWork || hasCalledItself || hasOwnWork(cell, asking)
@@ -95,7 +95,9 @@ export function stopIfIdle(cell: Cell | undefined): Promise<boolean> {
   })
 }
 
-/** Decides a pending `stopIfIdle`. Returns true while it waits for an open turn, during which no new turn may start. */
+/**
+ * Resolves a pending `stopIfIdle`, or returns true if a timer's or watch's turn must end first. No turn starts then.
+ */
 export function decideIdleStop(cell: Cell): boolean {
   const extra = cell.extra!
   const stops = !hasWork(cell)

@@ -44,7 +44,7 @@ import { identify, keyOf } from '../actors/keys.ts'
 /** The life cycle operations that core/turns calls. */
 export const lifecycle: Lifecycle = { proceed, fault, expire, attend, requestStop }
 
-/** Called when the scheduler runs a cell that is not in status 'running'. */
+/** Starts a newly spawned actor, or stops one that was asked to stop before it ran. The scheduler calls this. */
 function proceed(cell: Cell): void {
   const { status, extra } = cell
   if (status === 'waiting' && cell.state === NO_STATE && extra?.stopping) beginStopping(cell, 'stopped', undefined)
@@ -225,7 +225,7 @@ function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: 
       return beginStopping(cell, 'faulted', core.failures.fault(error, address, method))
     case 'escalate': {
       const failure = core.failures.fault(error, address, method)
-      core.checkpoints.gone(cell) // sends its outbox, which the fault must not overtake
+      core.checkpoints.gone(cell) // flushes its outbox, so that the fault cannot overtake its messages
       if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure, cell)
       return beginStopping(cell, 'faulted', failure)
     }
@@ -301,7 +301,7 @@ export function stopped(cell: Cell | undefined, drain: boolean): Promise<void> {
   })
 }
 
-/** Stops an actor that has moved. If its new thread is lost, the actor counts as stopped. */
+/** Passes a stop request on to an actor that has moved. If its new thread is lost, the actor counts as stopped. */
 async function stopElsewhere({ core, address }: Cell, drain: boolean, done: (() => void) | undefined): Promise<void> {
   await Promise.allSettled([core.stop(address, drain)])
   done?.()
@@ -494,7 +494,7 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)
 }
 
-/** Answers the calls of `stop`, once the actor's name is free and its last messages are sent. */
+/** Resolves the callers of `stop` once the stopped actor's name is free and its last messages are sent. */
 function confirmStop(cell: Cell, callbacks: readonly (() => void)[], freed: Promise<void> | undefined): void {
   const stopped = (): void => {
     for (const done of callbacks) done()

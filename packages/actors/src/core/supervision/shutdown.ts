@@ -46,8 +46,8 @@ export async function stopAll(core: SupervisionThread, graceMs: number): Promise
 }
 
 /**
- * Stops group proxies and routers, which hold messages for stopped actors, so that the turns waiting on them can end.
- * This repeats because any call may create a new proxy. If `isLate`, revokes all other turns as well.
+ * During a close: stops group proxies and routers, which hold messages for stopped actors, so that the turns waiting on
+ * them can end. It runs repeatedly, as any call may create a new proxy. If `isLate`, ends all other open turns too.
  */
 function endHopelessWaits(core: SupervisionThread, residents: WaitingResidents, isLate: boolean): void {
   for (const cell of [...core.directory]) {
@@ -83,7 +83,7 @@ export function rejectAsks(core: SupervisionThread): void {
   for (const ask of [...core.asks]) failClosed(ask)
 }
 
-/** Fails the given asks to actors of a lost thread, except those that the thread never read. */
+/** Fails asks to actors of a lost thread. Asks that the thread never read are left to its replacement. */
 export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: number, cause?: unknown): void {
   for (const ask of asks) {
     if (core.takeover.isUnread(ask.number)) continue

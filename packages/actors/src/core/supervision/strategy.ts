@@ -13,7 +13,7 @@ export type SupervisionDecision =
   | { readonly kind: 'stop' }
   | { readonly kind: 'escalate' }
 
-/** The times of the restarts within the window, oldest first. */
+/** The times of an actor's restarts in the last `within` ms, oldest first. They count towards the restart limit. */
 export type Restarts = readonly number[]
 
 const DEFAULT_MAX_RESTARTS = 5

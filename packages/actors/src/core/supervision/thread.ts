@@ -15,7 +15,7 @@ export interface SupervisionThread extends ChannelThread {
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
   readonly closeStages: CloseStages
-  /** On the main thread: the actors that `leave` has cut off. The following `close` reports them. */
+  /** On the main thread: the actors whose `stopping` hooks `leave` ended early. The following `close` reports them. */
   cutOffByLeave: readonly CutOff[]
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
@@ -47,10 +47,10 @@ export interface SupervisionThread extends ChannelThread {
      */
     begin(cell: Cell): void
     started(cell: Cell): TroupeError | undefined
-    /** Called when an actor resumes after a fault. */
+    /** Notifies checkpointing that supervision resumes an actor, with its current state, after a fault. */
     resumed(cell: Cell, fault: unknown): void
     lifeEnded(cell: Cell): void
-    /** Called when an actor begins to stop, so that it is not revived. */
+    /** Called when an actor begins to stop, so that it is not revived from its checkpoint if this thread is lost. */
     gone(cell: Cell): void
   }
   readonly handoffs: {
@@ -58,7 +58,7 @@ export interface SupervisionThread extends ChannelThread {
     readonly senders: {
       /** Resolves once all frames that this thread has sent to `thread` have been delivered. */
       flushed(thread: number): Promise<void>
-      /** Calls `then` once all frames that are held for the actor after a move have been sent. */
+      /** Calls `then` once the outgoing messages that a just moved actor had to hold back have been sent. */
       afterHeld(cell: Cell, then: () => void): void
     }
   }
@@ -77,15 +77,15 @@ export interface SupervisionThread extends ChannelThread {
   readonly calls: ChannelThread['calls'] & SupervisionCalls
 }
 
-/** The source side of moves (core/moving/departures.ts). */
+/** The operations on actors that are moving away from this thread (core/moving/departures.ts). */
 interface DeparturesForSupervision {
   /** Starts the actor's next requested move, if there is one and it can start now. */
   tryStartMove(cell: Cell): void
   /** Starts the actor's move, now that its turns have ended. */
   depart(cell: Cell): void
   /**
-   * Queues `later` and returns true if the actor has an outstanding offer. The call then runs wherever the actor ends
-   * up.
+   * If the actor has been offered to another thread and the move is undecided, returns true and runs `later` once it is
+   * decided. Otherwise returns false.
    */
   defers(cell: Cell, later: () => void): boolean
   ended(cell: Cell): void
@@ -103,13 +103,13 @@ interface SupervisionCalls {
   childFault(parent: Address, error: TroupeError, child: Cell): void
   /** Resolves to true if an actor on another thread has work in progress, or if that thread cannot determine it. */
   hasWork(address: Address): Promise<boolean>
-  /** Returns which of the given asks of a thread still wait for their replies. */
+  /** Returns those of the ask numbers that still wait for a reply on the asking thread. Used by idle checks. */
   openAsks(thread: number, numbers: readonly number[]): Promise<readonly number[]>
-  /** Runs a stage of the close on another thread of this node. */
+  /** Runs one stage of the system's close on another thread of this node. */
   close(thread: number, request: CloseRequest): Promise<unknown>
   /**
-   * `parented` checks that a child is alive; if not, its parent forgets it. `orphaned` checks that a parent is alive;
-   * if not, the child stops.
+   * Rechecks a parent and child on different threads after a loss. `parented` makes the parent forget a child that has
+   * ended. `orphaned` stops a child whose parent has ended.
    */
   parented(child: Address, parent: Address): void
   orphaned(parent: Address, child: Cell): void

@@ -6,7 +6,7 @@
 const pending: (() => void)[] = []
 let isRunning = false
 
-/** Runs `continuation` now, or right after the continuation that makes this call. */
+/** Runs `continuation` now or, if called from another continuation, after that returns, so the stack stays flat. */
 export function runUnnested(continuation: () => void): void {
   pending.push(continuation)
   if (isRunning) return

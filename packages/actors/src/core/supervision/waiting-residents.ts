@@ -21,7 +21,7 @@ export class WaitingResidents {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Adds the actor and returns true if it is a root resident that must wait for actors that it watches. */
+  /** Delays the actor's stop and returns true if it is pinned to this node, has no parent, and watches live actors. */
   add(cell: Cell): boolean {
     const waits = cell.parent === undefined && cell.extra?.resident === true && this.#watchedBy(cell).length > 0
     if (waits) this.#waiting.add(cell)

@@ -102,7 +102,9 @@ const calls = {
       queuePipedResult(cell!, cell!.methodNamed(pipe.method), copies)
     },
   ),
-  /** Delivers a numbered message, unless it is a duplicate. */
+  /**
+   * Delivers a message that carries its sender's sequence number, unless the actor has already received that number.
+   */
   once: byAll(
     ['ref', 'text', 'whole', 'text', list('any')],
     (core, [ref, ...message]: [ActorRef, ...NumberedMessage]) =>
@@ -121,7 +123,10 @@ const calls = {
    * (runtime/paths/paths.ts).
    */
   path: byAll([], (core, _, from) => core.platform.path?.(from)),
-  /** A thread's answer to the coordinator of a roll call. `allPresent` is the result (core/cluster/roll-call.ts). */
+  /**
+   * Tells the coordinator that the sending thread knows of a node's loss. Once all have, the coordinator sends
+   * `allPresent` (core/cluster/roll-call.ts).
+   */
   present: byAll(
     ['text', 'text', list('thread')],
     (core, [id, sum, notified]: [string, string, ThreadNumber[]], from) =>
@@ -218,7 +223,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
       else ended(watcher, how)
     })
   }
-  /** Resolves when earlier messages from `thread` have reached the actor, so that a promise may report an end to it. */
+  /**
+   * Resolves when earlier messages from `thread` have reached `cell`, so that its awaited stop of an actor there cannot
+   * overtake them.
+   */
   async afterMessagesFrom(thread: number, cell: Cell): Promise<void> {
     if (isAlive(cell)) await this.#flushKey(thread, cell.extra?.as)
     holdPipedResults(cell)
@@ -239,7 +247,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const retry = (): Promise<boolean> => this.hasEnded(address)
     return (await this.askActor(address, 'hasEnded', [ref(address)], false, retry).catch(() => false)) === true
   }
-  /** Stops the actor if it is idle. It is not idle while `by`, which sends its messages, holds any after a move. */
+  /**
+   * Stops the actor if it is idle, and resolves with true if so. It is not idle while the sender `by` has just moved
+   * and still holds back messages for it.
+   */
   async stopIfIdle(address: Address, by: Cell | undefined): Promise<boolean> {
     const { cell, gone } = this.#locate(address)
     if (fenceTo(by, address) !== undefined) return false

@@ -144,7 +144,7 @@ export class Core extends Messaging implements BalanceThread {
     return new Handoffs(this)
   }
 
-  /** The core itself. As a Receiver, it leaves the refs in a value without an owner. */
+  /** Returns this core, so that it can be the receiver of a decoded value. Refs in such a value belong to no actor. */
   get core(): Core {
     return this
   }
@@ -331,7 +331,7 @@ export class Core extends Messaging implements BalanceThread {
       if (this.#mailboxes.length < POOLED_MAILBOXES) this.#mailboxes.push(mailbox)
     } else if (this.#large.length < POOLED_LARGE_MAILBOXES) this.#large.push(mailbox)
   }
-  /** Allocates a new spare turn, because the current one stays open. */
+  /** Allocates a new reusable Turn object, because the current one is kept by a handler that has not finished. */
   keepSpare(): void {
     this.spare = new Turn()
   }

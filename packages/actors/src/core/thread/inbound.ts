@@ -64,7 +64,10 @@ export class Inbound {
     else ask.settle(((head >>> 2) & 63) === 0 ? undefined : this.#readSingle(head, bytes, body))
   }
 
-  /** True if the frame's actor is local, or is known to have ended. Otherwise the frame has been forwarded or held. */
+  /**
+   * True if the frame's actor is local, or is known to have ended. Otherwise forwards or holds the frame, and returns
+   * false.
+   */
   #isHere(address: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     const { routes, takeover } = this.#core
     if (address.route !== undefined) return routes.routeIncoming(address, bytes, words, start, from)

@@ -1,4 +1,6 @@
 // The complete interfaces between a thread's core and its platform, in both directions.
+//
+// core/platform.ts has only the services that every part of the core may use.
 import type { Core } from './core.ts'
 import type { Loader } from '../behaviors/thread.ts'
 import type { Offloading } from '../offload/queue.ts'

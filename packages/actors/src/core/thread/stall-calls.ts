@@ -6,14 +6,23 @@ import { numbersOf, type ThreadNumber } from '../values/local-numbers.ts'
 import { byAll, byNode, list } from './call-schemas.ts'
 
 export const stallCalls = {
-  /** The hub intercepts this call to the main thread, and answers if that thread is stalled. The thread ignores it. */
+  /**
+   * Asks whether a main thread is stalled and need not be awaited. Its hub intercepts and answers; the thread ignores
+   * the call.
+   */
   vouch: byAll(['whole', list('text'), 'flag'], () => {}),
   vouched: byAll(['whole', list('thread')], (core, [ticket, threads]: [number, ThreadNumber[]], from) =>
     core.stalls.vouched(ticket, from, numbersOf(threads)),
   ),
-  /** A notice for this process's hub. No thread receives it. */
+  /**
+   * Tells this process's hub about names and moved actors, so that it can answer for a stalled main thread. No thread
+   * receives it.
+   */
   hubNotice: byNode(() => {}),
-  /** Sent by the source thread of moved actors when a stalled main thread has not answered its flush. */
+  /**
+   * From a moved actor's old thread to its new one, when a stalled main thread has not answered a flush: send that main
+   * thread a barrier, so that it keeps the actor's messages in order.
+   */
   sendBarrier: byAll(['thread', 'whole'], (core, [main, ticket]: [ThreadNumber, number], from) =>
     core.barriers.send(main.number, from, ticket),
   ),

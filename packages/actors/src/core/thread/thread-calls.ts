@@ -73,13 +73,13 @@ export const threadCalls = {
   }),
   /** Moves all movable actors to other nodes. */
   drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
-  /** Stops the actors that remain on the receiving thread. */
+  /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
   empty: byNode((core, [until, noticeEnd]: [number, number]) => core.retirements.empty(until, noticeEnd)),
-  /** Retires the receiving thread. Resolves when no other node needs it. */
+  /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */
   retire: byNode((core, [replacement, until]: [number, number]) => core.retirements.retire(replacement, until)),
   /**
-   * From a remote thread that is about to end: names its replacement. Resolves when this thread has stopped sending to
-   * it.
+   * From a retiring remote thread, which names its replacement: disconnect from it. Resolves once everything sent to it
+   * has been delivered.
    */
   retires: byAll(
     ['thread', list('thread'), 'text'],
@@ -87,7 +87,10 @@ export const threadCalls = {
       core.retirements.part(from, replacement.number, numbersOf(parted), sum),
     2,
   ),
-  /** From a leaving node: asks this thread to take over from the listed threads. Throws NodeRefused. */
+  /**
+   * From a leaving node: asks this thread to replace the listed threads. Throws NodeRefused if this node is leaving
+   * too.
+   */
   standIn: byAll([list('thread')], (core, [threads]: [ThreadNumber[]]) => core.retirements.agree(numbersOf(threads))),
   /** Resolves when the receiving thread has loaded the code of all upgrades. */
   upgraded: byNode(core => core.upgrades.ready),
@@ -99,7 +102,10 @@ export const threadCalls = {
   spoken: byAll([list('thread'), list('thread')], (core, [lost, done]: [ThreadNumber[], ThreadNumber[]], from) =>
     core.takeover.onReport(from, numbersOf(lost), numbersOf(done)),
   ),
-  /** From a replacement: it has revived the actors of the listed threads. The second list has their names. */
+  /**
+   * From a replacement: it has revived the actors of the listed lost threads. The second list has the actor names that
+   * stay taken.
+   */
   revived: byAll([list('thread'), list('text')], (core, [lost, names]: [ThreadNumber[], string[]], from) => {
     core.takeover.revived(numbersOf(lost))
     core.names.revived(from, names)
@@ -112,8 +118,8 @@ export const threadCalls = {
   node: byHub((core, [node]: [NodeInfo]) => core.nodes.update(node)),
   nodeDown: byHub((core, [id, why]: [string, string]) => core.nodes.down(id, why)),
   /**
-   * From a thread that has learned that a node is down. It lists the threads of its node that will report too, and the
-   * replacements of threads that ended cleanly.
+   * A thread's acknowledgement that a node is down. It lists the other threads of the sender's node, which will
+   * acknowledge too, and the lost node's gracefully retired threads with their replacements.
    */
   downHeard: byAll(
     ['text', list('thread'), list('thread'), list('thread')],
@@ -123,7 +129,9 @@ export const threadCalls = {
       core.nodes.losses.heard(id, others, from)
     },
   ),
-  /** From a remote thread: the nodes and threads that were lost earlier, with the threads' replacements. */
+  /**
+   * From a remote thread: the nodes that departed before this thread knew them, with the replacements of their threads.
+   */
   goneBefore: byAll(
     [list('text'), list('thread'), list('thread')],
     (core, [ids, threads, replacements]: [string[], ThreadNumber[], ThreadNumber[]]) =>

@@ -7,21 +7,21 @@ import type { ActorRef } from '../actors/ref.ts'
 import type { Turn } from './turn.ts'
 
 export interface ActorFeed {
-  /** True if a page or a program subscribes to the actor. */
+  /** True if the actor's feed has a subscriber, such as a browser page or another program. */
   readonly hasListeners: boolean
-  /** Buffers an event of the turn. `to` is the actor that stores the event, if it is durable. */
+  /** Buffers an emitted event until its turn ends. For a durable event, `to` is the actor that stores it. */
   emit(turn: Turn | undefined, name: string, data: unknown, to?: ActorRef): void
   /** Returns the number of events that the turn has emitted so far. */
   count(turn: Turn | undefined): number
   /** Sends the durable events of a successful turn to their store. Settles when they are stored. */
   store(turn: Turn | undefined): Promise<unknown> | undefined
-  /** Commits the buffered events of a successful turn. */
+  /** Adds a successful turn's buffered events to the updates that `publish` sends after the checkpoint. */
   commit(turn: Turn | undefined, isReadonly: boolean): void
   /** Sends the committed updates to the subscribers. */
   publish(): void
   /** Discards the events of a failed turn, or of all turns if none is given. Keeps the first `count` events. */
   discard(turn?: Turn, count?: number): void
-  /** Notifies the feed that a new incarnation has started, with a new state. */
+  /** Notifies the feed that its actor has started or restarted, so the state that subscribers see is new. */
   onStarted(): void
   /** Ends the feed because its actor has ended. */
   end(): void
@@ -43,8 +43,8 @@ export interface SubscriptionWire {
   readonly name: string
   readonly method: string
   readonly args: readonly unknown[]
-  /** The id of the last received event; empty until the publisher first answers. */
+  /** The id of the last received event, from which the subscription resumes. Empty until the publisher answers. */
   at: string
 }
-/** An actor's subscriptions, by the number that it has sent to the publisher. */
+/** An actor's subscriptions to other actors' events, by the number that identifies each to its publisher. */
 export type ActorSubscriptions = Map<number, SubscriptionWire>

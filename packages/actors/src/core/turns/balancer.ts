@@ -6,7 +6,7 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import type { Cell } from './cell.ts'
 
 export interface Balancer {
-  /** Replaces `cell.run()`. Runs a batch of turns, moves the actor away, or queues it again later. */
+  /** Called instead of `cell.run()`: runs a batch of turns, moves the actor to another thread, or requeues it. */
   run(cell: Cell): void
   /** Chooses the thread for a new actor that has no parent and no explicit placement. */
   chooseThread(protocol: Protocol): number

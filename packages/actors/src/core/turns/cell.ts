@@ -65,7 +65,7 @@ export class Cell implements LiveActor {
   pinned: boolean | undefined = undefined
   init: unknown
   parent: Address | undefined
-  /** The handle of the actor's spawn record in the vault; 0 if it has none. */
+  /** The handle of the actor's spawn record in the vault (shared memory that outlives a thread); 0 if it has none. */
   record = 0
   /** Called when the actor has started, or with the error that prevented its start. */
   onStart: ((error: TroupeError | undefined) => void) | undefined = undefined
@@ -90,7 +90,7 @@ export class Cell implements LiveActor {
     const { turn } = this
     const beside = this.extra?.concurrentTurns
     if (beside === undefined || beside.size === 0) return turn
-    // The spare turn is running right now. A suspended turn can be identified only if it is the only open one.
+    // Only a handler that is running synchronously uses `spare`. A suspended turn is known only if no other is open.
     if (turn !== undefined) return turn === this.core.spare ? turn : undefined
     return beside.size === 1 ? beside.values().next().value : undefined
   }
@@ -107,7 +107,7 @@ export class Cell implements LiveActor {
     for (const turn of this.extra?.concurrentTurns ?? []) if (turn.serial === serial) return turn
     return undefined
   }
-  /** The cell itself. As a Receiver, it becomes the owner of the refs in the values that are copied for it. */
+  /** The cell itself, so that it implements RefReceiver: refs copied for this actor get it as their owner. */
   get cell(): Cell {
     return this
   }
@@ -190,8 +190,8 @@ export class Cell implements LiveActor {
   }
 
   /**
-   * Records a deferred reply that the actor owes. Only a child can be stopped for being idle, so only children track
-   * it.
+   * Records a deferred reply that the actor owes, which keeps it from being stopped as idle. Only children are stopped
+   * that way, so other actors skip the record.
    */
   owesReply(thread: number, ask: number): void {
     if (this.parent !== undefined) (this.ensureExtra().owedReplies ??= new OwedReplies()).add(thread, ask)
@@ -209,7 +209,7 @@ export class Cell implements LiveActor {
     turns.run(this)
   }
   #start(): void {
-    // The first turns follow at once, so the start must not queue the actor for them.
+    // Pretend to be queued during the start: `run` continues with the first turns, so enqueuing would be wasted.
     this.queued = true
     try {
       this.core.lifecycle.proceed(this)

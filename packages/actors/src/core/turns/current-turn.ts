@@ -16,21 +16,21 @@ const PROTOCOL = 1
 const ADDRESS = 2
 const SERIAL = 3
 
-/** The METHOD word while no turn runs. Lower values identify a hook by its index in `hooks`. */
+/** The value of the shared METHOD word while no turn runs. Lower values identify a running hook (`hookWord`). */
 export const NO_TURN = -1
 export const hooks = ['state', 'started', 'stopping', 'body'] as const
 export type Hook = (typeof hooks)[number]
-/** Returns the METHOD word for a running hook. */
+/** Returns the negative value that marks a running lifecycle hook in the shared METHOD word. */
 export const hookWord = (hook: Hook): number => NO_TURN - 1 - hooks.indexOf(hook)
 
-/** Publishes the actor whose turns run next. */
+/** Writes the address of the actor whose turns run next to shared memory, for reports of a stalled thread. */
 export function publishActor(words: Int32Array, address: Address): void {
   words[PROTOCOL] = protocolWord(address)
   words[ADDRESS] = addressWord(address)
   words[SERIAL] = address.serial
 }
 
-/** A turn as decoded from the shared words. */
+/** The turn that a thread is running, as another thread reads it from shared memory to report a stall. */
 export interface PublishedTurn {
   readonly protocol: number
   readonly home: number
@@ -40,7 +40,7 @@ export interface PublishedTurn {
   readonly method: number | Hook
 }
 
-/** Decodes the turn from the shared words at index `at`. Returns undefined if no turn is running. */
+/** Reads a thread's current turn from its shared words at index `at`. Returns undefined if no turn is running. */
 export function readPublishedTurn(words: Int32Array, at: number): PublishedTurn | undefined {
   const head = words[at + METHOD]!
   const threads = words[at + ADDRESS]!

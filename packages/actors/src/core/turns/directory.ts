@@ -11,7 +11,7 @@ import { Serials } from '../actors/serials.ts'
 import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { TurnThread } from './thread.ts'
 
-/** The record of the spawns between this thread and one other thread. */
+/** Tracks the actors that this thread and one other thread have spawned on each other. */
 class SpawnRecord {
   /** The local actors that the other thread has spawned, by serial. */
   readonly here = new Serials<Address>()
@@ -54,7 +54,7 @@ export class Directory {
     const serial = ++this.#of(home).spawned
     return new Address(protocol, home, this.#core.platform.thread, serial)
   }
-  /** Returns the most recently allocated address after a failed spawn, so that `home` never waits for that serial. */
+  /** Takes back the address that `next` just allocated if the spawn fails, so that `home` never waits for it. */
   takeBack({ home }: Address): void {
     this.#of(home).spawned--
   }
@@ -78,7 +78,7 @@ export class Directory {
     this.#core.platform.hosts(-1)
   }
 
-  /** Records that the spawn with this serial has arrived. */
+  /** Records that a spawn from thread `birth` has arrived. Unknown actors up to this serial then count as ended. */
   arrived(birth: number, serial: number): void {
     const record = this.#of(birth)
     if (serial > record.highest) record.highest = serial
@@ -94,7 +94,8 @@ export class Directory {
   }
 
   /**
-   * Finds an actor whose home is this thread. If its spawn is still in flight, creates a cell that queues its messages.
+   * Finds the receiver of a message among the actors spawned on this thread. If its spawn is still in flight, creates a
+   * cell that queues its messages. Returns undefined if the actor has ended.
    */
   reach(protocol: Protocol, birth: number, serial: number): Address | undefined {
     const found = this.find(birth, serial)

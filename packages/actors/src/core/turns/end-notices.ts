@@ -17,9 +17,9 @@ export interface PipedResult {
 }
 
 interface Notice {
-  /** Undefined for a barrier, which only holds back the piped results behind it. */
+  /** The handler call to make when the notice is due. Undefined for a barrier, which only delays later results. */
   readonly call: Watch | PipedResult | undefined
-  /** The notice is due once this many messages have left the mailbox. `interleaved` is the same for that queue. */
+  /** The notice is due once this many messages in total have left the mailbox (`interleaved`: that other queue). */
   mailbox: number
   interleaved: number
   next: Notice | undefined
@@ -54,7 +54,7 @@ export class EndNotices {
     this.#cell = cell
   }
 
-  /** Queues the call behind the messages that are waiting now. */
+  /** Delays a watch notice or a piped result until the messages that are queued now have had their turns. */
   add(call: Notice['call']): void {
     const { mailbox, extra, loaded } = this.#cell
     const interleaves = call !== undefined && loaded!.methods[call.method]?.interleave === true
@@ -66,7 +66,7 @@ export class EndNotices {
     })
   }
 
-  /** Puts the notices behind the queued messages again. A moving actor's mailbox arrives after its notices. */
+  /** Puts the notices behind all queued messages after a move, since the mailbox is restored after the notices. */
   moveBehindMessages(): void {
     const { mailbox, extra } = this.#cell
     for (const notice of [...this.#exclusive, ...this.#interleaving]) {
@@ -106,7 +106,7 @@ export class EndNotices {
     }
   }
 
-  /** The waiting calls, for a snapshot. */
+  /** The handler calls that are still delayed, for inclusion in a snapshot of the actor. */
   get calls(): (Watch | PipedResult)[] {
     return [...this.#exclusive, ...this.#interleaving].flatMap(({ call }) => call ?? [])
   }
@@ -121,12 +121,15 @@ export function queueEnd(cell: Cell, watch: Watch): void {
   if (status === 'running') cell.core.scheduler.enqueue(cell)
 }
 
-/** Adds a barrier before a promise reports an end to the actor, so that a piped result cannot overtake messages. */
+/**
+ * Delays later `ctx.pipe` results until the messages queued now are handled. Called before a promise reports another
+ * actor's end, so that the report cannot overtake that actor's last messages.
+ */
 export function holdPipedResults(cell: Cell): void {
   if (hasMessages(cell)) (cell.ensureExtra().endNotices ??= new EndNotices(cell)).add(undefined)
 }
 
-/** Queues the result of a piped promise. It may derive from a promise of an end, so it never overtakes a notice. */
+/** Queues a `ctx.pipe` result behind any delayed end notices, because the result may itself report an actor's end. */
 export function queuePipedResult(cell: Cell, method: number, args: unknown[]): void {
   const notices = cell.extra?.endNotices
   if (notices === undefined) return cell.notify(method, args)

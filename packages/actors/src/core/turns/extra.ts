@@ -50,7 +50,7 @@ export interface MoveRequest {
   readonly to: number
   /** The move's deadline, in ms of the shared clock. */
   readonly until: number
-  /** True if rebalancing requested the move rather than the program. The state must then arrive unchanged. */
+  /** True if rebalancing, not the program, requested the move. It must then not alter the state in any way. */
   readonly isAutomatic: boolean
   readonly done: (error: TroupeError | undefined) => void
 }
@@ -86,11 +86,11 @@ class RareFields {
   origin: number | undefined = undefined
   name: string | undefined = undefined
   hasCalledItself = false
-  /** True if this router's actors have replicas that merge, so they may run while their node has no lease. */
+  /** True if this router's actors are replicas that merge their states, so they need no cluster lease to run. */
   merges = false
-  /** True if the actor is pinned to its node: it is not drained, and stops last (core/cluster/retire.ts). */
+  /** True if the actor stays on its node when the node retires, and stops last (core/cluster/retire.ts). */
   resident = false
-  /** True if the actor serves other actors, so a close stops it only after their `stopping` hooks. */
+  /** True if the actor serves other actors, so a closing system stops it only after their `stopping` hooks. */
   stopsLast = false
   /** The goroutine's runner, if the actor is a goroutine. */
   run: Body | undefined = undefined
@@ -106,15 +106,15 @@ class RareFields {
   endedIncarnations = 0
   /** The final state of the previous incarnation, kept until the next one has built its state. */
   previousState: unknown = undefined
-  /** The actor's number of moves. It is stored here only while the actor has no route. */
+  /** The number of times the actor has moved. Used only while it has no route object, which otherwise holds it. */
   epoch = 0
   /** The pending move requests, oldest first. */
   moves: MoveRequest[] | undefined = undefined
   onStop: (() => void)[] | undefined = undefined
   onRoom: ((error: TroupeError | undefined) => void)[] | undefined = undefined
-  /** Set while a host has asked the actor to stop if it is idle. The callback receives whether it stops. */
+  /** Set while a request to stop the actor if it is idle is pending. The callback receives whether it stops. */
   idleStop: ((stops: boolean) => void) | undefined = undefined
-  /** The ids of the remote children that had no work when they were last checked. */
+  /** The ids of the children on other threads that had no work at the last idle check. */
   idleChildren: Set<string> | undefined = undefined
   owedReplies: OwedReplies | undefined = undefined
 }
@@ -172,17 +172,17 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields) i
   leased = false
   /** The group that this actor is the thread's proxy for, if any (core/groups/groups.ts). */
   group: KeyedGroup | undefined = undefined
-  /** Set if a host runs the actor's turns and records their effects. */
+  /** Set for a replicated actor, whose host records the effects of its turns instead of letting it perform them. */
   recorded: EffectRecorder | undefined = undefined
   /** The actor's feed: its emitted events and its subscribers. */
   feed: ActorFeed | undefined = undefined
-  /** True if the actor will move as soon as its open turns have ended. */
+  /** True if the actor will move to another thread as soon as its open turns have ended. */
   departing = false
-  /** Set just after the actor has moved here, until its earlier messages have arrived. */
+  /** Just after a move: holds the actor's new messages until those sent from its old thread are delivered. */
   senderFence: SenderFenceView | undefined = undefined
   /** The actor's checkpoint state, if its behavior uses checkpoints. */
   checkpoint: Checkpoint | undefined = undefined
-  /** True if the actor's outgoing messages may have to be held back. */
+  /** True if the actor's outgoing messages may be held back by a sender fence, an effect recorder or an outbox. */
   get holds(): boolean {
     const { senderFence, checkpoint, recorded } = this
     return (
@@ -199,7 +199,7 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields) i
   waits: Waits | undefined = undefined
   stopping = false
   draining = false
-  /** The number of system calls that a drain must still run; -1 while messages remain. */
+  /** During a draining stop: the number of system calls still to run; -1 until all messages are handled. */
   owed = -1
   /**
    * True if a drain has handled all messages, and the system calls that were due by then. Later ones do not count,

@@ -24,7 +24,7 @@ export class Intake {
     this.#owner = owner
     this.#method = method
   }
-  /** True if the message with this head may be queued behind `ahead` other messages. */
+  /** True if a message may be queued behind `ahead` others. `head` packs its method number and flags. */
   admits(head: number, ahead: number): boolean {
     return ahead < this.#max || (head & ASKED) === 0 || head >> METHOD_SHIFT !== this.#method
   }

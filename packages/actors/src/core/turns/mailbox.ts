@@ -50,7 +50,7 @@ export class Mailbox {
     this.count--
   }
 
-  /** Returns the head of the oldest message. The mailbox must not be empty. */
+  /** Returns the head (method number and flags) of the oldest message. The mailbox must not be empty. */
   peek(): number {
     return this.#slots[this.#first] as number
   }
@@ -59,7 +59,7 @@ export class Mailbox {
     return this.#slots[this.#first + 1] as From
   }
 
-  /** Whether the test holds for any message. `index` counts the messages ahead of it. */
+  /** True if `test` holds for any queued message. `index` is the message's position, and 0 is the oldest. */
   some(test: (argument: unknown, from: From, index: number) => boolean): boolean {
     for (let index = 0; index < this.count; index++) {
       const at = (this.#first + index * STRIDE) & this.#mask
@@ -68,7 +68,7 @@ export class Mailbox {
     return false
   }
 
-  /** True if the ring buffer is small enough for the pool of ordinary mailboxes. */
+  /** True if the ring buffer has not grown too large to be reused in the thread's pool of ordinary mailboxes. */
   get small(): boolean {
     return this.#mask < 64 * MIN_SLOTS
   }

@@ -8,7 +8,7 @@ const MAX_TRACKED_REPLIES = 64
 const ASK_NUMBERS = 2 ** 31
 
 export class OwedReplies {
-  /** Each entry combines the asker's thread id and the ask's number. The oldest comes first. */
+  /** The asks that are owed a reply, oldest first. Each entry packs the asker's thread id and the ask's number. */
   readonly #keys = new Set<number>()
 
   get size(): number {
@@ -21,7 +21,7 @@ export class OwedReplies {
   delete(thread: number, ask: number): void {
     this.#keys.delete(thread * ASK_NUMBERS + ask)
   }
-  /** Returns the ask numbers, grouped by the asking thread. */
+  /** Returns the numbers of the asks that are still owed a reply, grouped by the asking thread. */
   byThread(): Map<number, number[]> {
     const groups = Map.groupBy(this.#keys, key => Math.floor(key / ASK_NUMBERS))
     return new Map([...groups].map(([thread, keys]) => [thread, keys.map(key => key % ASK_NUMBERS)]))

@@ -29,14 +29,15 @@ export function end({ extra }: Cell, number: number): Pipe | undefined {
   extra?.pipes?.delete(number)
   return pipe
 }
-/** Removes and returns a pipe whose result arrived in a call. Returns undefined if its incarnation has ended. */
+/** Removes and returns the pipe for a result from another thread, unless the actor has restarted since the pipe. */
 export function pipeOf(cell: Cell, incarnation: number, number: number): Pipe | undefined {
   return (cell.extra?.endedIncarnations ?? 0) === incarnation ? end(cell, number) : undefined
 }
 /** Faults the actor for each pipe whose promise was on a lost thread. */
 export function endLost(cell: Cell): void {
   const { core, extra, address, status } = cell
-  if (extra?.pipes === undefined || status === 'leaving') return // The check runs again wherever the actor ends up.
+  // A moving actor is checked again on the thread where it ends up.
+  if (extra?.pipes === undefined || status === 'leaving') return
   for (const [number, { thread, method }] of [...extra.pipes]) {
     if (!core.peers.hasLost(thread) || end(cell, number) === undefined) continue
     const text = (what: string): string =>

@@ -25,7 +25,7 @@ export const MAX_BATCH_TURNS = 64
  */
 const TURNS_PER_CLOCK_READ = 16
 const LONG_INTERVAL_MS = 0.25
-/** In a long queue, a tree gets one start per this many other entries. Parents need turns to end their branches. */
+/** A spawn tree's batch may start one actor per this many run queue entries, so a long queue cannot starve it. */
 const QUEUED_ACTORS_PER_START = 4
 
 /** Measures the cost of a sample of turns (core/balance/sampling.ts). */
@@ -43,11 +43,11 @@ export class Scheduler {
   readonly #platform: Platform
   readonly #queue = new RingQueue<Cell | SpawnTree>(64)
   #ready = 0
-  /** The tree whose batch is running. It is not in the queue meanwhile. */
+  /** The spawn tree whose actors are being started right now. It is out of the run queue meanwhile. */
   #servedTree: SpawnTree | undefined = undefined
   #until = 0
   #turnsPerRead = TURNS_PER_CLOCK_READ
-  /** The number of turns between the last clock read and the next. The next field counts those that remain. */
+  /** The number of turns from the last clock read to the next. `#untilRead` counts those that remain. */
   #span = TURNS_PER_CLOCK_READ
   #untilRead = TURNS_PER_CLOCK_READ
   #starts = 0
@@ -64,9 +64,9 @@ export class Scheduler {
   /** The callback that runs deferred work at the end of each slice. */
   readonly #after: () => void
   readonly #words: Int32Array
-  /** A cache of the published METHOD word, which avoids redundant stores. */
+  /** The last value written to the shared METHOD word (current-turn.ts), kept to skip redundant stores. */
   #published = NO_TURN
-  /** The saved turn words of the turns that hooks have interrupted, by depth. The arrays are reused. */
+  /** A stack that saves the published turn (current-turn.ts) while a hook runs inside it. The arrays are reused. */
   readonly #outerWords: Int32Array[] = []
   #hookDepth = 0
 
@@ -85,7 +85,7 @@ export class Scheduler {
   get ready(): number {
     return this.#ready
   }
-  /** Yields the waiting actors in queue order. The actors of a tree come shallowest first. */
+  /** Yields the actors that wait for a turn, in run queue order. A spawn tree yields its shallowest actors first. */
   *waiting(): Iterable<Cell> {
     for (let index = 0; index < this.#queue.count; index++) {
       const entry = this.#queue.at(index)
@@ -101,7 +101,7 @@ export class Scheduler {
     this.#queue.push(cell)
     if (++this.#ready === 1 && !this.#running) this.#platform.wake()
   }
-  /** Queues a child for its start. In a large tree, deeper actors start before it. */
+  /** Queues a newly spawned child for its start. In a large spawn tree, deeper actors start first. */
   enqueueChild(cell: Cell, parent: Cell): void {
     const level = (cell.level = levelBelow(parent))
     if (level === undefined || cell.queued || !level.tree.add(cell, level)) return this.enqueue(cell)
@@ -143,7 +143,7 @@ export class Scheduler {
     if (this.balancer === undefined) cell.run()
     else this.balancer.run(cell)
   }
-  /** Starts a batch of the tree's actors. The batch grows with the queue, so that busy actors cannot starve a tree. */
+  /** Starts a batch of a spawn tree's actors. The batch grows with the run queue, so busy actors cannot starve it. */
   #serveTree(tree: SpawnTree): void {
     let left = Math.max(MAX_BATCH_TURNS, this.#queue.count / QUEUED_ACTORS_PER_START)
     this.#servedTree = tree
@@ -174,11 +174,11 @@ export class Scheduler {
     else if (this.#sole !== cell) this.#several = true
   }
 
-  /** Publishes the start of a turn of the current actor. `head` is the head of the turn's message. */
+  /** Writes the starting turn's method to shared memory, so that another thread can report where this one is stuck. */
   begins(head: number): void {
     if (head !== this.#published) this.#words[METHOD] = this.#published = head
   }
-  /** Publishes that an actor's `state` function is running, outside of any turn. */
+  /** Marks in shared memory that an actor's `state` function is running, so that a stall can be attributed to it. */
   beginsState(cell: Cell): void {
     this.#publishHook(cell, 'state')
   }
@@ -186,7 +186,7 @@ export class Scheduler {
     publishActor(this.#words, address)
     this.#words[METHOD] = this.#published = hookWord(hook)
   }
-  /** Runs a hook and publishes it as the current turn. It may be nested in another actor's turn. */
+  /** Runs a lifecycle hook, possibly inside another actor's turn, and shows it as the current turn in stall reports. */
   inHook(cell: Cell, hook: Hook, run: (ctx: TurnContext) => unknown): unknown {
     const outer = (this.#outerWords[this.#hookDepth++] ??= new Int32Array(TURN_WORDS))
     copyWords(this.#words, outer)
@@ -217,13 +217,13 @@ export class Scheduler {
     this.#untilRead = 1
   }
 
-  /** Counts an actor's start. A tree that grows in `started` hooks runs no turns, but its slice must still end. */
+  /** Counts an actor's start and periodically reads the clock, so a time slice with only starts and no turns ends. */
   countStart(): void {
     this.#starts = (this.#starts + 1) % TURNS_PER_CLOCK_READ
     if (this.#starts === 0) this.now = this.#platform.now()
   }
 
-  /** Chooses the next clock read while sampling. `passed` is the number of turns since the previous call. */
+  /** While turn costs are sampled: sets how many turns run until the next clock read. `passed` turns have just run. */
   #planClockRead(passed: number, sampler: TurnSampler): void {
     sampler.turns += passed
     if (this.sampling && passed > 0) sampler.end(this.now)

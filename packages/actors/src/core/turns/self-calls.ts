@@ -49,7 +49,7 @@ export class UserTimer extends TimerNode implements SelfCall {
   }
 
   data(): TimerData {
-    // Do not test `slot`: this timer may be in a batch that is firing right now.
+    // Derive whether the timer is armed without `slot`, which is already cleared while a batch of timers fires.
     const set = this.#period !== undefined || !this.#waiting
     const method = this.cell.core.platform.methods.text(this.method)
     return [this.number, method, this.#args, this.#period, new Moment(this.due), set, this.#waiting]
@@ -61,7 +61,7 @@ export class UserTimer extends TimerNode implements SelfCall {
     timer.idle = !set
     return timer
   }
-  /** True if the timer was restored after it had fired, so it only waits for its turn and must not be set again. */
+  /** True for a one-shot timer that had fired before a move or checkpoint. Its call is queued, so do not arm it. */
   idle = false
 
   fire(): void {
@@ -86,11 +86,11 @@ export class UserTimer extends TimerNode implements SelfCall {
   }
 }
 
-/** How an actor ended: the last argument that the handler of `ctx.watch` gets. */
+/** Describes how a watched actor ended. The handler passed to `ctx.watch` receives it as its last argument. */
 export interface Ended {
   /** The id of the actor. */
   readonly actor: ActorId
-  /** `'stopped'`, `'faulted'`, or `'lost'` with its thread or node. */
+  /** The cause of the end: `'stopped'`, `'faulted'`, or `'lost'` if the actor's thread or node was lost. */
   readonly why: 'stopped' | 'faulted' | 'lost'
   /** The error's message, if there was an error. */
   readonly error?: string
@@ -106,7 +106,7 @@ export class Watch implements SelfCall {
   readonly #args: readonly unknown[]
   /** How the watched actor ended; undefined while it runs. */
   how: Ended | undefined = undefined
-  /** Set by a host that watches on behalf of this ref's actor. The field does not move with the watch. */
+  /** The keyed ref of a hosted actor, if its host set this watch on its behalf. Not kept when the watcher moves. */
   onBehalfOf: RoutedRef | undefined = undefined
   cancelled = false
 

@@ -10,22 +10,22 @@
 import type { Cell } from './cell.ts'
 import { RingQueue } from './ring-queue.ts'
 
-/** An actor's children belong to its tree if it spawns them within this many turns. */
+/** A child joins its parent's spawn tree only if the parent has run at most this many turns. */
 const MAX_TURNS_OF_BRANCH = 16
-/** This many actors of a tree start through the run queue, in the order of their spawns. */
+/** The first this many actors of a spawn tree start in spawn order. Later ones start deepest first. */
 export const MAX_ACTORS_IN_SPAWN_ORDER = 256
-/** One start in this many goes to the shallowest waiting actor. */
+/** One start in this many goes to a spawn tree's shallowest actor, so that an endless branch cannot starve it. */
 export const STARTS_PER_SHALLOWEST = 1024
-/** A level keeps its empty queue if that has at most this many slots. */
+/** A spawn tree level keeps its emptied queue for reuse only if the queue has at most this many slots. */
 const MAX_KEPT_SLOTS = 64
 
-/** The actors of a tree that have the same depth. */
+/** The actors of a spawn tree that have the same depth. */
 export class TreeLevel {
   readonly tree: SpawnTree
   readonly depth: number
   readonly above: TreeLevel | undefined
   below: TreeLevel | undefined = undefined
-  /** The actors that have not started. */
+  /** The actors of this level that are spawned but not yet started, in spawn order. */
   waiting: RingQueue<Cell> | undefined = undefined
 
   constructor(tree: SpawnTree, above: TreeLevel | undefined) {
@@ -35,9 +35,9 @@ export class TreeLevel {
   }
 }
 
-/** The level of a child that `parent` spawns now. Undefined if the child does not belong to the parent's tree. */
+/** Returns the spawn tree level for a new child of `parent`, or undefined if the parent is too old or a goroutine. */
 export function levelBelow(parent: Cell): TreeLevel | undefined {
-  // A goroutine has no turns, and may run forever.
+  // A goroutine's turn count never grows, although it may run forever, so its children begin their own trees.
   if (parent.turns >>> 0 > MAX_TURNS_OF_BRANCH || parent.extra?.run !== undefined) return undefined
   const level = (parent.level ??= new SpawnTree().root)
   return (level.below ??= new TreeLevel(level.tree, level))
@@ -53,7 +53,7 @@ export class SpawnTree {
   #starts = 0
   #deepest = this.root
 
-  /** Adds an actor that waits for its start. Returns false, and does not keep it, while the tree is small. */
+  /** Queues an actor for a deepest-first start. Returns false while the tree is small: use the run queue instead. */
   add(cell: Cell, level: TreeLevel): boolean {
     if (this.#spawns < MAX_ACTORS_IN_SPAWN_ORDER) {
       this.#spawns++

@@ -25,14 +25,15 @@ export interface TurnThread extends ActorThread {
   readonly deadLetters: DeadLetters
   readonly checkpoints: {
     /**
-     * Handles the checkpoint after a turn that returned or threw a Refusal. Returns the error if it cannot be written.
+     * Writes or schedules the actor's checkpoint after a turn that returned or threw a Refusal. Returns the error if it
+     * cannot be written.
      */
     ended(cell: Cell, readonly: boolean): TroupeError | undefined
-    /** Called when the checkpoint interval has passed since a change. */
+    /** Called by a checkpoint's timer: the actor's state has been unsaved for as long as its behavior allows. */
     dueNow(checkpoint: Checkpoint): void
   }
 
-  /** The reusable Turn object in which the next handler runs. If that turn stays open, it is replaced. */
+  /** The reusable Turn object for the next handler. If that turn stays open, `keepSpare` allocates a new one. */
   readonly spare: Turn
   keepSpare(): void
   /** Creates a `ctx`: the one that all exclusive turns share, or with `turn` one for that concurrent turn. */
@@ -42,7 +43,7 @@ export interface TurnThread extends ActorThread {
   takeMailbox(): Mailbox
   giveMailbox(mailbox: Mailbox): void
 
-  /** Binds `send` to the current trace, so that it can be called later. */
+  /** Wraps `send` so that a later call of it still belongs to the trace that is current now. */
   deferred(send: () => void): () => void
 
   /** Reports a message as a dead letter, and fails its ask if it has one. */
@@ -51,14 +52,16 @@ export interface TurnThread extends ActorThread {
    * Delivers a message to a local actor, or fails an ask that would deadlock. The argument must be the actor's copy.
    */
   deliver(cell: LiveActor, head: number, from: From, argument: unknown, bytes: number): void
-  /** Returns why an actor without a local cell cannot receive messages, or undefined if it may. */
+  /** For an actor not hosted here: returns why a message cannot reach it, or undefined if the message can be sent. */
   unreachable(to: Address): 'stopped' | 'lost' | undefined
   readonly routes: MovedAddresses & {
-    /** Sends a held frame along the actor's route. Returns false if it is refused, which `mustDeliver` prevents. */
+    /**
+     * Sends an encoded frame to the actor's thread. Returns false if the queue is full, unless `mustDeliver` is set.
+     */
     dispatch(to: Address, held: HeldFrame, mustDeliver?: boolean): boolean
   }
   readonly outbound: {
-    /** Encodes a message as a HeldFrame. `isOwn` marks it as part of this thread's own message stream. */
+    /** Encodes a message into a frame for later sending. `isOwn`: this thread sends it, rather than relays it. */
     mail(to: Address, head: number, from: From, argument: unknown, isOwn?: boolean): HeldFrame
   }
   readonly inbound: { undeliverable(held: HeldFrame, reason?: Undelivered): void }
@@ -66,7 +69,7 @@ export interface TurnThread extends ActorThread {
 
 /** The operations that start, supervise and stop an actor (core/supervision). */
 export interface Lifecycle {
-  /** Advances the lifecycle of a scheduled cell whose status is not `running`. */
+  /** Takes the next lifecycle step, such as the start, for a scheduled actor whose status is not `running`. */
   proceed(cell: Cell): void
   /** Handles a handler that threw something other than a Refusal. Fails the ask, and applies supervision. */
   fault(cell: Cell, error: unknown, method: string, asker: Asker | undefined): void

@@ -13,7 +13,7 @@ import type { Method } from '../behaviors/protocol.ts'
 import { TimerNode } from '../timers.ts'
 import { ASKED, MANY_ARGUMENTS } from '../frames/message.ts'
 
-/** The part of a handler's `ctx` that turns use (core/context/context.ts). */
+/** The members of a handler's `ctx` that the runtime uses to end or abort it (core/context/context.ts). */
 export interface TurnContext {
   /** True once the context's turn, or its actor's incarnation, has ended. */
   readonly isEnded: boolean
@@ -62,7 +62,7 @@ export class Turn extends TimerNode implements TakenMessage {
     return (this.#chain ??= new Chain(this.cell.address, this.serial, this.method.name, this.asker?.chain))
   }
 
-  /** Marks the message as forwarded. From now on, the asker waits neither for this turn nor for its asks. */
+  /** Marks the message as forwarded: the asker then waits for the new receiver, and no longer for this turn. */
   forwarded(): void {
     if ((this.head & ASKED) !== 0) this.from = (this.from as Asker).sender
     this.head &= ~ASKED

@@ -73,9 +73,7 @@ function next(cell: Cell): Mailbox | undefined {
   }
   return ready(cell, mailbox)
 }
-/**
- * Picks the next queue if there is more than the mailbox: round-robin, starting after the kind that had the last turn.
- */
+/** Picks the queue for the next turn, round-robin over messages and the two system queues, so that none starves. */
 function nextRoundRobin(cell: Cell, extra: Extra): Mailbox | undefined {
   let waitsForReaders = false
   for (let step = 1; step <= KINDS; step++) {
@@ -161,7 +159,10 @@ function callWith({ handler }: Method, ctx: TurnContext, args: unknown[]): unkno
   return handler(ctx, ...args)
 }
 
-/** Unpacks the arguments of a SelfCall or a Parcel. Returns false if the call is cancelled or cannot be decoded. */
+/**
+ * Unpacks the arguments of a timer or watch call, or of a still encoded message (Parcel), just before its turn. Returns
+ * false if the call is cancelled or cannot be decoded.
+ */
 function unwrap(cell: Cell, turn: Turn): boolean {
   const timed = (turn.head & TIMED) !== 0
   if (timed && (turn.argument as SelfCall).cancelled) return false
@@ -199,7 +200,8 @@ export function hook(
   after: (error: unknown, value: unknown) => void,
   limit?: number,
 ): void {
-  const turn = new Turn() // The spare turn may be in use, because a handler can stop another actor.
+  // Do not use the thread's reusable Turn: a hook can run inside a handler that stops another actor.
+  const turn = new Turn()
   const handler = run as Method['handler']
   turn.head = 0
   open(cell, turn, { id: -1, name, handler, interleave: false, readonly: false, limit, hasCaller: false })
@@ -310,13 +312,13 @@ function handleThrow(cell: Cell, turn: Turn, error: unknown): void {
   proceed(cell)
 }
 
-/** True if the actor is a group's proxy or router. */
+/** True if the actor only forwards messages to keyed actors: it is a group's proxy or router. */
 export function routesMessages({ extra }: Cell): boolean {
   return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
 }
 /**
- * Reports a dead letter for a tell that a proxy or router failed to forward. An undefined `error` means that the system
- * is closing.
+ * Reports a dead letter for a tell that a group's proxy or router failed to forward to a key's actor. An undefined
+ * `error` means that the system is closing.
  */
 export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error?: unknown): void {
   const { head, method, argument, fate } = turn

@@ -7,7 +7,7 @@ import type { Cell } from './cell.ts'
 /** The error message for work that is cut off when its actor's incarnation ends. */
 export const INCARNATION_ENDED = 'the actor has stopped, or its turn took too long'
 
-/** A node in an actor's list of waits. */
+/** A pending channel operation or sleep, as a node in its actor's linked list of waits. */
 export interface WaitNode {
   listed: Waits | undefined
   prior: WaitNode | undefined
@@ -18,7 +18,9 @@ export interface WaitNode {
 
 export class Waits {
   #first: WaitNode | undefined = undefined
-  /** The error of a stop that arrived while the owner waited for nothing. Its next operation rejects with it, once. */
+  /**
+   * The error of a stop request that found no pending wait. The actor's next channel operation rejects with it, once.
+   */
   due: Error | undefined = undefined
 
   get isWaiting(): boolean {

@@ -19,7 +19,10 @@ import type { UpgradeThread } from './thread.ts'
 const POLL_INTERVAL_MS = 1
 /** The poll interval after all actors have left, until the thread may exit. */
 const EXIT_POLL_INTERVAL_MS = 50
-/** The delay before a failed evacuation is retried. */
+/**
+ * The delay before a thread that an upgrade has replaced tries again to move its remaining actors away, after a
+ * failure.
+ */
 const RETRY_DELAY_MS = 5_000
 
 /** The deadline of an evacuation, and the time until which goroutines may run, on the clock that all threads share. */

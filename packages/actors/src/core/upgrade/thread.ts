@@ -1,4 +1,6 @@
 // The interface that an upgrade requires of the threads that it replaces.
+//
+// `Core` (core/thread/core.ts) implements it, so core/upgrade need not import the layers above it.
 import type { ClusterThread } from '../cluster/thread.ts'
 import type { EvacuationLimits } from './evacuation.ts'
 

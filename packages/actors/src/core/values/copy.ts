@@ -12,7 +12,7 @@ import type { Native } from './natives.ts'
 import { describe, type Serializer } from './sendable.ts'
 import { Walk } from './walk.ts'
 
-export { codec, codecNamed, serializerKey as travel, type Serializer as TravelKind } from './sendable.ts'
+export { codec, codecNamed, serializerKey, type Serializer } from './sendable.ts'
 
 // Rough heap sizes. The mailbox's byte limit needs only the order of magnitude.
 const OBJECT_BYTES = 32
@@ -24,7 +24,7 @@ export class Copier extends Walk {
   bytes = 0
   /** The number of class instances in the last copy. Such instances, like refs, may be bound to the receiver. */
   kinds = 0
-  /** The counters of the copy in progress. They are separate because user code may start a nested copy. */
+  /** The size of the copy in progress. Kept apart from `bytes`, which a nested copy from user code would overwrite. */
   #bytes = 0
   #kinds = 0
   #to: unknown = undefined
@@ -149,7 +149,7 @@ export class Copier extends Walk {
     return items
   }
 
-  /** Replaces each item of `to`, which has the items of `from`, by its copy. */
+  /** Deep-copies the items of `to` in place. `to` is a shallow copy of `from`. */
   #items(from: readonly unknown[], to: unknown[]): unknown[] {
     const { depth } = this
     this.enter(from, to)
@@ -187,7 +187,7 @@ export class Copier extends Walk {
       throw this.located(error)
     }
     if (quick) {
-      // A value that is its own copy need not be remembered.
+      // Remember the copy for repeated references, unless the serializer returned the value itself.
       if (result !== value) this.enter(value, result)
     } else {
       result = kind.unpack(this.packed(result), this.#to)

@@ -11,7 +11,7 @@ import { formatKey } from './sendable.ts'
 interface ErrorClass {
   readonly name: string
   readonly prototype: object
-  /** Creates an empty instance. The callback returns the serialized string value of a property. */
+  /** Creates an instance to be filled later. `read` returns a serialized string property that the constructor needs. */
   make(read: (key: string) => string): Error
   /** The class's non-enumerable properties, besides those that all errors have. */
   readonly hidden: readonly string[]

@@ -39,7 +39,7 @@ export interface DeepNative {
   fill(target: object | undefined, parts: unknown[]): object
   /** Formats the path step that leads to part `at`, for error messages. */
   step(parts: unknown[], at: number): string
-  /** Set if `parts` covers the named properties. Otherwise a value that has any is refused (names.ts). */
+  /** Set if `parts` includes the object's own properties. Otherwise an instance with any is not sendable (names.ts). */
   readonly whole?: true
   /** True if part `at` becomes undefined when it is not sendable, instead of failing the whole value. */
   optional?(at: number): boolean

@@ -9,11 +9,11 @@ import { InvalidCall } from '../errors.ts'
 import { serializerKey, type Serializer } from './sendable.ts'
 import type { ValueReceiver, ValueThread } from './thread.ts'
 
-/** The size of a block of memory that short sealed values share. */
+/** The size of the pooled buffer from which the bytes of small `Sealed` (pre-encoded) values are allocated. */
 const BLOCK_BYTES = 16 * 1024
-/** A value up to this size gets its own buffer instead of a part of the block. */
+/** A sealed value of up to this size is not pooled, and gets a buffer of its own. */
 const MIN_SHARED_BYTES = 64
-/** A value above this size gets its own buffer too. */
+/** A sealed value above this size is not pooled, and gets a buffer of its own. */
 const MAX_SHARED_BYTES = 2 * 1024
 let block = new Uint8Array(BLOCK_BYTES)
 let used = 0
@@ -63,7 +63,10 @@ export function packed({ platform }: ValueThread, value: unknown): Uint8Array {
   const { bytes, start, end } = platform.codec.pack(value)
   return new Uint8Array(bytes.subarray(start, end))
 }
-/** Seals a value in the encoding that `thread` reads. Throws NotSendable. */
+/**
+ * Encodes a value for `thread` to decode later: as bytes for a local thread, as a `Sealed` for a remote one. Throws
+ * NotSendable.
+ */
 export function sealedFor(core: ValueThread, value: object, thread: number): Uint8Array | Sealed {
   if (thread < FIRST_REMOTE_THREAD) return packed(core, value)
   const { bytes, start, end, sealed: within = 0 } = core.platform.codec.packWire(value)

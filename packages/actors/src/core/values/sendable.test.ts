@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { InvalidCall, NotSendable, Refusal } from '../errors.ts'
-import { codec, codecNamed, Copier, travel, type TravelKind } from './copy.ts'
+import { codec, codecNamed, Copier, serializerKey, type Serializer } from './copy.ts'
 import { MAX_DEPTH, MAX_HOLES } from './walk.ts'
 
 const copier = new Copier()
@@ -145,7 +145,7 @@ describe('classes with a codec', () => {
         this.to = to
       }
     }
-    const kind: TravelKind<Bound> = {
+    const kind: Serializer<Bound> = {
       tag: 'bound',
       copy(value, to) {
         if (value.to === 'elsewhere') throw new NotSendable('', 'bound elsewhere')
@@ -154,7 +154,7 @@ describe('classes with a codec', () => {
       pack: () => null,
       unpack: (_, to) => new Bound(to),
     }
-    Object.defineProperty(Bound.prototype, travel, { value: kind })
+    Object.defineProperty(Bound.prototype, serializerKey, { value: kind })
     expect(copier.copy({ b: new Bound(1) }, 'me')).toEqual({ b: new Bound('me') })
     expect(refused({ b: [new Bound('elsewhere')] })).toMatchObject({ path: '.b[0]', what: 'bound elsewhere' })
   })

@@ -32,14 +32,14 @@ export interface Serializer<T> {
   unpack(plain: unknown, to: unknown): T
 }
 
-/** How to serialize the instances of a class: the second argument of `codec`. */
+/** Describes how to serialize the instances of a class. This is the second argument of `codec`. */
 export interface CodecOptions<T> {
   /** Names the class on all threads and nodes. Keep the name when you rename the class. */
   name: string
   /** Turns an instance into plain data. */
   pack(value: T): unknown
-  /** Rebuilds the instance from that data. */
-  // The packed form is the user's own: what `pack` returned, as its author declares it here.
+  /** Rebuilds the instance from the data that `pack` returned. */
+  // `any`, so that the codec's author can declare the type that `pack` returns.
   // oxlint-disable-next-line no-explicit-any
   unpack(plain: any): T
 }

@@ -21,7 +21,7 @@ export interface BareBytes {
 }
 
 export class MovedBytes {
-  /** The bytes. They belong to the sender until they are taken. */
+  /** The buffer or view to transfer. It stays usable by the sender until `take` is called. */
   readonly bytes: Bytes
   readonly #native: FlatNative
 
@@ -31,7 +31,7 @@ export class MovedBytes {
     if (native === undefined) throw new InvalidCall(`moved: ${noBytes(bytes)}`)
     this.#native = native
     this.bytes = bytes as Bytes
-    // An ArrayBuffer of any realm has `detached`, but a SharedArrayBuffer does not.
+    // Detect shared memory: an ArrayBuffer of any realm has `detached`, but a SharedArrayBuffer does not.
     if (!('detached' in this.buffer)) {
       throw new InvalidCall('moved: these bytes are in a SharedArrayBuffer, which cannot be handed over; pass a copy')
     }

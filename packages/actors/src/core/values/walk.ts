@@ -34,7 +34,7 @@ const NO_STEP: StepName = () => ''
 export abstract class Walk {
   protected depth = 0
   protected readonly steps: (string | number)[] = []
-  /** The step formatter for each depth that holds a built-in object. */
+  /** By depth: the function that formats that step of an error's path, where the step is inside a Map, Set or error. */
   protected readonly names: (StepName | undefined)[] = []
 
   protected count = 0
@@ -81,7 +81,10 @@ export abstract class Walk {
     return into === undefined ? undefined : this.#known(into, value)
   }
 
-  /** Records that `value` maps to `into`. Objects are numbered in the order in which they are entered. */
+  /**
+   * Records `into` as the result for `value`, so that repeated references and cycles reuse it. Objects are numbered in
+   * the order in which they are entered.
+   */
   protected enter(value: object, into: unknown): void {
     if (this.depth > MAX_DEPTH) throw this.refusal(`nested more than ${MAX_DEPTH} levels deep`)
     if (this.count < MAX_LISTED_OBJECTS) {
@@ -94,7 +97,7 @@ export abstract class Walk {
     this.count++
   }
 
-  /** Enters a value that can be built only after its parts, and so must not contain itself. */
+  /** Marks as visited a value that can be built only after its parts, so that a cycle through it is refused. */
   protected enterPending(value: object): void {
     this.enter(value, PENDING)
   }
@@ -109,7 +112,7 @@ export abstract class Walk {
     this.#overflow?.set(value, into)
   }
 
-  /** Forgets all but the first `keep` objects. 0 ends a walk, and a higher number rolls back an attempt. */
+  /** Forgets all visited objects but the first `keep`. 0 ends a walk; a higher number rolls back a failed `attempt`. */
   protected forget(keep: number): void {
     for (let i = keep; i < MAX_LISTED_OBJECTS && i < this.count; i++) {
       this.#from[i] = undefined
@@ -134,7 +137,7 @@ export abstract class Walk {
     return into
   }
 
-  /** Descends from `depth` into the property or index `at`. */
+  /** Records the descent from `depth` into the property or index `at`, for the path in error messages. */
   protected step(depth: number, at: string | number): void {
     this.steps[depth] = at
     this.depth = depth + 1

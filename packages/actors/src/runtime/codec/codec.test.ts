@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import { BehaviorUnavailable, NotSendable } from '../../core/errors.ts'
 import { ThreadIds } from '../../core/peers/thread-ids.ts'
-import { codec, travel, type TravelKind } from '../../core/values/copy.ts'
+import { codec, serializerKey, type Serializer } from '../../core/values/copy.ts'
 import { Codec } from './codec.ts'
 import { SharedTable } from './shared-table.ts'
 import { wireNames } from './wire-tables.ts'
@@ -220,13 +220,13 @@ describe('kinds', () => {
       this.to = to
     }
   }
-  const bound: TravelKind<Bound> = {
+  const bound: Serializer<Bound> = {
     tag: 'bound',
     copy: (value, to) => new Bound(value.id, to),
     pack: value => value.id,
     unpack: (plain, to) => new Bound(plain as number, to),
   }
-  Object.defineProperty(Bound.prototype, travel, { value: bound })
+  Object.defineProperty(Bound.prototype, serializerKey, { value: bound })
 
   test('are bound to whoever gets the frame', () => {
     const one = new Codec(roomy(), [bound])

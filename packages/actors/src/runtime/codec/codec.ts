@@ -28,7 +28,7 @@ const NEW_BUFFER_BYTES = 8192
 const MAX_SCRATCH_BYTES = 1024 * 1024
 /** Up to this many bytes, a copy loop is faster than a call of `set`. */
 const MAX_LOOP_COPY_BYTES = 64
-/** Replaces the scratch buffer while a tree still refers to it. It is empty, so a nested decode allocates its own. */
+/** An empty stand-in for the scratch buffer while a decode still uses it, so that a nested decode allocates its own. */
 const IN_USE = Buffer.alloc(0)
 
 export class Codec {
@@ -46,7 +46,10 @@ export class Codec {
   readonly #packed: Packed = { bytes: this.#small, start: 0, end: 0 }
   #scratch = Buffer.alloc(NEW_BUFFER_BYTES)
 
-  /** `kinds` are numbered by index, so all threads must pass the same list. `names` enables the wire dialect. */
+  /**
+   * `kinds`: the serializers of the system's classes. They are encoded by index, so all threads must pass the same
+   * list. `names` enables the wire dialect, the encoding used between nodes.
+   */
   constructor(table: SharedTable, kinds: readonly Serializer<unknown>[], from?: unknown, names?: WireNames) {
     this.#kinds = kinds
     const shapes = new RecordShapes(table)
@@ -68,7 +71,10 @@ export class Codec {
     return this.#primitive(value) ? this.#packed : this.#encoder.tokens(this.#treeEncoder.encodeTree(value))
   }
 
-  /** Writes a flat record at `at` and returns its end offset. Packs any other object. Throws NotSendable. */
+  /**
+   * Encodes an object. A flat record of primitives is written straight into `target` at `at`, and its end offset is
+   * returned. Any other object is returned packed. Throws NotSendable.
+   */
   packInto(value: object, target: Uint8Array, at: number): number | Packed {
     if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
     const result = this.#flat.writeOrRead(value, target, at)
@@ -112,7 +118,9 @@ export class Codec {
     return this.#flat.read(bytes, at)
   }
 
-  /** Decodes the value at [start, end). `to` is the receiver, which is passed to each kind's `unpack`. */
+  /**
+   * Decodes the value at [start, end). `to` is the receiving context, which is passed to each serializer's `unpack`.
+   */
   decode(bytes: Uint8Array, start: number, end: number, to: unknown): unknown {
     const primitive = readPrimitive(bytes, start)
     if (primitive !== NOT_PRIMITIVE) return this.#recordStats(primitive, end - start, 0)

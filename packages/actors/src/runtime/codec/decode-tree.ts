@@ -31,12 +31,12 @@ const BYTES = `${NATIVE}u8`
 
 type Kinds = readonly Serializer<unknown>[]
 
-/** True if a tree needs a `TreeDecoder`. A tree without marks is already the value. */
+/** True if a parsed tree has marks (tagged arrays for values that msgpack lacks), so that it needs a `TreeDecoder`. */
 export function hasMarks(tree: unknown): tree is [mark: string, root: unknown] {
   return Array.isArray(tree) && tree[0] === MARKED
 }
 
-/** Rebuilds the value of one tree. `to` is the receiver, which is passed to each kind's `unpack`. */
+/** Rebuilds a value from its parsed tree. `to` is the receiving context, passed to each serializer's `unpack`. */
 export class TreeDecoder {
   /** The number of class instances created so far. */
   instances = 0
@@ -154,7 +154,7 @@ export class TreeDecoder {
   }
 }
 
-/** Returns the string for a part that is not decoded yet, or '' if the part is not a string. */
+/** Reads a string from a raw tree node before the tree is decoded. Returns '' if the node is not a string. */
 function textOf(part: unknown): string {
   if (Array.isArray(part) && part[0] === ODD_STRING) return JSON.parse(part[1] as string) as string
   return typeof part === 'string' ? part : ''

@@ -17,10 +17,13 @@ import type { RecordShapes } from './record-shapes.ts'
 const CACHED_KEYS = 512
 /** The average memory overhead of a value in bytes: a slot, and the header of a string or object. */
 const VALUE_BYTES = 24
-/** V8 copies a slice of up to this length. A longer one would keep the whole window alive. */
+/**
+ * Strings up to this length are sliced from a cached section of the input. V8 copies such slices, whereas a longer one
+ * would keep the whole section alive.
+ */
 const MAX_SLICE_BYTES = 12
 const WINDOW_BYTES = 1024
-/** A shorter tree has too few strings to pay for a window. */
+/** Smaller inputs have too few strings to make caching a section as one string (`#window`) worthwhile. */
 const MIN_WINDOWED_BYTES = 64
 const NO_BYTES = Buffer.alloc(0)
 const LEAF_OPTIONS: object = { useRecords: false, moreTypes: false }
@@ -39,7 +42,10 @@ export class Decoder {
   #windowStart = 0
   #windowEnd = 0
 
-  /** Without `shapes`, the decoder reads the wire dialect. */
+  /**
+   * `shapes`: the object layouts shared by this process's threads. Without them, it reads the format used between
+   * nodes.
+   */
   constructor(shapes?: RecordShapes) {
     this.#shapes = shapes
   }

@@ -21,7 +21,7 @@ import { Tokens } from './tokens.ts'
 /** The target encoding: local, for threads that share record shapes, or wire, for another process. */
 export type Dialect = { readonly shapes: RecordShapes } | { readonly names: WireNames }
 
-/** The placeholder between two walks, so that the encoder keeps no value alive. */
+/** An empty token list that the encoder holds while idle, so that it keeps no encoded value alive. */
 const NO_TOKENS = new Tokens()
 
 export class TreeEncoder extends Walk {
@@ -31,12 +31,17 @@ export class TreeEncoder extends Walk {
   readonly #shapes: RecordShapes | undefined
   readonly #names: WireNames | undefined
   #tokens = NO_TOKENS
-  /** The deepest nesting of sealed values in the last encoded value, including values encoded during its walk. */
+  /** How deeply `Sealed` (pre-encoded) values nest in the last value, including any encoded during its walk. */
   sealed = 0
-  /** True if the last value has RegExps or large bigints, which the receiver's scan limits regardless of size. */
+  /**
+   * True if the last value has RegExps or large bigints. Receivers limit those, so even a small value must be checked
+   * against the receiver's limits before it is sent.
+   */
   needsScan = false
 
-  /** `from` is the sender of the values. It is passed to each kind's `pack`. */
+  /**
+   * `kinds`: the serializers of the system's classes. `from`: the sending context, passed to each serializer's `pack`.
+   */
   constructor(kinds: readonly Serializer<unknown>[], from: unknown, dialect: Dialect) {
     super()
     this.#kinds = kinds
@@ -76,7 +81,7 @@ export class TreeEncoder extends Walk {
     if (isLeaf(value)) this.#tokens.leaf(value)
     else this.#other(value)
   }
-  /** Visits a child value. A leaf cannot be refused, so its path is not recorded. */
+  /** Encodes a property or array item. Records its key for error paths only if it is not a leaf, which cannot fail. */
   #child(depth: number, at: string | number, value: unknown): void {
     if (isLeaf(value)) return this.#tokens.leaf(value)
     this.step(depth, at)
@@ -91,7 +96,7 @@ export class TreeEncoder extends Walk {
     throw this.refusal(describe(value))
   }
 
-  /** Adds a mark that has a single leaf as its part. */
+  /** Emits a mark (a tagged array for a value that msgpack lacks) with one primitive as its payload. */
   #mark(name: string, part: unknown): void {
     this.#tokens.mark(name, 1)
     this.#tokens.leaf(part)
@@ -149,7 +154,10 @@ export class TreeEncoder extends Walk {
     for (let i = 0; i < items.length; i++) this.#child(depth, i, items[i])
   }
 
-  /** Encodes an array with named properties as ENTRIES. A reader without this case gets an object of equal content. */
+  /**
+   * Encodes an array with named properties as an ENTRIES mark. A release that lacks this case decodes it as an object
+   * with the same content.
+   */
   #named(depth: number, items: unknown[], named: Fields): void {
     const length = ['length', items.length]
     this.#tokens.mark(ENTRIES, 2 * length.length + 2 * items.length + named.length)
@@ -164,7 +172,7 @@ export class TreeEncoder extends Walk {
 
   protected override kind(value: object, kind: Serializer<unknown>): void {
     const number = this.#kinds.indexOf(kind)
-    // A kind with an empty tag is never sendable, and its `pack` throws its own error.
+    // Refuse an unregistered serializer. One with an empty tag is let through, as its `pack` throws a better error.
     if (number < 0 && kind.tag !== '' && codecNamed(kind.tag) !== kind) {
       throw this.refusal(`a ${kind.tag} (there is no system where this goes)`)
     }

@@ -28,12 +28,12 @@ export function readFields(object: object, list: unknown[]): number {
   return length
 }
 
-/** False for inherited methods, such as those that a library has added to Object.prototype. */
+/** True if a property is to be encoded: all but inherited methods, such as a library may add to Object.prototype. */
 function belongsTo(object: object, key: string, value: unknown): boolean {
   return typeof value !== 'function' || Object.hasOwn(object, key)
 }
 
-/** True if a map or record can carry this key. */
+/** True if a key needs no escaping in msgpack: it is not `__proto__`, and it survives UTF-8 unchanged. */
 export function isPlainKey(key: string): boolean {
   return key !== '__proto__' && isPlainText(key)
 }

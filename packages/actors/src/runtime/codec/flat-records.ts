@@ -18,7 +18,7 @@ const MAX_SPARE_LENGTH = 64
 
 export class FlatRecords {
   readonly #shapes: RecordShapes
-  /** A reusable field list, so that writing allocates nothing. It is unset while in use, because a getter may send. */
+  /** A reusable field list, so that writing allocates nothing. Unset while in use, as a getter may send a message. */
   #spare: unknown[] | undefined = undefined
 
   constructor(shapes: RecordShapes) {
@@ -33,7 +33,8 @@ export class FlatRecords {
   }
 
   /**
-   * Writes a plain object as a flat record and returns the end offset. Otherwise returns its fields, read only once.
+   * Writes a plain object as a flat record and returns the end offset. If the object does not qualify, returns its
+   * fields for the general encoder, so that getters do not run twice.
    */
   writeOrRead(value: object, target: Uint8Array, at: number): number | Fields {
     const list = this.#spare ?? []

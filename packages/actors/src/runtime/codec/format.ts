@@ -12,10 +12,13 @@ export const FIX_STRING = 0xa0
 export const ARRAY_16 = 0xdc
 export const MAP_16 = 0xde
 
-/** The type byte of a record with one of the first ONE_BYTE_RECORDS shapes. Add the shape's number. */
+/** The type byte of a record (an object whose keys are given by a shape number). Add the number, if it is below 32. */
 export const RECORD = 0x40
 export const ONE_BYTE_RECORDS = 32
-/** The type byte for later shapes. Add the low five bits of (shape - ONE_BYTE_RECORDS); the next byte has the rest. */
+/**
+ * The type byte of a record with a shape number of ONE_BYTE_RECORDS or more. Add the low five bits of (shape -
+ * ONE_BYTE_RECORDS); the next byte has the rest.
+ */
 export const WIDE_RECORD = 0x60
 
 /** Returns the end offset of the leaf (a primitive or binary data) at `at`. Throws for any other value. */

@@ -13,7 +13,7 @@ import { error as errorNative, keepsClass } from '../../core/values/error-native
 import { localPrototypeOf, nativeOf } from '../../core/values/natives.ts'
 import { describe, serializerOf } from '../../core/values/sendable.ts'
 
-/** An array of up to this length has all its properties checked, like an object. */
+/** Arrays up to this length have each property checked for getters and the like; longer ones would cost too much. */
 const MAX_SHORT_ARRAY_ITEMS = 16
 
 type Range = readonly [start: number, end: number]
@@ -25,7 +25,7 @@ export function findLoss(value: unknown): string | undefined {
 
 class LossSearch {
   readonly #seen = new Set<unknown>()
-  /** The byte ranges of each buffer that views in the value cover. */
+  /** By buffer: the byte ranges that the value's views cover. Overlapping views would stop sharing memory when sent. */
   readonly #ranges = new Map<ArrayBufferLike, Range[]>()
 
   run(root: unknown): string | undefined {

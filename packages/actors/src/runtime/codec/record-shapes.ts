@@ -11,16 +11,21 @@
 import { type Fields, isPlainKey } from './fields.ts'
 import type { SharedTable } from './shared-table.ts'
 
-/** The maximum number of shapes. A program with more recurring shapes is better off with maps. */
+/**
+ * The maximum number of shapes (key lists) that get a number. Objects of further shapes are encoded with their keys.
+ */
 export const MAX_SHAPES = 1024
-/** Objects with more keys are usually dictionaries, and never get a shape. */
+/** Objects with more keys than this are usually dictionaries, so their key list never gets a shape number. */
 const MAX_KEYS = 24
 /** The maximum length of a shape's key list as JSON. */
 const MAX_SHAPE_CHARS = 512
 const FIRST_RECURRENCE = 4
 /** Each time the table grows by this many shapes, a shape must recur twice as often to get a number. */
 const SHAPES_PER_DOUBLING = 128
-/** The limit on the keys of all candidate shapes together. Each key is a trie node of 100 to 200 bytes. */
+/**
+ * The limit on keys tracked for shapes that have no number yet. Beyond it they are dropped: each takes 100 to 200
+ * bytes.
+ */
 const MAX_CANDIDATE_KEYS = 8192
 
 /** A node of the trie of keys. The last child used is tried first, because most streams have few shapes. */
@@ -28,9 +33,11 @@ class KeyNode {
   lastKey: string | undefined = undefined
   lastChild: KeyNode | undefined = undefined
   children: Map<string, KeyNode> | undefined = undefined
-  /** The number of the shape that ends here, or -1. */
+  /** The shape number of the key list that ends at this trie node, or -1 if it has none. */
   shape = -1
-  /** How often the shape that ends here has occurred without a number. */
+  /**
+   * How often the key list that ends at this node was seen. It gets a shape number once it has recurred often enough.
+   */
   count = 0
 }
 
@@ -40,7 +47,7 @@ export class RecordShapes {
   readonly #keys: (readonly string[])[] = []
   #root = new KeyNode()
   #nodes = 0
-  /** A lower bound on the trie nodes that belong to numbered shapes. */
+  /** A lower bound on the trie nodes of numbered shapes. The other nodes count towards MAX_CANDIDATE_KEYS. */
   #numberedNodes = 0
   #isFull = false
 
@@ -64,7 +71,7 @@ export class RecordShapes {
     return shape < 0 && this.#readTable() ? this.#lookUp(fields, length) : shape
   }
 
-  /** Like `find`, but assigns a number to a shape that has recurred often enough. */
+  /** Returns the shape number of an object's keys, or -1. Assigns a new number if they have recurred often enough. */
   assign(fields: Fields): number {
     const shape = this.find(fields)
     if (shape >= 0 || fields.length > 2 * MAX_KEYS || this.#isFull) return shape

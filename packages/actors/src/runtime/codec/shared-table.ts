@@ -77,7 +77,7 @@ export class SharedTable {
     return id
   }
 
-  /** The id of `text`, or -1 when it is new and the table is full. */
+  /** Returns the id of `text`, and adds it if it is new. Returns -1 if it is new and the table is full. */
   tryIntern(text: string): number {
     const known = this.idOf(text)
     if (known >= 0) return known

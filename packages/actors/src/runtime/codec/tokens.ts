@@ -6,7 +6,7 @@
 //
 // Invariant: the result equals, byte for byte, what msgpackr writes for the tree that the tokens describe.
 
-// The package's main entry loads streams and a native addon, which takes three times as long on each thread.
+// Import msgpackr's subpath: its main entry also loads streams and a native addon, which takes three times as long.
 import { Packr, RESERVE_START_SPACE, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr/pack'
 import type { Packed } from '../../core/platform.ts'
 import { ARRAY_16, FIX_ARRAY, FIX_MAP, leafEnd, MAP_16, uint16, uint32 } from './format.ts'
@@ -16,16 +16,19 @@ import { MARKED } from './marks.ts'
 const NEW_BUFFER_BYTES = 8192
 /** An encoder drops its buffer once a large value has made it larger than this. */
 const MAX_KEPT_BYTES = 1024 * 1024
-/** `[MARKED, …` in front of a tree with marks. */
+/** The msgpack bytes of `[MARKED, …`, which wrap a tree to tell the decoder that it contains marks (marks.ts). */
 const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCodeAt(1)]
 /** The bytes reserved in front of the tokens, for MARKED_PREFIX and the byte that identifies the dialect. */
 const PREFIX_BYTES = MARKED_PREFIX.length + 1
 const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFIX_BYTES
 
 export class Tokens {
-  /** The leaves, with a placeholder for each header. */
+  /** The values for msgpackr to encode in order, with a placeholder number for each array, map or record header. */
   readonly list: unknown[] = []
-  /** Three numbers for each header: its index in the list, its first byte, and the number that follows that byte. */
+  /**
+   * The data to patch over each placeholder, as three numbers: its index in `list`, the type byte, and the count or
+   * shape bits that follow.
+   */
   readonly headers: number[] = []
   /** True if the tokens include a mark (marks.ts). */
   isMarked = false
@@ -87,7 +90,7 @@ interface Msgpackr {
  */
 export class Encoder {
   readonly #useRecords: boolean
-  /** Created on first use, because V8 then compiles 60 KiB of source on each thread. */
+  /** The msgpackr encoder. Created on first use, because that makes V8 compile 60 KiB of source on each thread. */
   #packr: Msgpackr | undefined
   readonly #packed: Packed = { bytes: new Uint8Array(0), start: 0, end: 0, sealed: 0 }
 
@@ -123,7 +126,7 @@ function createPackr(useRecords: boolean): Msgpackr {
   return new Packr(options)
 }
 
-/** Overwrites the placeholders among the tokens that start at `at`. */
+/** Overwrites the placeholder numbers in the encoded tokens, which start at `at`, with the real container headers. */
 function writeHeaders(bytes: Uint8Array, at: number, headers: readonly number[]): void {
   for (let next = 0, index = 0; next < headers.length; next += 3, index++) {
     for (const header = headers[next]!; index < header; index++) at = tokenEnd(bytes, at)

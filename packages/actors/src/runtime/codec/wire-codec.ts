@@ -18,14 +18,14 @@ import { Encoder } from './tokens.ts'
 import { type WireAdmission, WIRE, WireScan } from './wire-scan.ts'
 
 /**
- * A body of up to this size passes the scan unless `needsScan` is set. By the scan's estimate, a byte takes at most 80
- * bytes of memory (an empty object in a Set), and 96 are allowed at this size.
+ * A sender checks only bodies above this size, or with `needsScan`, against the receiver's memory limit. Smaller ones
+ * always pass: a byte takes at most 80 bytes of memory (an empty object in a Set), and 96 are allowed at this size.
  */
 const MAX_UNSCANNED_BYTES = 64 * 1024
 
 type Kinds = readonly Serializer<unknown>[]
 
-/** Admits every name, because this process knows all names in its own values. */
+/** Accepts all thread and protocol names, for when this process scans its own outgoing values. */
 const ADMIT_ALL: WireAdmission = { place: () => true, protocol: () => true }
 
 export class WireCodec {
@@ -49,7 +49,7 @@ export class WireCodec {
     return this.#finish(this.#encoder.tokens(tokens), needsScan || sealed > MAX_SEALED_DEPTH, sealed)
   }
 
-  /** Encodes a tree from the local dialect in the wire dialect. Modifies the tree, so the caller must not share it. */
+  /** Re-encodes a tree parsed from the process-local format for another node. Modifies the tree, so do not share it. */
   transcode(tree: unknown): Packed {
     const marked = hasMarks(tree)
     if (marked) this.#translate(tree[1])

@@ -40,7 +40,7 @@ function deadlineAt(flags: number): number {
 
 /** The kinds of arguments that a frame may be required to have. */
 type Arguments = 'none' | 'some' | 'one' | 'list' | 'object' | 'packed'
-/** The schema of the arguments for each handoff operation that has some. */
+/** The argument schemas of the operations that move an actor to another thread, for those that have arguments. */
 const HANDOFF_SCHEMAS: Readonly<Record<number, CallSchema>> = {
   [handoff.OFFER]: snapshotSchema,
   [handoff.COMMIT]: subscribersSchema,
@@ -55,12 +55,15 @@ export class FrameValidator {
   #bytes: Uint8Array = new Uint8Array(0)
   #words: Int32Array = new Int32Array(0)
   #base = 0
-  /** The end of the frame in `#words`, and the end of its arguments in `#bytes`. */
+  /** The word index at which the current frame ends. `#end` is the byte offset at which its arguments end. */
   #last = 0
   #end = 0
   #peer!: PeerTables
 
-  /** `kinds` must be the codec's list. `calls` holds the argument schema of each call (core/thread/actor-calls.ts). */
+  /**
+   * `kinds`: the system's serializers, in the codec's order. `calls`: the argument schema of each system call
+   * (core/thread/actor-calls.ts).
+   */
   constructor(kinds: readonly Serializer<unknown>[], calls: readonly (CallSchema | undefined)[]) {
     this.#scan = new WireScan(kinds)
     this.#schemas = new SchemaValidator(kinds)
@@ -201,7 +204,9 @@ export class FrameValidator {
       HANDOFF_SCHEMAS[op],
     )
   }
-  /** Scans the actor state that precedes an offer's arguments. Returns the byte offset after it. */
+  /**
+   * Validates the state of a moving actor, which precedes the arguments of an OFFER frame. Returns the offset after it.
+   */
   #state(at: number, size: number): number {
     const start = this.#base * 4 + at
     if (size < 1 || size > this.#end - start) this.#bad('size of a state', 8)

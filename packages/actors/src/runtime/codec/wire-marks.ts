@@ -23,7 +23,7 @@ const OCTETS = `${NATIVE}u8`
 const PARTS_OF_TROUPE_ERROR = 9
 const KINDS_OF_TROUPE_ERROR = ['troupe', 'refusal', 'not-sendable', 'move-failed']
 
-/** The marks of two characters, by the code of their second character. */
+/** Looks up a two-character mark (a type tag, see marks.ts) by the code of its second character. */
 const SHORT = new Map(
   [MARKED, BACK_REFERENCE, KIND, ENTRIES, MINUS_ZERO, ODD_STRING, BIG].map(mark => [mark.charCodeAt(1), mark]),
 )
@@ -48,16 +48,16 @@ export abstract class WireMarks extends WireBytes {
   #pattern = 0
   #classes = 0
 
-  /** Reads any value. */
+  /** Validates and skips the next value of any type, and returns its top-level type. */
   protected abstract value(): BodyShape
-  /** Reads the two parts of an instance of a class. */
+  /** Validates and skips an encoded class instance: the id of its serializer, then its packed data. */
   protected abstract instance(): void
 
   protected override begin(bytes: Uint8Array, start: number, end: number): void {
     super.begin(bytes, start, end)
     this.marked = false
     this.objectCount = this.#bigs = this.#bigKeys = this.#pattern = this.#classes = 0
-    // Setting the length is a call into V8, too slow for every frame.
+    // Clear only if needed: setting an array's length is a call into V8, too slow for every frame.
     if (this.#pending.length > 0) this.#pending.length = 0
   }
 
@@ -163,7 +163,7 @@ export abstract class WireMarks extends WireBytes {
     try {
       value = json.startsWith('"') ? JSON.parse(json) : undefined
     } catch {
-      // The check below throws.
+      // Invalid JSON leaves `value` undefined, which the next check rejects.
     }
     if (typeof value !== 'string') throw this.bad('an invalid string in JSON')
   }

@@ -15,7 +15,7 @@ import { isList, itemsOf, type WireField } from '../../core/values/wire-schema.t
 import { SLOT_BYTES } from './wire-bytes.ts'
 import { type BodyShape, WireMarks } from './wire-marks.ts'
 
-/** The first byte of an argument body in the wire dialect. */
+/** The first byte of a value encoded for another node (the wire dialect). msgpack itself never uses this byte. */
 export const WIRE = 0xc1
 
 /** The deepest nesting allowed: that of a value, plus the levels of the root mark and of a mark as a leaf. */
@@ -24,7 +24,7 @@ const ARRAY_BYTES = 40
 const OBJECT_BYTES = 64
 const BASE_HEAP_BYTES = 4 * 1024 * 1024
 const HEAP_FACTOR = 32
-/** The maximum size in bytes of a name inside one of the system's kinds. */
+/** The maximum size in bytes of a thread, protocol or enum name inside a system value, such as an actor ref. */
 const MAX_NAME_BYTES = 64 * 1024
 
 /** Registers a peer's thread and protocol names. Each method returns false if a name is invalid or over the quota. */
@@ -37,9 +37,9 @@ export class WireScan extends WireMarks {
   readonly #kinds: readonly Serializer<unknown>[]
   #names: WireAdmission | undefined = undefined
   #depth = 0
-  /** The scanner for sealed values nested in a body. */
+  /** The scanner for `Sealed` (pre-encoded) values nested in the current body, created on first use. */
   #within: WireScan | undefined = undefined
-  /** The number of sealed values that enclose the bodies of this scanner. */
+  /** How many `Sealed` (pre-encoded) values enclose the data that this scanner reads. Limited to MAX_SEALED_DEPTH. */
   readonly #level: number
 
   constructor(kinds: readonly Serializer<unknown>[], level = 0) {

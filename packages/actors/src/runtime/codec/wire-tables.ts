@@ -49,7 +49,7 @@ export class PeerTables implements WireAdmission {
   /** The peer's node id, in the form `name~incarnation`. */
   readonly #peer: string
   readonly #peerThreads: number[] = []
-  /** Maps from the peer's ids to local ids. */
+  /** Maps the peer's ids for other nodes' threads to local ids. The next two do so for protocols and methods. */
   readonly #places: number[] = []
   readonly #protocols: number[] = []
   readonly #methods: number[] = []
@@ -78,7 +78,7 @@ export class PeerTables implements WireAdmission {
     return this.#methods[number] ?? -1
   }
 
-  /** Admits a thread name that appears in arguments. */
+  /** Registers a thread name found in a peer's arguments. Returns false if it is invalid or over the peer's quota. */
   place(text: string): boolean {
     return this.#register('places', text) !== undefined
   }
@@ -140,7 +140,7 @@ function parseRecord(record: Uint8Array): [kind: Kind, first: number, texts: str
   try {
     if (record.length <= MAX_RECORD_BYTES) data = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(record))
   } catch {
-    // The check below throws.
+    // Invalid JSON leaves `data` undefined, which the next check rejects.
   }
   const [kind, first, texts] = Array.isArray(data) ? (data as unknown[]) : []
   const isValid = KINDS.includes(kind as Kind) && Number.isInteger(first) && Array.isArray(texts)
@@ -152,7 +152,7 @@ function parseRecord(record: Uint8Array): [kind: Kind, first: number, texts: str
 export class SentTables {
   readonly #tables: Readonly<Record<Kind, Symbols>>
   readonly #sent = { places: 0, protocols: 0, methods: 0 }
-  /** The remote threads that the peer has been sent. Undefined if the peer is sent all threads. */
+  /** The remote threads whose names the peer has been sent on demand. Undefined if it is sent all names up front. */
   #used: Set<number> | undefined
   /** The threads that the next frame mentions and that the peer has not been sent yet. */
   readonly #new: number[] = []
@@ -161,11 +161,11 @@ export class SentTables {
     this.#tables = { places, protocols, methods }
   }
 
-  /** Sends the peer only the threads that frames mention. Must be called before any record is sent. */
+  /** From now on, sends a thread's name only when a frame mentions that thread. Call this before any record is sent. */
   sendUsedOnly(): void {
     this.#used ??= new Set()
   }
-  /** Returns the TABLE records to send before the frame at word `base`. Usually there are none. */
+  /** Returns the TABLE records that define new ids, to send before the frame at word `base`. Usually there are none. */
   recordsFor(words: Int32Array, base: number): readonly Uint8Array[] {
     const records = this.newRecords()
     if (this.#used === undefined) return records

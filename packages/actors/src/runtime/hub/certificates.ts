@@ -11,9 +11,7 @@ import type { Certificates, CertificateSource } from '../../core/peers/node-sett
 
 /** How often certificates are polled: from files, and from a function. */
 const POLL_INTERVAL_MS = { files: 5_000, call: 60_000 } as const
-/**
- * The number of failed polls in a row after which a warning is emitted. A few are normal while files are being written.
- */
+/** A warning is emitted after this many certificate reloads fail in a row. A few fail while files are rewritten. */
 const MAX_SILENT_FAILURES = 3
 
 const isPath = (configured: string | Buffer | undefined): configured is string =>

@@ -9,12 +9,10 @@
 // - The hub waits for no answer. A registry that misses the claims asks again.
 import type { StallDetector } from './stall-detector.ts'
 
-/**
- * The delay between attempts to claim, and their number. The target node may not know yet that it hosts the registry.
- */
+/** The delay before the hub resends its name claims: the target node may not know yet that it hosts the registry. */
 const RETRY_DELAY_MS = 500
 const MAX_ATTEMPTS = 4
-/** An ask number that no caller has, so that the reply is dropped. */
+/** A request id that no caller uses. The hub puts it in the claims that it sends, so that their replies are dropped. */
 export const NO_ASK = 2 ** 31 - 1
 /** The index of the word that holds a frame's ask number (core/frames/frame.ts). */
 const ASK_WORD = 5
@@ -30,7 +28,7 @@ export interface ClaimsDeps {
 export class HubClaims {
   readonly #mainThread: StallDetector
   readonly #deps: ClaimsDeps
-  /** By actor id: the claim frame, as the main thread would send it. */
+  /** By actor id: the frame that claims the actor's name, kept for resending while the main thread is blocked. */
   readonly #claims = new Map<string, Uint8Array>()
   /** The node that hosts the name registry, if it is another node. */
   #registry: string | undefined
@@ -48,7 +46,7 @@ export class HubClaims {
   forget(actor: string): void {
     this.#claims.delete(actor)
   }
-  /** Records that the registry has moved to node `id`; undefined means this node. */
+  /** Notes that the name registry moved to node `id` (undefined: this node), where names must be claimed again. */
   registryMovedTo(id: string | undefined): void {
     this.#registry = id
     this.#pending = id === undefined ? undefined : { id, left: MAX_ATTEMPTS, next: 0 }

@@ -3,7 +3,7 @@
 //
 // Invariant: a member that has ended is declared down before its missing link counts.
 
-/** Twice the time in which a silent node is declared down. */
+/** This node counts as cut off after this long without a link to a member: twice the time to declare a node down. */
 const CUT_AFTER_MS = 4_000
 
 export class CutDetector {

@@ -42,15 +42,15 @@ import type { Link } from '../net/link.ts'
 import { FrameValidator, makeDeadlineRelative } from '../codec/wire-frame.ts'
 import { PeerTables, SentTables } from '../codec/wire-tables.ts'
 
-/** The backlog of a local thread at which other nodes are told to pause, and at which they may resume. */
+/** When this many bytes are queued for a local thread, other nodes must pause sending to it until LOW_BYTES remain. */
 const HIGH_BYTES = 1024 * 1024
 const LOW_BYTES = 256 * 1024
 /** How long a thread may leave frames unread before it is reported as blocked. */
 const BLOCKED_AFTER_MS = 1_000
-/** How long a thread may leave frames unread before the hub answers on its behalf. */
+/** How long a local thread may leave frames unread before the hub answers failure-recovery requests for it. */
 const STALLED_AFTER_MS = 100
 const MIN_FRAME_BYTES = (frame.HEADER_WORDS + 1) * 4
-/** The flags of a frame's trailing word that are sent between nodes. */
+/** The flags in a frame's trailing word that the hub keeps when it forwards the frame to another node. */
 const FLAGS = SYSTEM_BIT | NUMBERED_BIT | DOUBT_BIT
 
 /** The part of `Lanes` that the hub uses to reach the local threads. */
@@ -88,13 +88,13 @@ export class Hub {
   readonly #lossAcks: LossAckProxy
   readonly #mainBlocked: StallDetector
   readonly #claims: HubClaims
-  /** Watches the main thread like `#mainBlocked`, but with a much shorter timeout. */
+  /** Detects short stalls of the main thread, during which the hub answers for it. `#mainBlocked` detects long ones. */
   readonly #stall: StallDetector
   readonly #stallAnswers: StallAnswers
   readonly #gate = new FrameValidator(systemSerializers, callSchemas)
   readonly #stops: Int32Array
   readonly #peers = new Map<string, HubPeer>()
-  /** By remote thread id, counted from the first one: the thread's node, and its number on that node. */
+  /** The routing table, by remote thread id - FIRST_REMOTE_THREAD: the thread's node, and its id on that node. */
   readonly #routes: ({ readonly peer: HubPeer; readonly life: number } | undefined)[] = []
   readonly #touched: HubPeer[] = []
   /**
@@ -104,10 +104,11 @@ export class Hub {
   /** The local threads that are gone, with their replacements. */
   readonly #gone = new Map<number, GoneThread>()
   /**
-   * By local thread that is gone: the last numbered frames that it received. Those may arrive by a path and by the hub.
+   * By dead local thread: the last sequence numbers that it received. The hub uses them to drop copies of frames that
+   * had already arrived over a direct path.
    */
   readonly #taken = new Map<number, LastSequenceNumbers>()
-  /** By local thread whose end the hub has not handled yet: new frames, which must wait behind its unread ones. */
+  /** By dead local thread: deliveries that are deferred until the hub has rerouted its unread frames, to keep order. */
   readonly #early = new Map<number, (() => void)[]>()
   /** The local threads for which other nodes have been told to pause. */
   readonly #stopped = new Set<number>()
@@ -178,13 +179,13 @@ export class Hub {
     const to = last & NUMBER_BITS
     if (to === HUB) return this.#stallAnswers.fromThread(bytes, words, start, length, from)
     const { peer, life: incarnation } = this.#routes[to - FIRST_REMOTE_THREAD] ?? this.#routeTo(to)
-    // A thread has learned that the node departed before this one joined. Membership will never report that, so end it
-    // here.
+    // A thread sent this marker because it learned that the node departed before this one joined. Membership will never
+    // report that node, so end its session here.
     if ((last & RETURNED_BIT) !== 0 && peer.link === undefined) this.end(peer.id, 'it was gone before this node came')
     if (peer.isEnded) {
       if ((last & NUMBERED_BIT) !== 0) this.#takeBack(bytes, words, start, length, last, from, to)
       else this.#giveBack(bytes, start, length, from, to)
-      // The sender may have started, or first contacted the target, after the original notice.
+      // Repeat `nodeDown`: the sender may have started, or first contacted the target, after the original notice.
       const isDue = (last & RETURNED_BIT) !== 0 || peer.reminds(from, to)
       if (isDue && !this.#lanes.gone(from)) this.#sender.tell(from, 'nodeDown', [peer.id, peer.why])
       return
@@ -304,7 +305,7 @@ export class Hub {
       last &= ~NUMBERED_BIT
       incarnation = 0
     }
-    // A numbered frame keeps its class flag, because each class has its own sequence.
+    // A frame with a sequence number keeps SYSTEM_BIT, because user and system frames are numbered separately.
     const flags = (last & NUMBERED_BIT) === 0 ? 0 : last & (NUMBERED_BIT | SYSTEM_BIT)
     this.#sender.pass(incarnation, bytes, at, length, (last & NUMBER_BITS) | flags, isSystem)
     if (this.#stopped.has(incarnation) || this.#lanes.backlog(incarnation).bytes < HIGH_BYTES) return
@@ -316,7 +317,7 @@ export class Hub {
     this.#early.set(incarnation, early)
     early.push(() => this.#deliver(incarnation, last, kind, copy, new Int32Array(copy.buffer), 0, copy.length))
   }
-  /** True if a thread that is gone had already received this frame over a direct path. */
+  /** True if a dead local thread had already received this frame over a direct path, so that it is a duplicate. */
   #hasTaken(thread: number, last: number, words: Int32Array, at: number, length: number): boolean {
     if ((last & NUMBERED_BIT) === 0) return false
     const number = words[(at + length - 8) >> 2]!
@@ -360,7 +361,7 @@ export class Hub {
     this.tellAll('nodeDown', [id, why])
     if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
-  /** Records a node that ended before this one joined. */
+  /** Records a node that ended before this one joined, so that frames for it are returned instead of queued. */
   endedBefore(id: string, why: string, hasLeft = false): void {
     if (this.#peers.has(id)) return this.end(id, why, hasLeft)
     this.#endedBeforeJoin.set(id, why)
@@ -372,13 +373,14 @@ export class Hub {
     if (marks === undefined) return
     for (const id of this.#peers.keys()) for (const thread of places.of(id)) marks.setDown(thread)
   }
-  /** True if an actor of node `id` has arrived over a direct path. */
+  /** True if an actor of node `id` has moved to this process over a direct path, which bypasses the hub. */
   #hasActorArrived(id: string): boolean {
     const { marks, places } = this.#deps
     return marks !== undefined && [...places.of(id)].some(thread => marks.hasActorArrived(thread))
   }
   /**
-   * Returns a frame in wire form to its sender, after restoring its local deadline and removing its sequence number.
+   * Returns an undeliverable frame that was already prepared for the network to the local thread that sent it. First
+   * restores its local deadline and removes its sequence number.
    */
   #takeBack(
     bytes: Uint8Array,
@@ -523,7 +525,7 @@ export class Hub {
   }
 }
 
-/** True if a frame is addressed to an actor, wherever that is, and not to a thread. */
+/** True if a frame is addressed to an actor rather than a thread, so that it can be rerouted if the thread dies. */
 function isForActor(kind: number, words: Int32Array, base: number): boolean {
   if (kind === frame.TELL || kind === frame.ASK) return true
   if (kind === frame.CALL) return (words[base + 1]! & (frame.ADDRESSED << 8)) !== 0

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { InvalidCall } from '../../core/errors.ts'
 import { renameWithRetry } from '../../disk/rename.ts'
 
-/** The file keeps this many of the nodes that came up most recently. */
+/** The file remembers at most this many other nodes for rejoining: those that came up most recently. */
 const MAX_NODES = 32
 const FORMAT = 1
 
@@ -31,7 +31,7 @@ export class KnownNodes {
   readonly #nodes: Map<string, readonly string[]>
   #writing: Promise<void> = Promise.resolve()
 
-  /** Throws InvalidCall if the file exists but has invalid content. */
+  /** Loads the nodes remembered from an earlier run. Throws InvalidCall if the file has invalid content. */
   constructor(folder: string, name: string, cluster: string) {
     this.#folder = folder
     this.#file = join(folder, `known-nodes-${name}.json`)

@@ -20,7 +20,7 @@ export interface LossAckProxyDeps {
     unread(thread: number): number | undefined
   }
   now(): number
-  /** True if an actor of node `id` has arrived over a direct path, which bypasses the hub. */
+  /** True if an actor of node `id` has moved to this process over a direct path, which bypasses the hub. */
   came(id: string): boolean
   /** Sends a call to all threads of all nodes, with the local thread `as` as its sender. */
   say(as: number, operation: CallName, args: unknown): void
@@ -29,9 +29,9 @@ export interface LossAckProxyDeps {
 export class LossAckProxy {
   readonly #deps: LossAckProxyDeps
   readonly #timeout: number
-  /** The nodes from which actors have, or may have, arrived in this process. */
+  /** The nodes from which actors may have moved here. The hub never acknowledges their loss for a thread. */
   readonly #actorSources = new Set<string>()
-  /** By node that is down: the threads that may not have read the notice yet, and when it was sent. */
+  /** By node that is down: the local threads that may not have read `nodeDown` yet, and when the hub sent it. */
   readonly #silent = new Map<string, { threads: Set<number>; since: number }>()
 
   constructor(deps: LossAckProxyDeps, timeout: number) {
@@ -39,26 +39,29 @@ export class LossAckProxy {
     this.#timeout = timeout
   }
 
-  /** Records that an actor is about to arrive from the remote thread `from`. It was spawned on `home`. */
+  /**
+   * Notes that an actor spawned on thread `home` is moving here from thread `from`. If either one's node fails, the
+   * local threads may have something to report, so the hub must not answer for them.
+   */
   offered(from: number, home: number): void {
     const { places } = this.#deps
     this.#actorSources.add(places.node(from)).add(places.node(home))
   }
   /**
-   * Records that a node is leaving. Only the threads here will know its replacements, so the hub must not answer for
-   * them.
+   * Notes that a node is leaving. Only the local threads will know which threads replace that node's, so the hub must
+   * not acknowledge its loss for them.
    */
   leaves(id: string): void {
     this.#actorSources.add(id)
   }
-  /** Starts the timeout after all local threads have been notified that a node is down. */
+  /** Starts the time that local threads get to read the `nodeDown` notice before the hub acknowledges it for them. */
   nodeDown(id: string): void {
     this.#silent.set(id, { threads: new Set(this.#living()), since: this.#deps.now() })
   }
   get isWaiting(): boolean {
     return this.#silent.size > 0
   }
-  /** Answers for the threads that have timed out. Call this on every tick. */
+  /** Acknowledges node losses for local threads that have not read the notice in time. Call this on every tick. */
   poll(): void {
     const { lanes, now, say, came } = this.#deps
     for (const [id, { threads, since }] of this.#silent) {

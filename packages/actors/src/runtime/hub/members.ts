@@ -36,7 +36,8 @@ import type { Dialed, Links } from '../net/links.ts'
 import { WireScan } from '../codec/wire-scan.ts'
 
 /**
- * The metadata that a node publishes: its threads with their actor counts, and its behaviors. The wire fixes the names.
+ * The metadata that a node publishes to the cluster, such as its threads with their actor counts, and its behaviors.
+ * The field names are part of the wire format and must not change.
  */
 export interface NodeMetadataWire {
   readonly threads: readonly (readonly [thread: number, actors: number])[]
@@ -82,7 +83,7 @@ export class HubMembers {
   readonly #reported = new Map<string, ReportedNode>()
   /** Caches the failure domains of members, by their metadata. */
   readonly #domains = new WeakMap<Uint8Array, readonly string[]>()
-  /** The nodes that owe an acknowledgement. */
+  /** The nodes that have not acknowledged all data sent to them, as last reported to the membership protocol. */
   #needed: ReadonlySet<NodeId> = new Set()
   #senior: string | undefined
   /** The last reported reason why this node is still joining. */
@@ -110,7 +111,7 @@ export class HubMembers {
     this.#deps.lease.renew(this.#membership.quorumUntil(now), now)
     for (const effect of effects) this.#execute(effect)
   }
-  /** True if this node has had a quorum, but no connection to some member, for several seconds. */
+  /** True if this node has a quorum, but has had no link to some member for several seconds. */
   checkCutOff(): boolean {
     const now = this.#deps.now()
     const members = this.#membership.quorumUntil(now) > now ? this.#membership.members() : []
@@ -118,7 +119,7 @@ export class HubMembers {
     const unlinked = others.map(({ id }) => id).filter(id => this.#deps.links.get(id as never)?.attached !== true)
     return this.#cuts.check(unlinked, now)
   }
-  /** True if this node may announce that it has left. */
+  /** True if the membership protocol allows this leaving node to announce that it has left. */
   get mayGo(): boolean {
     return this.#membership.mayGo(this.#deps.now())
   }
@@ -142,8 +143,8 @@ export class HubMembers {
     }
   }
   /**
-   * Tells membership which nodes owe an acknowledgement. Those must answer heartbeats even if they are otherwise
-   * distant.
+   * Tells membership which nodes have not acknowledged all data sent to them. Membership then monitors them with
+   * heartbeats, even if this node would not normally do so.
    */
   #reportUnacknowledged(): void {
     const waiting = [...this.#deps.links.all()].filter(({ attached, pending }) => attached && pending > 0)
@@ -169,8 +170,8 @@ export class HubMembers {
     return { reason: objection.kind === 'expelled' ? 'declared-down' : 'name-taken', message: objection.why }
   }
   /**
-   * Handles a dialer's refusal that declares this node down. This may be the only notice for a node that knows no
-   * address of the others, as in a separately founded cluster, if their first message was lost.
+   * Handles a handshake in which a connecting node declares this node down. If this node knows no address of the
+   * others, as in a separately founded cluster, and their first message was lost, it gets no other notice.
    */
   turnedAway({ refusal, trusted, peer }: HandshakeFailure): void {
     if (refusal?.reason !== 'found-down' || trusted !== true || peer === undefined) return
@@ -223,8 +224,8 @@ export class HubMembers {
   }
 
   /**
-   * Dials a node that the message server has found, which may be new or in another cluster. The address contains its
-   * id.
+   * Dials a node that the message broker has discovered, unless it is already linked. The node may be new or in a
+   * separately founded cluster. `address` contains its id.
    */
   meet(address: string): void {
     const id = address.slice(address.indexOf(':') + 1)
@@ -255,7 +256,10 @@ export class HubMembers {
       this.#connect(id, address, addresses, [...failures, { reason: 'error', message: (error as Error).message }])
     }
   }
-  /** Turns a refusal into a plain error if it came from this node itself, or is an unauthenticated `declared-down`. */
+  /**
+   * Downgrades a refused handshake to a plain connection error, so that membership does not act on it, if this node has
+   * itself ended the session with the peer, or an unauthenticated peer claims that this node is down.
+   */
   #classifyFailure(failure: HandshakeFailure): HandshakeFailure {
     const { peer, refusal, trusted } = failure
     const isOwnRefusal = peer !== undefined && this.#deps.hub.peer(nodeIdOf(peer.name, peer.incarnation)).isEnded
@@ -327,7 +331,7 @@ export class HubMembers {
     this.#senior = senior
     hub.announceRegistry(senior)
   }
-  /** Reports all nodes again, because a local thread has just started. */
+  /** Resends the state of all other nodes to the local threads, because a newly started thread does not know it. */
   reportAll(): void {
     this.#reported.clear()
     this.#senior = undefined

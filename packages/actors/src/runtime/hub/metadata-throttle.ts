@@ -8,7 +8,7 @@ import type { NodeMetadataWire } from './members.ts'
 
 /** Actor counts are published every `TICKS_PER_GROUP` ticks for each `MEMBERS_PER_GROUP` members. */
 const TICKS_PER_GROUP = 10
-/** The number of members by which the cluster must grow to lengthen that interval. */
+/** For every this many cluster members, the interval between two updates of actor counts grows by one step. */
 const MEMBERS_PER_GROUP = 10
 
 export class MetadataThrottle {

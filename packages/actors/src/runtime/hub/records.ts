@@ -12,10 +12,10 @@ export const TABLE = 1
 export const FRAMES = 2
 /** Record kind: threads of the sender that are gone, and their replacements. */
 export const THREADS = 3
-/** Record kind: pauses or resumes the user frames for one thread of the sender. */
+/** Record kind: asks the receiving node to pause or resume sending user frames to one of the sender's threads. */
 export const FLOW = 4
 
-/** A thread that is gone, and its replacement: -1 if it has none, 0 if that is not known yet. */
+/** A thread that is gone. `inOrder`: it ended gracefully. `heir`: its replacement, -1 for none, 0 if not yet known. */
 export type GoneThread = readonly [thread: number, inOrder: boolean, heir: number]
 export type Flow = readonly [thread: number, stopped: boolean]
 

@@ -14,7 +14,7 @@ const MAX_ADDRESSES = 32
 
 /** Resolves a host name to all its IP addresses. */
 export type Resolve = (host: string) => Promise<readonly string[]>
-/** The lookup that `net.connect` uses. */
+/** Resolves a host name with the operating system's resolver, as `net.connect` does. */
 const resolveBySystem: Resolve = host =>
   new Promise((resolve, reject) => {
     dns.lookup(host, { all: true }, (error, all) =>
@@ -25,7 +25,7 @@ const resolveBySystem: Resolve = host =>
 interface Name {
   readonly host: string
   ips: readonly string[]
-  /** True if the name has had more than one address, at once or in turn. */
+  /** True if the host name has resolved to several IPs, at once or over time. Each IP is then a seed of its own. */
   isShared: boolean
   /** The lookup in progress, if any. It occupies a thread of the process's pool, so no second one starts. */
   pending: Promise<void> | undefined
@@ -36,7 +36,7 @@ export class SeedAddresses {
   readonly #resolve: Resolve
   readonly #names = new Map<string, Name>()
 
-  /** `own`: the addresses that this node advertises. */
+  /** `ownAddresses`: the addresses that this node advertises. Seeds that equal one of them are not looked up. */
   constructor(join: readonly string[], ownAddresses: readonly string[], resolve: Resolve = resolveBySystem) {
     this.#join = join
     this.#resolve = resolve

@@ -1,4 +1,5 @@
-// Answers for the main thread of this process while that is stalled (core/cluster/stalls.ts).
+// Answers other threads' recovery requests for this process's stalled main thread (core/cluster/stalls.ts). To vouch is
+// to confirm that this process has had no actor from the nodes in question.
 //
 // Invariants:
 // - The hub vouches only while the thread leaves frames unread, and only about nodes of which it has had no actor.
@@ -16,7 +17,10 @@ const REPORT_NAMES = callNames.indexOf('reportNames')
 const OPERATION_WORD = 4
 
 type Question = [ticket: number, nodes: string[], areGone: boolean]
-/** A notice from a local thread to the hub. A `name` notice directly precedes the claim for that actor. */
+/**
+ * A local thread's notice to the hub. `guest`: an actor of that node came here. `name`: the next frame is that actor's
+ * name claim. `nameGone`: the hub can forget the claim.
+ */
 type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor: string]
 
 export interface StallAnswersDeps {
@@ -28,14 +32,14 @@ export interface StallAnswersDeps {
   isGone(node: string): boolean
   /** Sends the main thread a frame to read, so that a stall becomes visible. */
   poke(): void
-  /** Sends the vouch to `asker`, with the main thread as its sender. */
+  /** Confirms to thread `asker`, in the main thread's name, that no actor came here from the nodes it asked about. */
   vouch(asker: number, ticket: number): void
 }
 
 export class StallAnswers {
   readonly #deps: StallAnswersDeps
   readonly #guestNodes = new Set<string>()
-  /** By thread: the actor that its next claim is for. */
+  /** By local thread: the actor whose name claim that thread will send to the hub next. */
   readonly #claimants = new Map<number, string>()
 
   constructor(deps: StallAnswersDeps) {
@@ -56,7 +60,10 @@ export class StallAnswers {
       else claims.forget(id)
     } else claims.keep(this.#claimants.get(from)!, bytes.slice(start, start + length))
   }
-  /** Inspects a validated call from another node to the main thread. `length` excludes the frame's trailing word. */
+  /**
+   * Inspects a validated call from another node to the main thread, so that the hub can answer if that thread is
+   * stalled. `length` excludes the frame's trailing word.
+   */
   toMainThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
     if (operation === VOUCH) this.#answer(this.#args(bytes, words, start, length) as Question, from)

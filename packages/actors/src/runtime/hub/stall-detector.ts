@@ -5,7 +5,7 @@
 //   blocks now and then does not flap.
 // - Time in which the hub itself did not run, because the whole process was paused, does not count.
 
-/** The most time that one interval between two polls can contribute. */
+/** A gap between two polls counts as at most this long, so that a pause of the whole process is not a stall. */
 const MAX_INTERVAL_MS = 200
 
 export class StallDetector {
@@ -13,7 +13,7 @@ export class StallDetector {
   readonly #unread: () => number | undefined
   #at: number | undefined
   #polledAt = 0
-  /** The ms for which the observations have contradicted `isStalled`. */
+  /** How long the polls have disagreed with `isStalled`, in ms. At the timeout, `isStalled` flips. */
   #contradictedMs = 0
   isStalled = false
 

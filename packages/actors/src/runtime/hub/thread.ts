@@ -17,7 +17,7 @@ import { archiveOptions } from '../modules/plug-and-play.ts'
 const BEHAVIOR_POLL_MS = 500
 /** How long the hub gets to exit before it is terminated. */
 const CLOSE_TIMEOUT_MS = 1_000
-/** A node tries to join again only if at least this much time remains. */
+/** A node that was declared down while joining retries only if this much of its join timeout remains. */
 const MIN_JOIN_TIME_MS = 1_000
 
 export interface HubEvents {
@@ -35,7 +35,7 @@ export class HubThread {
   #closing = false
   /** The addresses at which other nodes can connect, once the hub listens. */
   addresses: readonly string[] = []
-  /** Why this node is still joining: as other nodes report it, and as this node sees it. */
+  /** The last refusal of this node's join, for the timeout error. `#waits` is this node's own view of the obstacle. */
   #refused: string | undefined
   #waits = 'it took too long to start'
   #settleJoin: ((end: boolean | Error) => void) | undefined

@@ -20,7 +20,7 @@ const FORMAT = 1
 const RETRY_DELAY_MS = 1_000
 
 export class VoteFile {
-  /** The records of earlier incarnations. */
+  /** The membership votes that earlier runs of this node stored, as read at startup. */
   readonly earlier: readonly VoteRecord[]
   readonly #path: string
   readonly #unlock: () => void
@@ -49,7 +49,10 @@ export class VoteFile {
     this.#unlock = unlock
   }
 
-  /** Resolves with whether the node may act on the record; false only if the file was closed first. Never rejects. */
+  /**
+   * Stores a vote durably, or deletes the file if it cannot be written. Resolves with true once the node may act on the
+   * vote, and with false only if the file was closed first. Never rejects.
+   */
   store(record: VoteRecord): Promise<boolean> {
     const stored = this.#writing.then(() => this.#store(record))
     this.#writing = stored

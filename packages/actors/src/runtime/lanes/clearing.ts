@@ -13,7 +13,7 @@ import { CLEARED } from './shared-memory.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 const EVERYTHING = 0x3fff_ffff
-/** A claim word holds the consumer's id plus one, and in these low bits the clearing thread's id plus one. */
+/** The low bits of a lane's CLAIM word hold the id + 1 of the thread that clears it; the rest, the dead consumer's. */
 const CLAIMER_BITS = 13
 const CLAIMER_MASK = (1 << CLAIMER_BITS) - 1
 
@@ -44,8 +44,8 @@ export function clearLane(
 }
 
 /**
- * Clears the lanes between a dead thread and all other dead threads, in both directions. Call it for each dead thread.
- * Any survivor may call it, and only one gets the frames. Returns the number of broken large frames.
+ * Passes to `report` the unread frames between a dead thread and all other dead threads. Call it for each dead thread.
+ * Any survivor may, and only one gets the frames. Returns the number of fragmented frames that were lost.
  */
 export function salvage(memory: SharedMemory, self: number, gone: number, report: Receive): number {
   const { threadTable } = memory

@@ -41,13 +41,15 @@ export class Lanes {
   /** Writers are indexed by thread id, readers by slot. */
   readonly #writers: (LaneWriter | undefined)[]
   readonly #readers: (LaneReader | undefined)[]
-  /** Dirty bits that were cleared in shared memory although their lanes are not empty yet. */
+  /**
+   * One bit for each sender's lane that still has unread frames, although its dirty bit in shared memory is cleared.
+   */
   readonly #pending: Int32Array
   readonly #touched: LaneWriter[] = []
   /** The last scratch buffer and its word view, cached so that posting a frame allocates no view. */
   #scratch: Uint8Array = new Uint8Array(0)
   #scratchWords: Int32Array = new Int32Array(0)
-  /** The thread table's change counter as last seen. */
+  /** The thread table's change counter as last seen. A different value means that a thread's state has changed. */
   #changes: number
   #broken = 0
   readonly #reportedGone: boolean[] = []

@@ -58,7 +58,10 @@ export interface RemotePaths {
 export class RemoteLanes {
   /** This thread's direct connections to remote threads, if its node uses paths. */
   paths: RemotePaths | undefined
-  /** True if a thread's node is known to read the tail of a trace context. Release 8 would close the link. */
+  /**
+   * True if a thread's node accepts the optional tail of a trace context. If not, the tail is stripped, since release 8
+   * would close the link.
+   */
   readsTraceTail: (thread: number) => boolean = () => true
   readonly #post: PostToHub
   readonly #codec: Codec
@@ -154,7 +157,10 @@ export class RemoteLanes {
     waiting.shift()
     take(frontLength)
   }
-  /** Implements `Platform.bounce`: posts a marker that the hub returns after the frames sent to thread `to`. */
+  /**
+   * Implements `Platform.bounce`: posts a marker that the hub sends back once it has returned all earlier frames for
+   * the lost thread `to`.
+   */
   bounce(to: number, ticket: number): void {
     const words = new Int32Array(HANDOFF_WORDS + 1)
     words[0] = words.length * 4
@@ -168,7 +174,7 @@ export class RemoteLanes {
     return this.#waiting.size > 0
   }
 
-  /** Writes a frame into the scratch buffer in the wire dialect, and returns its length in bytes. */
+  /** Converts a frame to the encoding used between nodes, into the scratch buffer. Returns its length in bytes. */
   #write(source: Uint8Array, length: number): number {
     const words = this.#wordsOf(source)
     const head = words[1]!
@@ -193,7 +199,10 @@ export class RemoteLanes {
       (head & 0xc000_0000) | ((size - to) << 28) | kept | (encoding === frame.FLAT ? frame.PACKED : encoding)
     return size
   }
-  /** Removes the tail of the trace context at word `at`, and returns the frame's new length in bytes. */
+  /**
+   * Strips the optional tail, which release 8 rejects, from the trace context at word `at`. Returns the new byte
+   * length.
+   */
   #dropTraceTail(at: number, size: number): number {
     const words = this.#words
     const [tail, body] = [at + frame.TRACE_WORDS, at + frame.traceWords(words, at)]

@@ -15,7 +15,7 @@ import { MAX_SLOTS, ThreadTable } from './thread-table.ts'
 const MAX_THREADS = 1024
 /** The size of a lane's header: one pair of cache lines for the producer, and one for the consumer. */
 export const LANE_HEADER_BYTES = 256
-/** The header word that holds the id, plus one, of the dead reader whose unread frames have been taken out. */
+/** The lane header word that is set to a dead reader's id + 1 once its unread frames have been reclaimed. */
 export const CLEARED = 49
 const MAX_LANE_BYTES = 256 * 1024
 const MIN_LANE_BYTES = 16 * 1024
@@ -38,11 +38,11 @@ export interface SharedMemoryOptions {
    */
   readonly total?: number | undefined
   /**
-   * Extra slots for replacements whose predecessors still occupy theirs. Default: 0. An unused slot takes only address
-   * space, and fewer are reserved if that is scarce.
+   * Extra thread slots, so that a replacement can start while the lost thread still occupies its own. Default: 0. An
+   * unused slot takes only address space, and fewer are reserved if that is scarce.
    */
   readonly spare?: number | undefined
-  /** True if the system has a hub, which takes the last slot. */
+  /** True if the system is a cluster node. Its hub (the network thread) then takes the last slot. */
   readonly hub?: boolean | undefined
 }
 

@@ -13,7 +13,7 @@ import { InvalidCall } from '../../core/errors.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import type { WakePorts } from './wake-ports.ts'
 
-/** All thread ids lie below this limit. The next id is the hub's, which belongs to no logical thread. */
+/** The limit on threads that a system can ever start, since ids are not reused. The id at the limit is the hub's. */
 export const MAX_INCARNATIONS = HUB
 export const MAX_SLOTS = 2048
 
@@ -32,7 +32,7 @@ const STATE_MASK = 7
 
 /** Stands in place of a thread id if a dead thread will never be replaced. */
 export const NO_REPLACEMENT = -1
-/** The bit that is set in a replacement word once the replacement has entered. */
+/** Set in a dead thread's replacement entry once the replacement thread is running and takes over. */
 const CONFIRMED = 1 << 12
 const THREAD_ID_MASK = CONFIRMED - 1
 
@@ -56,7 +56,7 @@ const BLOCK_WORDS = 192
 export class ThreadTable {
   readonly slots: number
   readonly words: Int32Array<SharedArrayBuffer>
-  /** The wake ports of the current thread, if it has any. */
+  /** The message ports through which the current thread wakes other threads faster than by `Atomics.notify`, if any. */
   ports: Pick<WakePorts, 'wake'> | undefined = undefined
 
   constructor(control: SharedArrayBuffer, slots: number) {
@@ -148,7 +148,10 @@ export class ThreadTable {
     return slot
   }
 
-  /** Changes the calling thread's state. Returns false if another thread has woken it or declared it lost meanwhile. */
+  /**
+   * Moves the calling thread from state `from` to `to`. Returns false if another thread has woken it or declared it
+   * lost meanwhile.
+   */
   setState(slot: number, thread: number, from: number, to: number): boolean {
     const was = (thread << STATE_BITS) | from
     return Atomics.compareExchange(this.words, block(slot) + STATE, was, (thread << STATE_BITS) | to) === was
@@ -195,14 +198,15 @@ export class ThreadTable {
   // --- Replacements
 
   /**
-   * Designates `by`, or NO_REPLACEMENT, as the replacement of `lost`. Only the first thread calls this and `confirm`.
+   * Designates thread `by`, or NO_REPLACEMENT, as the replacement of `lost`. Only the main thread calls this and
+   * `confirm`.
    */
   setReplacement(lost: number, by: number): void {
     Atomics.store(this.words, REPLACEMENTS + lost, by)
     this.#notifyAll()
   }
 
-  /** Confirms that the designated replacement of `lost` has entered and takes over. */
+  /** Confirms that the designated replacement of `lost` is running, so that other threads may route to it. */
   confirm(lost: number): void {
     Atomics.or(this.words, REPLACEMENTS + lost, CONFIRMED)
     this.#notifyAll()
@@ -217,8 +221,8 @@ export class ThreadTable {
   }
 
   /**
-   * Resolves an old thread id to the latest incarnation that has replaced it or is about to. That one may be dead too.
-   * During an upgrade, a thread can be replaced while it is still running.
+   * Resolves a thread id to the latest thread that has replaced it or is about to, which may itself be dead. During an
+   * upgrade, a thread can be replaced while it is still running.
    */
   current(thread: number): number {
     for (let incarnation = thread; ;) {
@@ -249,8 +253,9 @@ export class ThreadTable {
   }
 
   /**
-   * Sets the dirty bit of slot `from` in slot `to`, and wakes that thread if it sleeps. If the bit is already set, an
-   * earlier call by the same sender has handled the wake-up. The receiver clears the bit before it reads.
+   * Signals to the thread in slot `to` that its lane from slot `from` needs attention: sets that dirty bit, and wakes
+   * the thread if it sleeps. If the bit is already set, an earlier call has handled the wake-up. The receiver clears
+   * the bit before it reads.
    */
   signal(to: number, from: number): void {
     const at = block(to) + DIRTY + (from >> 5)
@@ -269,7 +274,7 @@ export class ThreadTable {
     Atomics.add(this.words, block(slot) + WAKE, 1)
     Atomics.notify(this.words, block(slot) + WAKE)
   }
-  /** Notifies the first thread of a change in the table. */
+  /** Wakes the main thread, which supervises the others, so that it sees a change in this table. */
   notifyFirst(): void {
     Atomics.add(this.words, FIRST_CHANGES, 1)
     this.nudge(0)
@@ -291,7 +296,10 @@ export class ThreadTable {
     return false
   }
 
-  /** True if a debugger may pause any thread at any time. The first thread sets it. */
+  /**
+   * True if a debugger may pause any thread at any time, so that a pause must not count as blocking. The main thread
+   * sets it.
+   */
   get inspected(): boolean {
     return Atomics.load(this.words, INSPECTED) !== 0
   }

@@ -211,7 +211,10 @@ const length = fc.oneof(
 )
 const serial = fc.integer({ min: 1, max: 12 })
 const command = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ serial, length, kind: fc.constantFrom<VaultRecordKind>('state', 'state', 'birth') }) },
+  {
+    weight: 4,
+    arbitrary: fc.record({ serial, length, kind: fc.constantFrom<VaultRecordKind>('state', 'state', 'birth') }),
+  },
   { weight: 2, arbitrary: fc.record({ serial }) },
 )
 const commands = fc.array(command, { maxLength: 120, size: 'max' })

@@ -10,7 +10,7 @@
 import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
 import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
-/** Indices of the header words. WRITER holds the id of the thread that owns the records, or 0. */
+/** The vault header word with the offset at which the records end. WRITER holds the owning thread's id, or 0. */
 export const USED = 0
 export const WRITER = 1
 export const HEADER = 64
@@ -29,14 +29,14 @@ const HALF_BITS = 2
 const HALF_MASK = 3
 
 const KINDS: readonly VaultRecordKind[] = ['source', 'birth', 'state']
-/** Builds a record's STATE word. `half` is the active half, 1 or 2. */
+/** Builds a record's STATE word. `half`, 1 or 2, selects which of the record's two buffers holds the current data. */
 export function stateWord(kind: VaultRecordKind, half: number): number {
   return ((KINDS.indexOf(kind) + 1) << HALF_BITS) | half
 }
 export function halfOf(state: number): number {
   return state & HALF_MASK
 }
-/** Returns the capacity in bytes of one half of a record, given its SIZE word. */
+/** Returns how many data bytes a record can hold (in each half, if it is double-buffered), given its SIZE word. */
 export function roomOf(size: number): number {
   const room = (size & ~7) - RECORD_BYTES
   return (size & DOUBLE) === 0 ? room : (room >> 4) << 3
@@ -134,7 +134,7 @@ const GROWTH_FACTOR = 1.5
 /** A record moves to a smaller block if its block has LARGE_BLOCK_BYTES or more and is this many times too large. */
 const SHRINK_FACTOR = 8
 const LARGE_BLOCK_BYTES = 4096
-/** The fraction of a vault that must have been freed before free blocks are merged again. */
+/** Free blocks are merged only after this fraction of the vault was freed since the last merge, which is costly. */
 const MERGE_THRESHOLD = 1 / 64
 
 export class VaultWriter implements Vault {
@@ -165,7 +165,14 @@ export class VaultWriter implements Vault {
     return this.#freeBytes
   }
 
-  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
+  put(
+    record: number,
+    kind: VaultRecordKind,
+    actor: ActorNumbers,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): number {
     const length = end - start
     if (record === 0) return this.#write(0, kind, actor, bytes, start, end, length)
     const size = this.#words[(record >> 2) + SIZE]!
@@ -190,7 +197,7 @@ export class VaultWriter implements Vault {
     this.#freed += size
   }
 
-  /** Updates a record in place: writes its inactive half, then makes that half active. */
+  /** Updates a record in place, safely against a crash: writes its inactive half, then makes that half active. */
   #rewrite(record: number, kind: VaultRecordKind, room: number, bytes: Uint8Array, start: number, end: number): void {
     const words = this.#words
     const word = record >> 2
@@ -212,7 +219,7 @@ export class VaultWriter implements Vault {
     end: number,
     room: number,
   ): number {
-    // Only state is rewritten. Other records need just one half.
+    // Only actor state is updated in place, so only those records are double-buffered.
     const double = kind === 'state'
     const block = this.#allocate(sizeFor(RECORD_BYTES + (double ? 2 : 1) * padded(room)))
     if (block === 0) return 0

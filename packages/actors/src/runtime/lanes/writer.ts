@@ -21,7 +21,10 @@ export interface LaneLimits {
 }
 
 const BATCH_BYTES = 8 * 1024
-/** With a backlog, only every n-th post checks for room, because the check takes the consumer's cache line. */
+/**
+ * While frames are backlogged, the lane is checked for room only once in this many posts, because the check contends
+ * for the consumer's cache line.
+ */
 const POSTS_PER_ROOM_CHECK = 32
 
 export class LaneWriter {
@@ -44,9 +47,9 @@ export class LaneWriter {
   readonly #batch: number
   #system = new Backlog()
   #user = new Backlog()
-  /** The backlogs that precede a barrier, in sending order, each with the class flag for its fragments. */
+  /** Backlogs that were queued before a barrier, in sending order. They drain before any later frame is sent. */
   #ahead: { readonly queue: Backlog; readonly flag: number }[] = []
-  /** The position of the next record, TAIL as last stored, and HEAD as last read. */
+  /** The ring position of the next record. `#published` is TAIL as last stored, and `#head` is HEAD as last read. */
   #tail: number
   #published: number
   #head: number
@@ -129,7 +132,9 @@ export class LaneWriter {
     return !this.stalled
   }
 
-  /** Returns true once after a refusal, when the backlog has fallen to half of its limits. */
+  /**
+   * True if refused senders may resume, because the backlog has fallen to half of its limits. True once per refusal.
+   */
   hasRoomAgain(): boolean {
     if (!this.#refused) return false
     if (this.#ahead.length > 0) return false
@@ -165,7 +170,7 @@ export class LaneWriter {
   }
 
   #exceeds(length: number): boolean {
-    // Frames of both classes before a barrier count too. Otherwise the backlog could reach twice its limit.
+    // Frames queued before a barrier count towards the limit too. Otherwise the backlog could reach twice its limit.
     const [messages, bytes] =
       this.#ahead.length === 0 ? [this.#user.messages, this.#user.bytes] : [this.messages, this.backlogBytes]
     return messages > 0 && (messages >= this.#limits.messages || bytes + padded(length) > this.#limits.bytes)

@@ -5,6 +5,6 @@ import { dirname } from 'node:path'
 export function compileCache(): { env: NodeJS.ProcessEnv } | undefined {
   // Deno lacks `getCompileCacheDir`.
   const directory = process.getBuiltinModule('node:module').getCompileCacheDir?.()
-  // Node.js reports a subdirectory of the directory that was configured.
+  // Pass the parent folder, because Node.js reports a subdirectory of the directory that was configured.
   return directory === undefined ? undefined : { env: { ...process.env, NODE_COMPILE_CACHE: dirname(directory) } }
 }

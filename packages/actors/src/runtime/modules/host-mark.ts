@@ -27,7 +27,10 @@ if (isHostThread()) copies.from.push(import.meta.url)
 /** The URLs of the copies of this package that this host thread has loaded. There should be only one. */
 export const loadedCopies: readonly string[] = copies.from
 
-/** Notifies the `onHalt` listeners and never settles. createSystem returns this promise on a host thread. */
+/**
+ * Stops a program file that is loaded on a worker thread at its `await createSystem(…)`: notifies the `onHalt`
+ * listeners, and returns a promise that never settles.
+ */
 export function halt(): Promise<never> {
   const stack = new Error().stack ?? ''
   for (const listener of copies.waiting) listener(stack)

@@ -12,7 +12,10 @@ import type { Codec } from '../codec/codec.ts'
 import { loadedCopies, onHalt } from './host-mark.ts'
 import { adviceOn } from './load-advice.ts'
 
-/** Time in ms that a module may take to load after another module has halted at createSystem and may block it. */
+/**
+ * Once a module has halted at createSystem, modules that import it hang too. So any module that is still loading after
+ * this long counts as halted.
+ */
 const HALT_TIMEOUT_MS = 10_000
 /**
  * A module that takes more seconds than this to load is considered stuck. Only seconds in which the event loop turned
@@ -122,7 +125,8 @@ export class ModuleLoader {
   }
 
   /**
-   * True if the stack shows a call from this module, or from one of its imports (no loading module is in the stack).
+   * True if the createSystem call with this stack belongs to module `url`: the stack names that module, or names no
+   * loading module, in which case one of its imports is assumed to have called.
    */
   #hasCalled(url: string, stack: string): boolean {
     const callers = [...this.#modules].filter(

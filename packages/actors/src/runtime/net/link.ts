@@ -33,15 +33,15 @@ export interface LinkEvents {
 
 /** Received data is acknowledged after this many ms, unless other traffic has carried the acknowledgement. */
 const ACK_DELAY_MS = 20
-/** Receiving more bytes than this at once, more than a heartbeat has, marks the link as in use. */
+/** A larger read is more than a heartbeat, so it marks the link as in use, which keeps its buffers from shrinking. */
 const IN_USE_BYTES = 4096
-/** The record kind of a heartbeat that is too long for a datagram, such as the votes of a very large cluster. */
+/** The record kind for a heartbeat that exceeds the datagram size, as in a very large cluster, and goes as a record. */
 const LONG_BEAT = 255
 
 export class Link {
   readonly peer: LinkPeer
   readonly id: NodeId
-  /** Chooses the connection to use. Undefined if the peer makes that choice. */
+  /** Picks one of several concurrent connections to the peer. Undefined if the peer, having the lower id, picks. */
   readonly choice: LinkChoice<PendingConnection> | undefined
   readonly #session: LinkSession
   readonly #events: LinkEvents
@@ -82,7 +82,10 @@ export class Link {
     this.#busy = true
     this.#session.send(kind, bytes, start, end)
   }
-  /** Like `send`, but consecutive parts may arrive 8-aligned in one record, so each must encode its own length. */
+  /**
+   * Queues data like `send`, but may merge consecutive calls, 8-aligned, into one record. So each part must encode its
+   * own length.
+   */
   join(kind: number, bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#busy = true
     this.#session.join(kind, bytes, start, end)
@@ -111,7 +114,7 @@ export class Link {
   get attached(): boolean {
     return this.#session.attached
   }
-  /** True once the peer has been given up. */
+  /** True once this node has given up on the peer for good, so that the link never reconnects. */
   get over(): boolean {
     return this.#givenUp
   }
@@ -119,7 +122,7 @@ export class Link {
   get received(): number {
     return this.#session.received
   }
-  /** The generation of the current connection, or 0 if there is none. */
+  /** The serial number that both nodes agreed on for the current connection, or 0 if there is no connection. */
   get generation(): number {
     return this.attached ? this.#generation : 0
   }

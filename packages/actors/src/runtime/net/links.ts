@@ -34,7 +34,7 @@ export interface LinksOptions {
    * socket's user.
    */
   readonly secret?: string | Uint8Array | undefined
-  /** Returns this node's current lineage (core/links/lineage.ts). */
+  /** Returns the id of this node's cluster history, which peers compare in the handshake (core/links/lineage.ts). */
   readonly lineage?: (() => number) | undefined
   readonly limits?: Partial<SessionLimits & ListenLimits> | undefined
   /** Schedules `action` in `ms`, and returns a function that cancels it. The default is an unref'd `setTimeout`. */
@@ -45,7 +45,9 @@ export interface LinksOptions {
 export type Dialed = { readonly kind: 'linked'; readonly link: Link } | ({ readonly kind: 'failed' } & HandshakeFailure)
 
 const LISTEN_LIMITS: ListenLimits = { connections: 1024, unknown: 64, handshake: 5000 }
-/** How many given-up incarnations are remembered for each node name. The membership remembers more. */
+/**
+ * How many past incarnations of each node name are remembered, to refuse their reconnects. Membership remembers more.
+ */
 const MAX_REMEMBERED_INCARNATIONS = 16
 /** The interval in ms at which idle links release their buffers. */
 const SHRINK_INTERVAL_MS = 5000
@@ -61,11 +63,13 @@ export class Links {
   /** Accepted connections whose peers are not authenticated yet. */
   readonly #unknown = new Set<PendingConnection>()
   readonly #owner: PendingConnectionOwner
-  /** The generation in each GO that this node has sent and the peer has not confirmed. */
+  /**
+   * The connections that this node has proposed with a GO message, with their serial numbers, until the peer confirms.
+   */
   readonly #sentGenerations = new Map<PendingConnection, number>()
   /**
-   * The last incarnations that were given up, by node name. This is a set, because a clock may be set back, so a higher
-   * incarnation number need not be the later one.
+   * By node name: the latest incarnations that this node gave up on, and refuses to reconnect. A set, not a maximum,
+   * because a clock may be set back, so a higher incarnation number need not be the later one.
    */
   readonly #givenUp = new Map<string, Set<number>>()
   #stamp = 0
@@ -190,9 +194,10 @@ export class Links {
   }
 
   #admit(peer: LinkPeer, role: 'dialer' | 'acceptor'): LinkRefusal | undefined {
-    // Ask the owner first, because it knows more about the peer.
+    // The owner's refusal takes precedence, because membership can give a more precise reason.
     const refusal = this.#options.events.admit(peer)
-    // The dialed node must distinguish this from its own refusal, and from a link that was merely given up.
+    // As the dialer, use a distinct reason, so that the dialed node knows that it was declared down, and does not
+    // mistake this for its own refusal or for a link that was merely given up.
     if (role === 'dialer' && refusal?.reason === 'declared-down') return { ...refusal, reason: 'found-down' }
     if (refusal !== undefined || this.#givenUp.get(peer.name)?.has(peer.incarnation) !== true) return refusal
     const message = `node ${nodeId(peer)} was declared down by ${nodeId(this.#options.self)}: it must come back as a new one`
@@ -204,7 +209,7 @@ export class Links {
 
   #known(pending: PendingConnection, peer: LinkPeer, standing: LinkState): void {
     this.#unknown.delete(pending)
-    // Without a `choice`, this node waits for the peer's GO.
+    // Offer the connection if this node picks which one to use. Otherwise wait for the peer's GO message.
     this.#linkTo(peer).choice?.offer(pending, standing)
   }
 
@@ -226,7 +231,9 @@ export class Links {
     return link
   }
 
-  /** Handles GO or CONFIRM, after which both nodes use this connection. */
+  /**
+   * Handles the handshake's last message (GO or CONFIRM), after which both nodes use this connection for their link.
+   */
   #agreed(pending: PendingConnection, message: Go | Confirm): void {
     const link = this.#links.get(nodeId(pending.peer!))
     // The peer was given up meanwhile.

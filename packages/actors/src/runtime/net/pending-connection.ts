@@ -17,7 +17,9 @@ import type { Connection, ConnectionEnd, ConnectionEvents } from './transport.ts
 export interface HandshakeFailure {
   readonly reason: ConnectionEnd['reason'] | 'turned-away'
   readonly message: string
-  /** For a refusal: its reason, whether its sender is authenticated, and the identity that the peer claimed, if any. */
+  /**
+   * The refusal, if one node refused. `trusted`: its sender is authenticated. `peer`: the identity that was claimed.
+   */
   readonly refusal?: LinkRefusal | undefined
   readonly trusted?: boolean | undefined
   readonly peer?: NodeIdentity | undefined

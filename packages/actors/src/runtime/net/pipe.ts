@@ -19,7 +19,7 @@ import type { Accept, ConnectionEvents, Listener, ListenLimits, Transport } from
 import { userKey } from './user-key.ts'
 
 const USER = { by: 'user', names: [] } as const
-/** The content of a marker file. It is empty if its process was killed while it wrote. */
+/** Matches the content of a marker file: the pipe's name, or nothing if the process was killed while writing it. */
 const MARKER = /^(troupe-[\da-f]{64})?$/
 const MAX_MARKER_BYTES = 71
 
@@ -33,10 +33,10 @@ export interface PipeOptions {
 }
 
 interface Pipe {
-  /** The marker file. */
+  /** The path of the marker file, which stands in for a Unix socket file and holds the pipe's name. */
   readonly path: string
   readonly name: string
-  /** The name within its namespace, as Node.js takes it. */
+  /** The pipe's full name, including the namespace prefix, as passed to `listen` and `connect`. */
   readonly endpoint: string
   readonly key: Buffer
 }
@@ -52,7 +52,7 @@ export class PipeTransport implements Transport {
 
   async listen(address: string, accept: Accept, limits: ListenLimits): Promise<Listener> {
     const pipe = this.#pipeOf(address)
-    // Windows refuses a name that is taken, but Wine does not
+    // Probe for a listener first: Windows refuses a pipe name that is taken, but Wine does not.
     if (await isListening(pipe)) throw inUse(pipe.path)
     const server = this.#createServer(pipe, accept, limits)
     try {
@@ -66,7 +66,7 @@ export class PipeTransport implements Transport {
       address: `unix:${pipe.path}`,
       async close(): Promise<void> {
         try {
-          // before the pipe is free, or this could remove the marker of the next process
+          // Remove the marker before freeing the pipe, or this could remove the marker of the next process.
           if (server.listening && markerAt(pipe.path) === pipe.name) rmSync(pipe.path, { force: true })
         } catch {
           // a virus scanner may have the file open; the next listener replaces it
@@ -79,7 +79,7 @@ export class PipeTransport implements Transport {
   connect(address: string, events: ConnectionEvents): SocketConnection {
     const pipe = this.#pipeOf(address)
     const socket = connectWithKey(pipe.key, { path: pipe.endpoint })
-    // the connection reads the error after this listener has translated it to what a Unix socket reports
+    // Translate the error to what a Unix socket would report. This listener runs before the connection's own.
     socket.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') return
       error.code = markerAt(pipe.path) === pipe.name ? 'ECONNREFUSED' : 'ENOENT'
@@ -123,7 +123,7 @@ function isListening({ endpoint }: Pipe): Promise<boolean> {
     .finally(() => probe.destroy())
 }
 
-/** The name in the marker file at `path`. Undefined if there is no such file, or something else. */
+/** Returns the pipe name in the marker file at `path`; undefined if the file is missing or is not a marker. */
 function markerAt(path: string): string | undefined {
   try {
     const stat = statSync(path)

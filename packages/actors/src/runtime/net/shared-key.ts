@@ -6,7 +6,8 @@ import type { ConnectionOptions, SecureContextOptions, Server, TlsOptions, TLSSo
 import { SOCKET_BUFFER_BYTES } from './socket.ts'
 
 /**
- * Uses the one TLS 1.3 cipher that all platforms support for pre-shared keys. With no `ca`, no certificate is valid.
+ * The TLS options for pre-shared keys, with the one cipher that all platforms support for them. The empty `ca` makes
+ * every certificate invalid.
  */
 const CONTEXT: SecureContextOptions = {
   minVersion: 'TLSv1.3',
@@ -16,7 +17,7 @@ const CONTEXT: SecureContextOptions = {
 }
 const IDENTITY = 'troupe'
 
-/** Loaded on demand, because each thread of each node loads this file. */
+/** Returns `node:tls`, loaded on demand so that threads that never use it start faster. */
 const tls = (): ReturnType<typeof process.getBuiltinModule<'node:tls'>> => process.getBuiltinModule('node:tls')
 
 /** A server that calls `accept` only for clients that have the key. */
@@ -26,7 +27,7 @@ export function serverWithKey(key: Buffer, options: TlsOptions, accept: (socket:
     .on('tlsClientError', (_, socket) => socket.destroy())
 }
 
-/** The socket emits `secureConnect` only if the server has the key. */
+/** Opens a TLS connection with a pre-shared key. The socket emits `secureConnect` only if the server has the key. */
 export function connectWithKey(key: Buffer, target: Pick<ConnectionOptions, 'host' | 'port' | 'path'>): TLSSocket {
   return tls().connect({
     ...CONTEXT,

@@ -29,7 +29,7 @@ export function fitsSocket(path: string): boolean {
  * there, and it works when nothing else is writable.
  */
 export function socketsOf(cluster: string, name: string): string[] {
-  // Windows ignores case in file names, and reserves some, such as `con`
+  // Hash the names, because Windows ignores case in file names, and reserves some, such as `con`.
   if (process.platform === 'win32') return [`unix:${join(profileFolder(), `${digest(`${cluster}/${name}`)}.sock`)}`]
   const login = process.env['XDG_RUNTIME_DIR']
   const file = join('troupe', cluster, `${name}.sock`)
@@ -60,7 +60,7 @@ function fitPath(folder: string, file: string): string {
 }
 
 function digest(text: string): string {
-  // loaded on demand, because each program loads this file when it starts
+  // Load `node:crypto` on demand, so that it does not slow every program's start.
   return process.getBuiltinModule('node:crypto').hash('sha256', text).slice(0, DIGEST_LENGTH)
 }
 

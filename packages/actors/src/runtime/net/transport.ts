@@ -35,7 +35,7 @@ export interface ConnectionEvents {
 export interface Connection extends Sink {
   /** The receiver of this connection's events. The current owner of the connection sets it. */
   events: ConnectionEvents
-  /** What the transport has verified about the peer. Valid from `opened` on. */
+  /** The peer's identity as verified by the transport, such as its certificate's names. Valid from `opened` on. */
   readonly credentials: Credentials
   /** Closes the connection at once, and discards unsent data. */
   destroy(): void
@@ -103,7 +103,7 @@ export interface DiscoveredNodes {
 export interface CarrierEvents {
   /** Called when the carrier discovers a node that is not connected to this one. */
   found(address: string): void
-  /** Reports that this node could receive nothing from any node for `ms`. */
+  /** Reports that this node was cut off from the broker for `ms`, so that it could receive nothing from any node. */
   deaf(ms: number): void
 }
 

@@ -15,7 +15,7 @@ import { TaskWorker } from './task-worker.ts'
 
 export interface OffloadPoolOptions {
   readonly threads: number
-  /** The record shapes that the system's threads share. */
+  /** The shared table of object key lists, which the pool's threads need to decode arguments and encode results. */
   readonly shapes: SharedArrayBuffer
   readonly codec: Codec
   /** Receives the unhandled rejections of the pool's threads. */
@@ -42,7 +42,7 @@ export class OffloadPool {
         : new URL(`./offload-import-worker${extension}`, import.meta.url),
       name: 'run',
       idle,
-      // Whole programs are loaded here too, and must halt at their createSystem as on host threads.
+      // Mark the thread as Troupe's, so that a program file loaded there halts at its createSystem call.
       workerData: { ...hostMark, shapes },
       onMessage: (message: unknown): void => {
         // Ignore messages that a user's function posts.

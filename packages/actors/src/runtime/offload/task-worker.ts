@@ -17,7 +17,7 @@ export interface TaskWorkerOptions {
   readonly url: URL
   readonly name: string
   readonly workerData: object
-  /** Passed to `new Worker` unchanged. */
+  /** The worker's heap and stack limits, passed to `new Worker` unchanged. */
   readonly resourceLimits?: object | undefined
   /** Time in ms for which an idle worker waits for another task. */
   readonly idle: number

@@ -12,11 +12,11 @@ const HAS_STAMP_BIT = 1 << 27
 const STAMP_SHIFT = 16
 /** The 11 bits of a timestamp. */
 const STAMP_MASK = 0x7ff
-/** The fastest frame, which is the baseline, is chosen again after this many ms. */
+/** How often the baseline for transit delays (the fastest recent frame) is renewed, to follow clock drift. */
 const WINDOW_MS = 10_000
 /**
- * After this many ms without a frame, the next frame may have waited for more than half the range of a timestamp. It
- * would look like the fastest, and all later frames would look old for two windows.
+ * After this long without a frame, delay estimates are suspended for two windows. The next frame's timestamp may have
+ * wrapped around, so that it would look like the fastest and make all later frames look old.
  */
 const MAX_SILENCE_MS = 15_000
 
@@ -51,7 +51,7 @@ export class TransitDelay {
     this.#receivedAt = now
   }
 
-  /** Returns the delay in ms of the frame with this last word. */
+  /** Estimates how many ms a frame was in transit, from the timestamp in its last word. */
   of(last: number, now: number): number {
     if ((last & HAS_STAMP_BIT) === 0) return 0
     const offset = ticks(now) - (last >> STAMP_SHIFT)

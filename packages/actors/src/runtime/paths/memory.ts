@@ -41,7 +41,7 @@ export function pathSize(slots: number): PathSize {
 
 export class PathMemory {
   readonly rings: readonly PathRing[]
-  /** The words of all rows of sequence numbers. */
+  /** The table of the last sequence numbers received, with ROW_WORDS words for each remote thread. */
   readonly rows: Int32Array<SharedArrayBuffer>
   readonly #header: Int32Array<SharedArrayBuffer>
 

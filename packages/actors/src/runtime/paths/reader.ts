@@ -19,8 +19,8 @@ import { countMessage, MIN_FRAME_BYTES, TABLE_HEADER } from './stream.ts'
 export interface PathReaderDeps {
   readonly numbers: SequenceNumbers
   /**
-   * Validates and translates a frame. `sentAt` is its send time by the local clock. Returns false if the frame arrives
-   * too late to be delivered. Throws BadFrame.
+   * Validates an incoming frame and translates its ids to local ones. `sentAt` is its send time by the local clock.
+   * Returns false if it moves an actor here from a node that is already down. Throws BadFrame.
    */
   enter(
     bytes: Uint8Array,
@@ -58,7 +58,7 @@ export class PathReader {
   /** The offsets between which the received but undelivered bytes lie. */
   #start = 0
   #end = 0
-  /** Frames consumed, bytes consumed since the last acknowledgement, and frames acknowledged. */
+  /** The number of frames consumed on this connection, which acknowledgements report to the sender. */
   #count = 0
   #unackedBytes = 0
   #ackedCount = 0
@@ -163,7 +163,7 @@ export class PathReader {
   #sendAck(): void {
     this.#cancelTimer?.()
     this.#cancelTimer = undefined
-    // A failed write would close the connection and discard its unread data.
+    // Do not write to a peer that may be gone: a failed write would close the connection and discard its unread data.
     if (this.closed || this.ended || this.#deps.fenced(this.from)) return
     this.#ackedCount = this.#count
     this.#unackedBytes = 0

@@ -15,7 +15,10 @@ export class RemoteFlags {
   constructor(memory: SharedArrayBuffer) {
     this.#bytes = new Uint8Array(memory)
   }
-  /** Records that an actor from this remote thread, or with its home there, has arrived on a path unseen by the hub. */
+  /**
+   * Flags that an actor from this remote thread, or spawned there, moved here over a direct connection, so that the hub
+   * takes it into account if that node fails.
+   */
   setActorArrived(thread: number): void {
     this.#set(thread, ACTOR_ARRIVED)
   }

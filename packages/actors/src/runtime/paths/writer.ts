@@ -28,15 +28,15 @@ export interface PathWriterDeps {
   readonly hubs: HubRoute
   now(): number
   /**
-   * True if writing to thread `to` is forbidden: that thread's node is down, or this thread was declared lost. The
-   * second case also applies to the hub.
+   * True if writing to thread `to` is forbidden: its node is down, or this thread was declared lost. `fenced(HUB)`
+   * tests the second case alone.
    */
   fenced(to: number): boolean
   /** Schedules a `flush` of a writer that has something to write. */
   touched(writer: PathWriter): void
 }
 
-/** Receives a returned frame. A `doubtful` frame may have arrived; an `unsent` frame cannot have. */
+/** Takes back a frame whose target node is down. A `doubtful` frame may have arrived; an `unsent` frame cannot have. */
 export type ReturnFrame = (bytes: Uint8Array, words: Int32Array, how: 'doubtful' | 'unsent') => void
 
 export class PathWriter implements RemotePath {
@@ -48,7 +48,7 @@ export class PathWriter implements RemotePath {
   #ring: PathRing | undefined
   #connection: Connection | undefined
   #sentTables: SentTables | undefined
-  /** Table records that the peer must receive before the frames that are not written yet. */
+  /** Definitions of the ids that the unwritten frames use. They are written to the connection before those frames. */
   #tableRecords: Uint8Array[] = []
   /** System frames for which the ring has no room. */
   readonly #waiting = new Backlog()
@@ -57,9 +57,11 @@ export class PathWriter implements RemotePath {
   #copiedToHubs = 0
   /** The number of frames that the peer has acknowledged on this connection. */
   #acknowledged = 0
-  /** True while frames that must precede the ring's frames are not yet published to the hub. */
+  /**
+   * True while writes to the path are held back, because earlier frames for the hub still wait for room in its lane.
+   */
   #held = false
-  /** The last clock reading, if there was one since the last flush. */
+  /** The cached time for frame timestamps, which saves clock reads. Each flush clears it. */
   #now: number | undefined
   /** True while this writer is on the list of writers to flush. */
   touched = false
@@ -99,8 +101,8 @@ export class PathWriter implements RemotePath {
     this.barrier()
   }
   /**
-   * Sends a barrier. Later frames arrive after everything that the local hub has sent before it reads this thread's
-   * next frame.
+   * Sends a barrier through the hubs. The receiver holds back later frames on the path until the barrier arrives, so
+   * they cannot overtake anything that the local hub sent before it.
    */
   barrier(): void {
     if (this.#ring === undefined) return

@@ -20,9 +20,9 @@ export interface ClockOrigin {
 }
 
 const CALIBRATION_ATTEMPTS = 16
-/** Largest difference in ms between uptime and clock without sleep: the uptime comes in hundredths of a second. */
+/** The resolution of `os.uptime()`. Only a larger gap between uptime and this clock counts as machine sleep. */
 const UPTIME_RESOLUTION_MS = 10
-/** `awake()` reads the uptime again when the last reading is older than this many ms. */
+/** `awake()` checks the uptime for machine sleep at least this often, even if the wall clock has not jumped. */
 const UPTIME_CHECK_INTERVAL_MS = 100
 /** True where the monotonic clock stops during sleep. Elsewhere it keeps running, and the uptime may be coarser. */
 const STOPS_DURING_SLEEP = process.platform === 'linux' || process.platform === 'android'
@@ -31,7 +31,7 @@ export class Clock {
   readonly origin: ClockOrigin
   readonly #offset: number
   readonly #slept: Float64Array
-  /** Wall clock minus `performance.now()` at the last reading of the uptime, and the time of that reading. */
+  /** The wall clock minus `performance.now()` at the last check for machine sleep. A jump in it hints at sleep. */
   #wallOffset: number
   #checkedAt: number
 
@@ -82,7 +82,10 @@ export class Clock {
   }
 }
 
-/** Reads `hrtime` and the uptime together, and retries if the two readings are 1 ms or more apart. */
+/**
+ * Creates the zero point of a system's clock. Reads `hrtime` and the uptime, and retries if they are 1 ms or more
+ * apart.
+ */
 function createOrigin(): ClockOrigin {
   const slept = new SharedArrayBuffer(16)
   let at = process.hrtime()

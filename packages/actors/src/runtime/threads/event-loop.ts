@@ -16,9 +16,9 @@ import type { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import { ASLEEP, RUNNING, SPINNING } from '../lanes/thread-table.ts'
 import type { WakePorts } from '../lanes/wake-ports.ts'
 
-/** Milliseconds of work between two turns of the event loop. */
+/** The time for which a thread may run actors before it yields to Node's event loop for timers and I/O. */
 const SLICE_BUDGET_MS = 2
-/** `run` should return after this many ms, so that a busy thread still reads and sends frames. */
+/** A busy thread pauses running actors this often, to read and flush the frames of other threads. */
 const POLL_INTERVAL_MS = 0.25
 /**
  * An idle thread spins for SPIN_MS before it sleeps. Waking takes about as long as that, so two threads that exchange
@@ -33,15 +33,17 @@ const QUICK_WAKE_MS = 0.1
 const MAX_FAILED_SPINS = 4
 const SLEEPS_WITHOUT_SPIN = 64
 /**
- * Two threads that share a core also wake each other quickly, but there a long spin only delays the reply. So after a
- * failed long spin, a thread skips the next ones: four times as many as last time, up to this number.
+ * The cap on how many long busy-waits a thread skips after a failed one; the count quadruples with each failure. If two
+ * threads share a core, a long spin only delays the reply that it waits for.
  */
 const MAX_SKIPPED_LONG_SPINS = 64
-/** A spinning thread lets the event loop turn after this long. */
+/** A thread that busy-waits for frames yields to Node's event loop after this long, and then spins on. */
 const INNER_SPIN_MS = 0.005
 /** A spinning thread polls its lanes this many times between two clock readings. */
 const POLLS_PER_CLOCK_READ = 16
-/** The clock is read once in this many microtask slices, because a reading costs more than a short slice. */
+/**
+ * The clock is read only once in this many slices (batches of actor work), since a read costs more than a short slice.
+ */
 const SLICES_PER_CLOCK_READ = 8
 /** Interval in ms between calls of `housekeeping` on a busy thread. */
 const HOUSEKEEPING_INTERVAL_MS = 500
@@ -54,7 +56,7 @@ const TICK = Promise.resolve()
 const pause: () => void = Atomics.pause ?? (() => {})
 
 export interface EventLoopDeps {
-  /** Undefined in a single-threaded system. */
+  /** This thread's queues to and from other threads. Undefined in a single-threaded system. */
   readonly lanes: Lanes | undefined
   /** The ports through which this thread wakes other threads and is woken. The loop closes them. */
   readonly ports?: WakePorts | undefined
@@ -67,7 +69,7 @@ export interface EventLoopDeps {
   readonly receive: Receive
   /** True if a frame from another thread may arrive within microseconds, so that spinning is worthwhile. */
   expecting(): boolean
-  /** The loop beats on every slice, and whenever the watchdog probes the thread. */
+  /** The liveness counter that the watchdog reads. The loop increments it on every slice, and when it is probed. */
   readonly heartbeat?: ThreadHeartbeat | undefined
   /** Runs periodic work: about twice a second on a busy thread, less often on an idle thread. */
   housekeeping?: (() => void) | undefined
@@ -80,7 +82,7 @@ export class EventLoop {
   readonly #deps: EventLoopDeps
   readonly #alive: NodeJS.Timeout = setInterval(() => this.wake(), DAY_MS)
   #closed = false
-  /** `#slicing`: a slice is running. `#wakeRequested`: more work became ready meanwhile. */
+  /** True while a slice (a batch of actor work) runs. `#wakeRequested`: more work became ready meanwhile. */
   #slicing = false
   #wakeRequested = false
   /** True while a microtask is scheduled that will run a slice or check for work. */
@@ -92,19 +94,21 @@ export class EventLoop {
   #waiting = false
   /** The state that this thread last wrote to the thread table. Other threads only change asleep to running. */
   #state: number = RUNNING
-  /** The last clock reading, the end of this macrotask's budget, and the end of the spin. 0 means not started. */
+  /**
+   * The last clock reading, in ms. `#until` ends this macrotask's budget, `#spinUntil` the spin; 0 means not started.
+   */
   #now = 0
   #until = 0
   #spinUntil = 0
   #slices = 0
   #housekeepingAt = 0
-  /** The length of the next spin in ms, and when the thread last slept after a short spin (0 if it did not). */
+  /** How long the next busy-wait for frames lasts, in ms. `#sleptAt`: when the last short one ended in sleep, or 0. */
   #spin = SPIN_MS
   #sleptAt = 0
-  /** The number of consecutive failed spins, and the number of sleeps left before the thread spins again. */
+  /** The number of busy-waits in a row that ended without a frame. Too many suspend spinning for a number of sleeps. */
   #failedSpins = 0
   #sleepsWithoutSpin = 0
-  /** How many long spins to skip now, and how many after the next failed long spin. */
+  /** How many chances for a long busy-wait to skip, as backoff after a failed one. `#nextSkips` is the next backoff. */
   #skips = 0
   #nextSkips = 1
   /** Total time in ms spent spinning. */
@@ -201,7 +205,7 @@ export class EventLoop {
   readonly #onWoken = (): void => {
     if (this.#closed) return
     if (this.#state === ASLEEP) {
-      this.#setState(RUNNING) // Also without work: a sender whose frame was already read may have set the state.
+      this.#setState(RUNNING) // Even without work: a sender may already have marked this thread as running.
       if (!this.#lanes!.hasWork()) return this.#answerProbe()
     }
     this.#until = 0
@@ -216,7 +220,7 @@ export class EventLoop {
     this.#sleepsWithoutSpin = 0
   }
 
-  /** Handles a wake-up without work, which is a liveness probe: beats, and goes back to sleep. */
+  /** Handles a wake-up without work as the watchdog's liveness probe: updates the heartbeat, and sleeps again. */
   #answerProbe(): void {
     this.#deps.heartbeat?.beat()
     this.#deps.housekeeping?.()
@@ -281,7 +285,7 @@ export class EventLoop {
     return hasReady
   }
 
-  /** Spins a little longer or sleeps. Called when a macrotask starts with no work ready. */
+  /** Busy-waits briefly if a frame is expected soon, and otherwise sleeps. Called when a macrotask finds no work. */
   #spinOrSleep(): void {
     const lanes = this.#lanes
     if (lanes === undefined) return
@@ -348,7 +352,10 @@ export class EventLoop {
     void wait.value.then(this.#onNudged)
   }
 
-  /** Publishes this thread's state, and closes the loop if the thread is fenced. A sender may have woken it first. */
+  /**
+   * Publishes this thread's state in the thread table, and closes the loop if the thread was declared lost. Leaving
+   * ASLEEP may fail harmlessly, because a sender may have changed the state first.
+   */
   #setState(to: number): void {
     if (this.#state === to) return
     const from = this.#state

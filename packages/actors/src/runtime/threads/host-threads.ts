@@ -34,7 +34,9 @@ export interface HostThreadsDeps {
   readonly memory: SharedMemory
   readonly pool: ThreadPoolOptions
   readonly task: Omit<HostTask, 'thread' | 'replaces' | 'quarantined' | 'upgrades'>
-  /** Returns the ids of the actors that must not be revived. */
+  /**
+   * Returns the ids of actors that have crashed their threads too often, so that a replacement must not revive them.
+   */
   quarantined(): readonly string[]
   /** When a thread counts as blocked, and whether lost threads are replaced. */
   readonly rules: WatchLimits & { readonly replaceThreads: boolean }
@@ -43,11 +45,14 @@ export interface HostThreadsDeps {
   blockedError(report: BlockedReport): Error
 }
 
-/** The first restart is immediate. The backoff then doubles while incarnations last less than STABLE_LIFETIME_MS. */
+/**
+ * The delay before the second restart of a failing thread; the first is immediate. It doubles while the thread keeps
+ * failing within STABLE_LIFETIME_MS.
+ */
 const FIRST_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 10_000
 const STABLE_LIFETIME_MS = 10_000
-/** Delay in ms before the next search for a free slot, when all slots are in use. */
+/** The delay before starting a replacement thread is retried, if all shared-memory slots are still occupied. */
 const SLOT_RETRY_DELAY_MS = 50
 
 export class HostThreads implements LogicalThreads {
@@ -154,7 +159,7 @@ export class HostThreads implements LogicalThreads {
     this.#pool.start(task, error => this.#handleLoss(thread, error))
   }
 
-  /** True if a lost thread's vault has not been emptied yet. */
+  /** True if a lost thread's vault still holds actor records that no replacement has taken over. */
   #hasVault(lost: number): boolean {
     const { memory, task } = this.#deps
     return isVaultOf(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
@@ -369,7 +374,7 @@ export class LogicalThread {
   readonly retiring = new Set<number>()
   readonly #waiting: (() => void)[] = []
 
-  /** Resolves when the current incarnation has entered, or when the system closes. */
+  /** Resolves when the current incarnation has started running, or when the system closes. */
   change(): Promise<void> {
     return new Promise(done => this.#waiting.push(done))
   }

@@ -19,12 +19,12 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
   const platform = new NodePlatform(parts, 0, () => {})
   const core = new Core(platform, defaultLimits)
   const { memory } = platform.lanes!
-  const { threadTable: board } = memory
-  while (board.incarnations < lives) {
-    const thread = board.assignSlot(3)!
-    board.enter(thread)
-    board.end(thread)
-    board.vacate(3)
+  const { threadTable } = memory
+  while (threadTable.incarnations < lives) {
+    const thread = threadTable.assignSlot(3)!
+    threadTable.enter(thread)
+    threadTable.end(thread)
+    threadTable.vacate(3)
   }
   platform.start(core)
   const told: string[] = []
@@ -68,7 +68,7 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
   const until = async (holds: () => boolean): Promise<void> => {
     while (!holds()) await changed.promise
   }
-  return { parts, board, hosts, told, heirs, until }
+  return { parts, board: threadTable, hosts, told, heirs, until }
 }
 
 test('when numbers are used up a lost thread is not replaced, and that is said', async () => {

@@ -40,9 +40,9 @@ import { RELEASE_9 } from '../../core/peers/release.ts'
 
 /** After a `threadFull` event, heap use must fall below this fraction before the event can fire again. */
 const RECOVERED_HEAP_RATIO = 0.75
-/** Longest time in ms for which code that never waits may block the event loop. */
+/** Code that never really waits, such as a tight loop of sends, must yield to the event loop after this long. */
 const MAX_BLOCKING_MS = 2
-/** The heap is measured after this many changes in the number of actors. */
+/** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
 
 /** Loads the function that opens direct connections to remote threads. Returns undefined if the node has paths off. */
@@ -92,7 +92,9 @@ export class NodePlatform implements ThreadPlatform {
    */
   readonly #inSystemContext = AsyncLocalStorage.snapshot()
   readonly #watched = new FinalizationRegistry<() => void>(gone => gone())
-  /** Callbacks: another thread has ended or is lost; its replacement is known; the thread table has changed. */
+  /**
+   * Called when another thread has ended (`inOrder`) or is lost. The next two report its replacement and table changes.
+   */
   onGone: (thread: number, inOrder: boolean) => void = () => {}
   onReplacement: (lost: number, replacement: number) => void = () => {}
   onChange: () => void = () => {}
@@ -181,7 +183,7 @@ export class NodePlatform implements ThreadPlatform {
       },
       ranAt: () => core.scheduler.now,
       receive,
-      // A host thread's work comes in bursts. The first thread expects a frame only while an ask or a channel waits.
+      // Spin if a frame is likely: a worker's work comes in bursts; the main thread's, while an ask or a channel waits.
       expecting: () => this.thread !== 0 || core.asks.size > 0 || core.channels.waiting > 0,
       turned: () => core.scheduler.clearSuspect(),
       heartbeat: this.#heartbeat,

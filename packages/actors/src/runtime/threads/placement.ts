@@ -29,7 +29,7 @@ export class Placement {
   readonly #incarnations: number[]
   /** The heartbeat of each slot. */
   readonly #heartbeats: ThreadHeartbeat[]
-  /** The number of actors placed on each logical thread in this turn of the event loop. */
+  /** By logical thread: the actors placed in this turn of the event loop that the thread does not count as load yet. */
   readonly #placed: number[]
   /** The logical thread that was chosen last. */
   #last = 0
@@ -85,7 +85,9 @@ export class Placement {
     if ((!isIdle && state !== 'running') || this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO) return 'unavailable'
     return isIdle ? 'idle' : 'busy'
   }
-  /** Records that an actor placed on this thread has started. */
+  /**
+   * Notes that an actor placed on this thread has started. The thread now counts it, so it must not be counted twice.
+   */
   taken(incarnation: number): void {
     const logicalThread = this.#incarnations.indexOf(incarnation)
     if (logicalThread > 0 && this.#placed[logicalThread]! > 0) this.#placed[logicalThread]!--
@@ -99,7 +101,7 @@ export class Placement {
     const threadTable = this.#threadTable
     if (threadTable.gone(incarnation))
       return threadTable.replacementOf(incarnation) === NO_REPLACEMENT ? NEVER : AWAITED
-    // The threads that start with the system rank alike, whether or not they are running yet.
+    // Only replacements are penalized while they start. The initial threads rank alike, running yet or not.
     if (incarnation !== logicalThread && !threadTable.entered(incarnation)) return STARTING
     return this.#heartbeatOf(incarnation).heap > FULL_HEAP_RATIO ? FULL : FREE
   }

@@ -30,7 +30,7 @@ export class BlockedReports {
       const newReports = reports - (this.#forwarded[slot] ?? 0)
       if (newReports === 0) continue
       this.#forwarded[slot] = reports
-      // The last report of a lost thread is delivered with its loss.
+      // Skip the last report of a lost thread, since the `lost` event carries it.
       if (newReports > 1 || !this.#threadTable.gone(thread)) this.#events.blocked(thread, report)
     }
   }

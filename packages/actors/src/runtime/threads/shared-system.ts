@@ -19,14 +19,14 @@ export interface SharedSystem {
   readonly origin: ClockOrigin
   /** The number of threads that run at a time. */
   readonly threads: number
-  /** Undefined in a single-threaded system. */
+  /** The shared memory for messages between threads. Undefined in a single-threaded system that is not a node. */
   readonly memory: SharedBuffers | undefined
   readonly methods: SharedArrayBuffer
   readonly protocols: SharedArrayBuffer
   readonly shapes: SharedArrayBuffer
   /** Defined only if the process is a node of a cluster. */
   readonly node: SharedNode | undefined
-  /** The claim words of selects that wait on channels of several threads. */
+  /** The words by which a `select` over channels on several threads lets exactly one of its cases win. */
   readonly claims: SharedArrayBuffer
   /** Each slot's vault, which survives the loss of its thread. Thread 0 has none. */
   readonly vaults: readonly (SharedArrayBuffer | undefined)[]
@@ -60,7 +60,8 @@ type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'cluster' | 
   Partial<Pick<SharedNode, 'reach'>>
 
 /**
- * Reserves a spare slot for each thread, so that a replacement can start while a lost thread is stuck or not cleared.
+ * Creates the state that a system's threads share. Reserves a spare slot for each thread, so that a replacement can
+ * start while a lost thread is stuck or not cleared.
  */
 export function createSharedSystem(
   threads: number,

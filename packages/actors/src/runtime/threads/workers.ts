@@ -110,7 +110,7 @@ export class ThreadPool {
   async waitForExit(worker: number): Promise<boolean> {
     const known = this.#workers.get(worker)
     if (known === undefined || (await this.#waitForExits([known.exit]))) return true
-    known.worker.unref() // Terminating the worker made it keep the process alive.
+    known.worker.unref() // `terminate` refs the worker, so a stuck one would keep the event loop alive.
     return false
   }
 
@@ -124,7 +124,7 @@ export class ThreadPool {
     this.#ending = true
     let timeout: NodeJS.Timeout | undefined
     const timedOut = new Promise<void>(done => (timeout = setTimeout(done, ms)))
-    await Promise.race([Promise.all([...this.#running.values()].map(({ finished: over }) => over)), timedOut])
+    await Promise.race([Promise.all([...this.#running.values()].map(({ finished }) => finished)), timedOut])
     clearTimeout(timeout)
     for (const thread of this.#running.keys()) this.stop(thread)
     if (!(await this.#waitForExits([...this.#workers.values()].map(({ exit }) => exit))))

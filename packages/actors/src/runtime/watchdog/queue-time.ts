@@ -9,7 +9,7 @@ import { readFileSync } from 'node:fs'
 interface Sample {
   readonly ran: string
   readonly at: number
-  /** The length in ms of the ongoing wait, which Linux has not counted yet. */
+  /** How long the thread has been waiting for a processor so far, in ms. Linux counts a wait only once it ends. */
   readonly open: number
 }
 
@@ -23,7 +23,7 @@ export class QueueTime {
     this.#now = now
   }
 
-  /** Returns the total wait in ms of the thread with this native id, or 0 if it is unknown. */
+  /** Returns how many ms in total the thread with this OS id has waited for a processor, or 0 if that is unknown. */
   of(native: number): number {
     if (native === 0) return 0
     try {

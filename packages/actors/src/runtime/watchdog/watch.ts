@@ -13,7 +13,10 @@ import { ThreadHeartbeat } from '../lanes/heartbeat.ts'
 import type { ThreadTable } from '../lanes/thread-table.ts'
 
 export interface WatchLimits {
-  /** Stall times in ms after which a thread is reported as blocked, and declared lost. Infinity means never. */
+  /**
+   * A thread that is stalled for this many ms is reported as blocked; after `endBlockedAfter`, it is declared lost.
+   * Infinity means never.
+   */
   readonly blockedAfter: number
   readonly endBlockedAfter: number
   /** True if stall time also counts while the inspector is open. */
@@ -25,9 +28,11 @@ const MAX_CHECK_INTERVAL_MS = 250
 const MIN_CHECK_INTERVAL_MS = 10
 /** The watchdog aims to check this many times within the shorter of its two limits. */
 const CHECKS_PER_LIMIT = 8
-/** One check counts for at most this many intervals. Any more means that the watchdog itself was not scheduled. */
+/**
+ * One check adds at most this many intervals of stall time. A longer gap means that the watchdog itself did not run.
+ */
 const MAX_COUNTED_INTERVALS = 2
-/** A thread that has slept for this many ms is probed. */
+/** A thread that has slept this long is woken, to prove by a heartbeat that its event loop is not blocked. */
 const PROBE_AFTER_MS = 1_000
 
 /** The watchdog's record of the thread in one slot. */
@@ -35,13 +40,15 @@ class WatchedThread {
   readonly heartbeat: ThreadHeartbeat
   incarnation = -1
   beats = 0
-  /** Time in ms since the last beat: the part that counts as a stall, the total, and the part spent asleep. */
+  /**
+   * The ms since the thread's last heartbeat that count as a stall. The next two are the total, and the time asleep.
+   */
   stalledMs = 0
   totalMs = 0
   asleepMs = 0
   probed = false
   reported = false
-  /** The thread's total wait for a processor at the last check, in ms. NaN while the thread beats. */
+  /** The thread's total wait for a processor at the last check, in ms, to discount from a stall. NaN while it beats. */
   runQueueMs = Number.NaN
   constructor(heartbeat: ThreadHeartbeat) {
     this.heartbeat = heartbeat
@@ -86,7 +93,7 @@ export class HeartbeatWatch {
     if (watched.incarnation !== incarnation || watched.beats !== beats)
       return this.#recordProgress(watched, incarnation, beats)
     if (state === 'asleep' && !watched.probed) {
-      watched.asleepMs += elapsed // Also under a debugger: a probe makes the first thread refresh `inspected`.
+      watched.asleepMs += elapsed // Even under a debugger, as a probe makes the main thread refresh `inspected`.
       if (watched.asleepMs < PROBE_AFTER_MS) return
       watched.probed = true
       return threadTable.nudge(slot)

@@ -1,7 +1,9 @@
-// A backup of a store in SQLite, taken while nodes write to it.
+// Takes a backup of a SQLite store while nodes write to it.
 //
-// Invariants: the backup is the store as one commit left it, in a single file that needs no log beside it. The file gets
-// its name only when it is whole and synced, and replaces no other. Writers never wait for it.
+// Invariants:
+// - The backup is the store as of one commit, in a single file that needs no write-ahead log.
+// - The file gets its name only when it is complete and synced, and never replaces another file.
+// - Writers never wait for the backup.
 import { randomUUID } from 'node:crypto'
 import { chmod, lstat, open, rename, rm, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
@@ -9,7 +11,7 @@ import { InvalidCall } from '../../core/errors.ts'
 import type { StoreDescription } from '../description.ts'
 import { createFolder, SqliteFile, syncFolder } from './sqlite-file.ts'
 
-/** All pages in one step, and so from one snapshot. Between steps, each write would make the backup start over. */
+/** Makes the backup copy all pages in one step, from one snapshot. A write between steps would restart it. */
 const PAGES_PER_STEP = 2 ** 31 - 1
 
 /**
@@ -27,7 +29,7 @@ export async function backupStore(store: StoreDescription, file: string): Promis
   const partial = `${path}.${randomUUID()}.partial`
   try {
     await createFolder(dirname(path))
-    // created here, so that nobody who may not read the store can read its backup
+    // create the file with mode 0600 first, so that users who may not read the store cannot read its backup
     const handle = await open(partial, 'wx', 0o600)
     try {
       await writeSnapshot(source, partial)
@@ -48,7 +50,7 @@ export async function backupStore(store: StoreDescription, file: string): Promis
 
 async function writeSnapshot(source: SqliteFile, path: string): Promise<void> {
   const { backup } = await import('node:sqlite')
-  // Node.js before 22.16 lacks `backup`, which works on another thread
+  // `backup` runs on another thread, but Node.js before 22.16 lacks it
   if (backup === undefined) source.run('vacuum into ?', path)
   else await backup(source.database, path, { rate: PAGES_PER_STEP })
 }

@@ -1,7 +1,8 @@
-// The source or the target of a copy, in SQLite and in PostgreSQL: one connection that has the store alone.
+// The source or the target of `copyStore`, in SQLite or PostgreSQL: one connection with exclusive access to a store.
 //
-// Invariants: `lock` starts the only transaction, and refuses a store that a node has open. Without `commit`, `close` and
-// the end of the process both take back all that was written.
+// Invariants:
+// - `lock` starts the only transaction, and refuses a store that a node has open.
+// - Without `commit`, all writes are rolled back on `close`, or when the process ends.
 import { InvalidCall } from '../../core/errors.ts'
 import type { Page } from '../contract.ts'
 import type { PostgresDescription, StoreDescription } from '../description.ts'
@@ -15,7 +16,7 @@ import { SQLITE_MIGRATIONS } from './sqlite-schema.ts'
 
 /** A session that has not been refreshed for this long belongs to a process that has ended. */
 const STALE_SESSION_MS = 3 * SESSION_REFRESH_MS
-/** Counting and analyzing a large table takes its time. */
+/** The timeout of each statement of a copy. It is long, because counting and analyzing a large table is slow. */
 const STATEMENT_TIMEOUT_MS = 600_000
 
 export interface Table {
@@ -23,7 +24,7 @@ export interface Table {
   readonly key: readonly string[]
   /** The column that holds JSON. */
   readonly value: string
-  /** Each with the type in which it travels. */
+  /** The table's columns, each with the SQL type in which it is passed to PostgreSQL. */
   readonly columns: Readonly<Record<string, 'text' | 'bigint'>>
 }
 
@@ -33,7 +34,9 @@ const KEY = { grp: 'text', key: 'text' } as const
 const NAME = { ...KEY, name: 'text' } as const
 const TIMES = { due: 'bigint', ready: 'bigint', wake: 'bigint' } as const
 
-/** All that a copy takes. Writers and sessions belong to processes that have ended. */
+/**
+ * The tables that `copyStore` copies. `writer` and `session` are left out, as they describe processes that have ended.
+ */
 export const TABLES: readonly Table[] = [
   {
     name: 'actor',
@@ -54,7 +57,7 @@ export const TABLES: readonly Table[] = [
 export interface CopySide {
   readonly id: string
   readonly location: string
-  /** What stands before a table's name. */
+  /** The prefix of table names in SQL: the schema and a dot in PostgreSQL, and empty in SQLite. */
   readonly prefix: string
   /** The newest format that this release knows. */
   readonly knownFormat: number
@@ -62,7 +65,7 @@ export interface CopySide {
   select<T>(text: string): Promise<T[]>
   page(select: PagedSelect): Promise<Page<TableRow>>
   insert(table: Table, rows: readonly TableRow[]): Promise<void>
-  /** No epoch and no message has a greater number. */
+  /** Returns the store's counter, an upper bound of all its epochs and message numbers. */
   counter(): Promise<number>
   commit(counter: number, origin: string): Promise<void>
   close(): Promise<void>
@@ -93,7 +96,7 @@ function sqliteSide(file: SqliteFile): CopySide {
     location: file.path,
     prefix: '',
     knownFormat: SQLITE_MIGRATIONS.length,
-    // each open connection holds a shared lock on the file, even while it is idle
+    // this fails if a node has the store open, as each connection holds a shared lock on the file even while idle
     lock: () => explained(() => file.database.exec('pragma locking_mode = exclusive; begin exclusive')),
     select: <T>(text: string) => explained(() => [...file.each<T>(text)]),
     page: select => explained(() => file.readPage(select)),
@@ -135,7 +138,7 @@ async function postgresSide(description: PostgresDescription, mustExist: boolean
     knownFormat: POSTGRES_MIGRATIONS.length,
     async lock() {
       await connection.connect(description.timeout)
-      await refuseSessions() // before the lock, which would hold up running nodes
+      await refuseSessions() // check before locking too, as the lock would block running nodes
       await query('begin isolation level read committed')
       await query(`set local lock_timeout = '10s'`)
       await query(`lock table ${s}.session, ${tableNames} in exclusive mode`)

@@ -1,8 +1,9 @@
 // Copies a store into an empty one, between SQLite and PostgreSQL in either direction.
 //
-// Invariants: both stores are locked while it runs, so no commit is left behind. The target is written in one transaction,
-// so an interrupted copy leaves it empty. The source's data is not changed. Epochs and the names of messages go on
-// growing in the target, which keeps its own id.
+// Invariants:
+// - Both stores are locked during the copy, so no commit is missed. The source's data is not changed.
+// - The target is written in one transaction, so an interrupted copy leaves it empty.
+// - Epochs and message numbers keep growing in the target, which keeps its own id.
 import { InvalidCall } from '../../core/errors.ts'
 import type { StoreDescription } from '../description.ts'
 import { type CopySide, openSide, type TableRow, type Table, TABLES } from './copy-sides.ts'
@@ -15,14 +16,14 @@ export interface CopyResult {
   readonly keys: number
   readonly rows: number
   readonly receipts: number
-  /** Reminders, tells and events. */
+  /** The number of copied reminders, tells and events. */
   readonly messages: number
 }
 
 /**
  * Copies all persistent actors into an empty store: `copyStore(sqlite('./data/store.sqlite'), postgres(url))`, or the
- * other way. Stop the nodes first. Throws InvalidCall if either store is in use, or if the target is not empty. After an
- * interruption, call it again.
+ * other way. Stop the nodes first. Throws InvalidCall if either store is in use, or if the target is not empty. After
+ * an interruption, call it again.
  */
 export async function copyStore(from: StoreDescription, to: StoreDescription): Promise<CopyResult> {
   for (const description of [from, to]) {
@@ -61,7 +62,8 @@ async function copyBetween(source: CopySide, target: CopySide): Promise<CopyResu
   const [batches] = await source.select<{ sum: number }>(
     `select cast(coalesce(sum(batch), 0) as bigint) as sum from ${source.prefix}writer`,
   )
-  // it changes with each commit, so it tells a finished copy of this very state from any other content
+  // a fingerprint of the source that changes with each commit; the target stores it, so a rerun can detect a finished
+  // copy
   const origin = `${source.id} ${counter} ${batches!.sum}`
   if (await isFinishedCopy(target, origin)) return await countRecords(target)
   for (const { name } of TABLES) {
@@ -96,7 +98,7 @@ async function copyTable(table: Table, source: CopySide, target: CopySide): Prom
   }
 }
 
-/** A copy that was interrupted behind its commit has nothing left to do, unless nodes have written to it since. */
+/** Returns true if an earlier run has committed a copy of this source state, and no node has written to it since. */
 async function isFinishedCopy(target: CopySide, origin: string): Promise<boolean> {
   const [record] = await target.select<{ origin: string | null }>(`select origin from ${target.prefix}store`)
   return record!.origin === origin && !(await hasRows(target, 'writer'))

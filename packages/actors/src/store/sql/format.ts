@@ -1,7 +1,8 @@
-// What the stored formats of SQLite and PostgreSQL have in common: their number, and the table `store` that holds it.
+// The format version of SQLite and PostgreSQL stores, and the table `store` that holds it.
 //
-// Invariants: format N is the result of the first N migrations, and a released migration never changes. A migration that
-// only adds leaves `oldest_format` as it is, so that the previous release can run beside the new one.
+// Invariants:
+// - Format N is the result of the first N migrations, and a released migration never changes.
+// - A migration that only adds leaves `oldest_format` unchanged, so the previous release can run beside the new one.
 import { StoreUnusable } from '../errors.ts'
 
 /** The only row of the table `store`. */

@@ -1,6 +1,6 @@
-// Opens the store that a description names, on the thread that is to use it.
+// Opens the store that a description names, on the thread that will use it.
 //
-// Invariant: when this resolves, the tables are in a format that this release knows. When it rejects, nothing stays open.
+// Invariant: after success, the tables have a format that this release knows. After a failure, nothing stays open.
 import type { StateStore } from '../contract.ts'
 import type { StoreDescription } from '../description.ts'
 import { serverAt } from './postgres-pool.ts'
@@ -10,8 +10,8 @@ import { SqliteFile } from './sqlite-file.ts'
 import { SqliteStore } from './sqlite.ts'
 
 /**
- * Creates or migrates the tables if need be. It tries once: it rejects with StoreUnavailable if another attempt may work,
- * and with StoreUnusable if somebody must act first.
+ * Opens a store, and creates or migrates its tables if needed. It does not retry: it rejects with StoreUnavailable if
+ * another attempt may work, and with StoreUnusable if an operator must act first.
  */
 export async function openStore(description: StoreDescription): Promise<StateStore> {
   if (description.kind === 'sqlite') return new SqliteStore(await SqliteFile.open(description.path))

@@ -1,18 +1,22 @@
-// A few connections to PostgreSQL, through the package `pg`, which is loaded on use.
+// A small pool of PostgreSQL connections, through the package `pg`, which is loaded on first use.
 //
-// Invariants: a connection that has failed or gone silent is never used again, and neither are the idle ones beside it,
-// which lead to the same server. No connection carries state from one statement to the next, so a pooler in transaction
-// mode will do. An error that leaves this file is new, and holds neither the URL nor its password.
+// Invariants:
+// - A connection that has failed or timed out is discarded, and so are the idle ones, which lead to the same server.
+// - No connection carries state from one statement to the next, so a pooler in transaction mode works.
+// - Errors of `pg` are replaced by new ones, which contain neither the URL nor its password.
 import type { Socket } from 'node:net'
 import type { Client, ClientConfig } from 'pg'
 import { reasonOf, StoreUnavailable, StoreUnusable } from '../errors.ts'
 import type { Statement } from './queries.ts'
 
-/** While calls keep running out of time, the time doubles up to this. */
+/** The cap on a pool's statement timeout, which doubles each time that a statement exceeds it. */
 const MAX_GROWN_TIMEOUT_MS = 60_000
 const KEEP_ALIVE_MS = 10_000
 
-/** By the type's id. They are given with each query, so a program's own `pg.types.setTypeParser` changes nothing here. */
+/**
+ * The parsers of result values, by PostgreSQL type OID. Each query passes them, so an application's
+ * `pg.types.setTypeParser` has no effect here.
+ */
 const PARSERS = new Map<number, (text: string) => unknown>([
   [16, text => text === 't'], // boolean
   [20, Number], // bigint
@@ -33,20 +37,20 @@ export class PostgresFailure extends StoreUnavailable {
     this.reason = reasonOf(error)
   }
 
-  /** Whether the server has refused the statement's data: a bad value, a broken constraint, or a size past its limits. */
+  /** True if the server has refused the statement's data: a bad value, a violated constraint, or an exceeded limit. */
   get isBadData(): boolean {
     return /^(22|23|54)...$/.test(this.state)
   }
 }
 
-/** Where connections lead. */
+/** A PostgreSQL server: its location for messages, and a factory of clients for it. */
 export interface PostgresServer {
-  /** Without user and password. */
+  /** The server's URL without user and password, so that it can be logged. */
   readonly location: string
   newClient(): Client
 }
 
-/** The import stands in a `try`, so that a bundler does not ask for `pg` where a program has no need of it. */
+/** Loads the client class of `pg`. The import is inside a `try`, so that bundlers treat the package as optional. */
 async function loadClient(): Promise<typeof Client> {
   try {
     return (await import('pg')).default.Client
@@ -57,7 +61,7 @@ async function loadClient(): Promise<typeof Client> {
 
 export async function serverAt(url: string): Promise<PostgresServer> {
   const PgClient = await loadClient()
-  // A parser would take parts of such a password for the host or the database, and errors would show them.
+  // with an unescaped /, ? or # in the password, parts of it would be parsed as host or database, and shown in errors
   if (/^[^/]*\/\/[^/?#]*[/?#].*@/s.test(url)) {
     throw new StoreUnusable("the store's URL has an @ behind a /, ? or #; write these with encodeURIComponent")
   }
@@ -98,19 +102,22 @@ export class PostgresConnection {
     return (await this.#watched(() => this.#client.query(query), timeoutMs)).rows as T[]
   }
 
-  /** Does not wait for the server, which may be silent. */
+  /** Destroys the connection without waiting for the server, which may not respond. */
   close(): void {
     this.isBroken = true
     this.#client.end().catch(() => {})
     this.#socket.destroy()
   }
 
-  /** The TLS socket, once there is one. */
+  /** The client's current socket. `pg` replaces it with the TLS socket during the handshake. */
   get #socket(): Socket {
     return this.#client.connection.stream as Socket
   }
 
-  /** The time counts from the last byte in either direction, so a large batch on a slow network is not cut off. */
+  /**
+   * Runs a call, and closes the connection if it is idle for `timeoutMs`. The time counts from the last byte in either
+   * direction, so a large batch on a slow network is not cut off.
+   */
   #watched<T>(call: () => Promise<T>, timeoutMs: number): Promise<T> {
     return new Promise((resolve, reject) => {
       const socket = this.#socket
@@ -145,7 +152,10 @@ export class Pool {
   #timeoutMs: number
   readonly #all = new Set<PostgresConnection>()
   readonly #idle: PostgresConnection[] = []
-  /** How many more calls may start. Callers limit the queue: each lane and each actor's turn has one call at a time. */
+  /**
+   * How many more queries may run at once. Others wait in a queue, which needs no bound: each lane and each actor's
+   * turn makes one call at a time.
+   */
   #freeSlots: number
   readonly #waiting: ((failure?: Error) => void)[] = []
   #isClosed = false
@@ -197,12 +207,13 @@ export class Pool {
       }
       for (const doubtful of [connection, ...this.#idle.splice(0)]) this.#drop(doubtful)
       if (connection.hasTimedOut) {
-        // only a statement can be slow for a good reason; a longer wait to connect would delay the recovery
+        // grow the timeout only for a statement, which may be legitimately slow; slower connects would delay the
+        // recovery
         if (isConnected) this.#timeoutMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, MAX_GROWN_TIMEOUT_MS))
-        // or each call in the queue would wait for its own timeout, one after the other
+        // fail the queued calls too, or each would wait for its own timeout in turn
         for (const waiter of this.#waiting.splice(0)) waiter(error as Error)
       }
-      // what the server says to a login is no verdict on the statement
+      // a "bad data" code during login is not about the statement, so it must not get the batch rejected
       throw (error as PostgresFailure).isBadData ? new StoreUnavailable(reasonOf(error)) : error
     }
   }

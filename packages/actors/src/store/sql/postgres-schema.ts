@@ -1,14 +1,18 @@
-// The tables and procedures of a store in PostgreSQL, as numbered migrations. README.md says what the columns mean.
+// The tables and procedures of a PostgreSQL store, as numbered migrations. README.md explains the columns.
 //
-// Invariants: this is a stored format, so a released migration never changes, nor do the numbers in it; add one instead.
-// Each procedure commits before it answers, so a client that stalls holds no lock. The planner can choose only the
-// intended index for each statement, as a plan that was made for an empty table may be kept while the table grows.
+// Invariants:
+// - This is a stored format, so a released migration never changes, nor do the numbers in it. Add a migration instead.
+// - Each procedure commits before it answers, so a client that stalls holds no lock.
+// - The planner can choose only the intended index for each statement, because a plan that was made for an empty table
+//   may be cached while the table grows.
 import { checkSchema } from '../description.ts'
 
-/** Raised when the database does not know a batch that it has confirmed. */
+/**
+ * The SQLSTATE that a procedure raises when the database has lost a batch that it had confirmed, as after a restore.
+ */
 export const REWOUND_CODE = 'TR001'
 
-/** `s` is the quoted name of the schema. */
+/** Returns the SQL of one migration. `s` is the quoted name of the schema. */
 export type Migration = (s: string) => string
 
 const tables = (s: string): string => `
@@ -60,7 +64,10 @@ create table ${s}.session (id text collate "C" primary key, seen timestamptz not
 const BY_INDEX = `set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set jit = off
 set plan_cache_mode = force_generic_plan set lock_timeout = '2s'`
 
-/** Two copies of a batch must not run at once. The lock ends with the transaction, so it works through a pooler. */
+/**
+ * The SQL that locks a writer, so that two attempts of one batch never run at once. The lock ends with the transaction,
+ * so it works through a pooler.
+ */
 const lockWriter = (
   s: string,
 ): string => `if not pg_try_advisory_xact_lock(hashtextextended('${s}' || writer_id, 0)) then
@@ -430,7 +437,10 @@ export const POSTGRES_MIGRATIONS: readonly Migration[] = [format1]
 
 export const quoted = (schema: string): string => `"${checkSchema(schema)}"`
 
-/** One statement, and so one transaction: nodes that start together take turns, and none leaves a step half done. */
+/**
+ * Returns the SQL that applies all missing migrations. It is one statement under an advisory lock, so nodes that start
+ * together run it one at a time, and none leaves a step half done.
+ */
 export function migrationSql(schema: string, migrations: readonly Migration[]): string {
   const s = quoted(schema)
   const steps = migrations.map(
@@ -439,7 +449,7 @@ export function migrationSql(schema: string, migrations: readonly Migration[]): 
     execute 'update ${s}.store set format = ${done + 1}';
   end if;`,
   )
-  // The catalog is read by queries. A lookup such as to_regclass may answer from a cache that is older than the lock.
+  // query the catalog tables directly: a lookup such as to_regclass may answer from a cache that predates the lock
   return `do $troupe$
 declare
   stored_format int := 0;
@@ -457,8 +467,9 @@ end $troupe$;
 }
 
 /**
- * The SQL that creates a store's tables in PostgreSQL, or migrates them to this release. It is for roles that may not
- * create tables: an administrator runs it, as often as they like. With `role`, it also grants that role what a node needs.
+ * Returns the SQL that creates a store's tables in PostgreSQL, or migrates them to this release. Use it if the nodes'
+ * role may not create tables: an administrator runs it, and may safely repeat it. With `role`, it also grants that role
+ * the privileges that a node needs.
  */
 export function postgresSchema(options: { schema?: string | undefined; role?: string | undefined } = {}): string {
   const { schema = 'troupe', role } = options

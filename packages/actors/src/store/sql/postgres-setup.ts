@@ -1,7 +1,8 @@
-// Makes a PostgreSQL database ready to be a store: checks the server, and creates or migrates the tables.
+// Prepares a PostgreSQL database as a store: checks the server, and creates or migrates the tables.
 //
-// Invariants: tables that are up to date are only read, so a role needs no right to create any. What an operator must
-// mend is StoreUnusable, with what to do. What may pass by itself is StoreUnavailable.
+// Invariants:
+// - Tables that are up to date are only read, so the role needs no privilege to create any.
+// - A failure that an operator must fix is StoreUnusable, with advice. A transient one is StoreUnavailable.
 import type { PostgresDescription } from '../description.ts'
 import { StoreUnusable } from '../errors.ts'
 import { checkFormat, damaged, missing, type StoreRecord } from './format.ts'
@@ -9,18 +10,18 @@ import { PostgresConnection, PostgresFailure, type PostgresServer } from './post
 import { type Migration, migrationSql, POSTGRES_MIGRATIONS, quoted } from './postgres-schema.ts'
 
 const MIN_SERVER_VERSION = 13
-/** A migration may build an index on a large table, or wait for another node that does. */
+/** The timeout of a migration, which may build an index on a large table, or wait for another node that does. */
 const MIGRATION_TIMEOUT_MS = 600_000
 const ADMINISTRATOR = 'let an administrator run the SQL of postgresSchema({ schema, role })'
 
 export interface SetUpOptions {
   /** Refuses a database that has no store yet. */
   readonly mustExist?: boolean
-  /** For tests. */
+  /** Replaces the built-in migrations, in tests. */
   readonly migrations?: readonly Migration[]
 }
 
-/** Returns the store's id. */
+/** Checks the server, creates or migrates the tables if needed, and returns the store's id. */
 export async function setUp(
   server: PostgresServer,
   description: PostgresDescription,
@@ -50,7 +51,7 @@ export async function setUp(
         const problem = record === undefined ? 'has no tables' : `has the older format ${record.format}`
         throw new StoreUnusable(`the store at ${location} ${problem}, and \`migrate\` is false; ${ADMINISTRATOR}`)
       }
-      // at a stricter level, a node that has waited for the lock would not see what the one before it has done
+      // at a stricter isolation level, a node that has waited for the lock would not see the previous node's migration
       const text = `set transaction isolation level read committed; ${migrationSql(schema, migrations)}`
       await connection.query({ text, values: [] }, Math.max(timeout, MIGRATION_TIMEOUT_MS))
       record = await readRecord()

@@ -1,8 +1,9 @@
-// The store in PostgreSQL, for nodes on several machines.
+// The PostgreSQL store, for nodes on several machines.
 //
-// Invariants: a batch is one call of a procedure, which commits before it answers. Batches, the reads of actors and the
-// reports of operators each have their own connections, so a slow report delays no turn. While the store is open, it keeps
-// a row in `session` fresh, by which a copy sees that the store is in use.
+// Invariants:
+// - A batch is one call of a procedure, which commits before it answers.
+// - Batches, actors' reads and operators' reports each have their own connections, so a slow report delays no turn.
+// - An open store keeps refreshing a row in `session`, by which `copyStore` detects that it is in use.
 import { randomUUID } from 'node:crypto'
 import { commitAnswer } from '../batches.ts'
 import { rejectionOf } from '../checks.ts'
@@ -38,14 +39,14 @@ import {
 
 export const SESSION_REFRESH_MS = 5_000
 const READ_CONNECTIONS = 2
-/** A report may count millions of keys, so it gets this many times the timeout. */
+/** Multiplies the timeout for operators' queries, which may count millions of keys. */
 const REPORT_TIMEOUT_FACTOR = 10
 /** How long `close` waits for the session's row to be deleted. */
 const CLOSE_TIMEOUT_MS = 500
 
 export class PostgresStore extends SqlQueries implements StateStore {
   readonly info: StoreInfo
-  /** Quoted. */
+  /** The schema's name, quoted for use in SQL. */
   readonly #schema: string
   readonly #batches: Pool
   readonly #reads: Pool
@@ -55,7 +56,7 @@ export class PostgresStore extends SqlQueries implements StateStore {
   #refreshing: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
-  /** The tables must be set up. */
+  /** Creates the connection pools. `setUp` must have created the tables, and returned `id`. */
   constructor(server: PostgresServer, { schema, lanes, timeout }: PostgresDescription, id: string) {
     const reads = new Pool(server, READ_CONNECTIONS, timeout)
     const reports = new Pool(server, 1, timeout * REPORT_TIMEOUT_FACTOR)
@@ -67,7 +68,10 @@ export class PostgresStore extends SqlQueries implements StateStore {
     this.#reports = reports
   }
 
-  /** Marks the store as in use, until it is closed. A failure is left to the batches to report. */
+  /**
+   * Refreshes this process's row in `session` until `close`, so that `copyStore` sees that the store is in use. Errors
+   * are ignored, because batches report an outage.
+   */
   async keepSession(): Promise<void> {
     const text = `insert into ${this.#schema}.session values ($1, now()) on conflict (id) do update set seen = now()`
     await (this.#refreshing = this.#reads.query({ text, values: [this.#session] }).catch(() => {}))
@@ -109,14 +113,17 @@ export class PostgresStore extends SqlQueries implements StateStore {
     this.#reports.close()
     const giveUp = setTimeout(() => this.#reads.close(), CLOSE_TIMEOUT_MS)
     await this.#refreshing
-    // a row that stays counts as stale after some seconds
+    // if this delete fails, the row becomes stale after some seconds anyway
     const text = `delete from ${this.#schema}.session where id = $1`
     await this.#reads.query({ text, values: [this.#session] }).catch(() => {})
     clearTimeout(giveUp)
     this.#reads.close()
   }
 
-  /** The short path. Undefined if the batch must take the general one; nothing is written then. */
+  /**
+   * The fast path for a batch whose commits only replace state. Returns undefined, having written nothing, if the batch
+   * needs the general procedure.
+   */
   async #commitStates({ writer, number, after, now, operations }: StoreBatch): Promise<BatchResult | undefined> {
     if (after === 0 || operations.length === 0 || !operations.every(replacesStateOnly)) return undefined
     const states = operations.map(({ group, key, epoch, version = 0, status = null, state }) => [
@@ -171,7 +178,7 @@ function databaseOf(schema: string, reads: Pool, reports: Pool): Database {
   }
 }
 
-/** The server ends the page at its limit in bytes, so that what lies beyond is not sent. */
+/** Reads one page of a query. The server applies MAX_PAGE_BYTES, so that rows beyond it are not transferred. */
 export async function readPage<T>(
   select: PagedSelect,
   query: (statement: Statement) => Promise<Record<string, unknown>[]>,

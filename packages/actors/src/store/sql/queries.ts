@@ -1,7 +1,8 @@
 // The queries that SQLite and PostgreSQL share. Both have the same tables, and these statements mean the same in both.
 //
-// Invariants: a statement's text is made of constants and the checked name of the schema; all else is a parameter. Each
-// query is served by an index, in the order of that index, so it reads only what it returns.
+// Invariants:
+// - A statement's text consists of constants and the validated schema name. Everything else is a parameter.
+// - Each query is served by an index, in the order of that index, so it reads only what it returns.
 import {
   type ActorKey,
   type GroupStatistics,
@@ -24,25 +25,28 @@ const MAX_ROWS = 2 ** 31 - 1
 
 export type SqlValue = string | number | null
 
-/** Parameters are `$1`, `$2` and so on. */
+/** An SQL statement and the values of its parameters, which are written `$1`, `$2` and so on. */
 export interface Statement {
   readonly text: string
   readonly values: readonly SqlValue[]
 }
 
 export interface PagedSelect extends Statement {
-  /** Columns of the result, as in `order by`. */
+  /** The `order by` clause, in terms of the result's column names. */
   readonly order: string
   readonly limit: number
   /** The column whose text counts towards MAX_PAGE_BYTES. */
   readonly sizeColumn?: string
 }
 
-/** `actor`: a persistent actor waits for the result. `report`: an operator does, and it may take long. */
+/**
+ * Selects the connection pool of a query. `actor`: a persistent actor waits for it. `report`: an operator's, maybe
+ * slow.
+ */
 export type Purpose = 'actor' | 'report'
 
 export interface Database {
-  /** What stands before a table's name. */
+  /** The prefix of table names in SQL: the schema and a dot in PostgreSQL, and empty in SQLite. */
   readonly prefix: string
   select<T>(statement: Statement, purpose: Purpose): Promise<T[]>
   page<T>(select: PagedSelect, purpose: Purpose): Promise<Page<T>>
@@ -50,12 +54,12 @@ export interface Database {
   change(statement: Statement): Promise<boolean>
 }
 
-/** Numbers the parameters of a statement while its conditions are gathered. */
+/** Builds a `where` clause, and numbers its parameters. */
 export class Conditions {
   readonly values: SqlValue[] = []
   readonly #conditions: string[] = []
 
-  /** Each `?` stands for one value. The condition is left out if a value is undefined. */
+  /** Adds a condition in which each `?` stands for one value. The condition is skipped if any value is undefined. */
   and(condition: string, ...values: (SqlValue | undefined)[]): this {
     if (values.includes(undefined)) return this
     checkQuery(values)
@@ -71,7 +75,7 @@ export class Conditions {
 const ofKey = ({ group, key }: ActorKey): Conditions => new Conditions().and('grp = ? and key = ?', group, key)
 const ofFailing = (id: MessageId): Conditions => ofKey(id).and('name = ? and tries > 0', id.name)
 
-/** The part of `StateStore` that needs no more than one plain statement. */
+/** The base class of both SQL stores. It implements the methods of `StateStore` that need only one plain statement. */
 export abstract class SqlQueries {
   readonly #database: Database
 
@@ -95,7 +99,7 @@ export abstract class SqlQueries {
   }
 
   async keys({ group, status, after, limit }: KeyQuery): Promise<Page<ListedKey>> {
-    // both conditions say that the key has state, but only `expires is null` admits the index by status
+    // both conditions select keys with state, but only `expires is null` lets the partial index on status be used
     const hasState = status === undefined ? 'state is not null' : 'expires is null'
     const where = new Conditions().and('grp = ?', group).and(hasState).and('status = ?', status).and('key > ?', after)
     return await this.#database.page(
@@ -120,9 +124,9 @@ export abstract class SqlQueries {
 
   async statistics(groups: readonly string[], now: number): Promise<GroupStatistics[]> {
     const message = `${this.#database.prefix}message`
-    // Without the order, which a limit preserves, SQLite would count along the index of all messages.
+    // the order, which the limit preserves, makes SQLite use the index of failing messages instead of scanning all
     const failing = `select 1 from ${message} where grp = $1 and tries > 0 order by key, name limit ${MAX_ROWS}`
-    // A message that is due has been woken for, or is about to be, so the index of the sweep finds it.
+    // a due message's `wake` is at most a few seconds ahead, so the bound on `wake` lets the sweep's index find it
     const text = `select
       (select min(due) from ${message} where grp = $1 and wake <= $3 and due <= $2 and tries = 0) as "oldestDue",
       (select count(*) from (${failing}) listed) as failing`
@@ -138,7 +142,7 @@ export abstract class SqlQueries {
   async messages({ group, key, failing, after, limit }: MessageQuery): Promise<Page<ListedMessage>> {
     const where = new Conditions().and('grp = ?', group).and('key = ?', key)
     if (failing) where.and('tries > 0')
-    // Columns that are fixed stay out of the comparison, or the scan would start at the first row that has them.
+    // leave columns that the query fixes out of the comparison, or the index scan would restart at their first row
     if (after === undefined || after.group !== group) {
       where.and('(grp, key, name) > (?, ?, ?)', after?.group, after?.key, after?.name)
     } else if (after.key === key) where.and('name > ?', after.name)
@@ -167,12 +171,12 @@ export abstract class SqlQueries {
   }
 }
 
-/** The whole statement of a paged select, but for its limit in bytes. */
+/** Appends `order by` and `limit` to a paged select. The caller applies the limit in bytes. */
 export function limited({ text, values, order, limit }: PagedSelect): Statement {
   return { text: `${text} order by ${order} limit $${values.length + 1}`, values: [...values, rowLimit(limit)] }
 }
 
-/** A limit as SQL takes it. SQLite reads a negative one as no limit, and neither takes Infinity. */
+/** Clamps a limit to a valid SQL integer. SQLite reads a negative one as no limit, and no database takes Infinity. */
 export function rowLimit(limit: number): number {
   return limit >= 1 ? Math.min(Math.ceil(limit), MAX_ROWS) : 0
 }

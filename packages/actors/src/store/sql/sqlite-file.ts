@@ -1,8 +1,10 @@
 // One connection to a SQLite file: opening and migrating it, transactions, and waiting for other processes.
 //
-// Invariants: a transaction is synced before it returns. A file that is no store is never written. While another process
-// has the lock, this one waits by timers, so its thread stays free. No transaction stays open across an await, except in
-// a copy, which has the file alone.
+// Invariants:
+// - A transaction is synced before it returns.
+// - A file that is not a Troupe store is never written.
+// - While another process holds the lock, this one waits with timers, so its thread is not blocked.
+// - No transaction stays open across an await, except in `copyStore`, which has exclusive access.
 import { mkdir, open, stat } from 'node:fs/promises'
 import { dirname, resolve, toNamespacedPath } from 'node:path'
 import type { DatabaseSync, StatementSync } from 'node:sqlite'
@@ -17,9 +19,9 @@ import { APPLICATION_ID, SQLITE_MIGRATIONS } from './sqlite-schema.ts'
 
 /** How long a call waits for another process's lock before it fails, and is reported. */
 const LOCK_TIMEOUT_MS = 3_000
-/** The same at the start, when another process may be migrating. */
+/** How long opening the file waits for another process's lock. It is long, as that process may be migrating. */
 const OPEN_TIMEOUT_MS = 60_000
-/** A log that has grown beyond this is cut back at its next checkpoint. */
+/** A write-ahead log that has grown beyond this size is truncated at its next checkpoint. */
 const MAX_IDLE_LOG_BYTES = 64 * 2 ** 20
 
 /** SQLite's primary result codes. */
@@ -36,7 +38,7 @@ const CODES = {
 
 const codeOf = (error: unknown): number => ((error as { errcode?: number }).errcode ?? 0) & 0xff
 export const isBusy = (error: unknown): boolean => codeOf(error) === CODES.busy || codeOf(error) === CODES.protocol
-/** Whether a statement was given values that it can never take. */
+/** Returns true if a statement has failed because of invalid values, so that a retry cannot succeed. */
 export const isBadValue = (error: unknown): boolean => error instanceof TypeError || codeOf(error) === CODES.constraint
 
 export class SqliteFile implements Database {
@@ -53,10 +55,10 @@ export class SqliteFile implements Database {
     this.database = database
   }
 
-  /** Creates and migrates the store if need be. `migrations` is for tests. */
+  /** Opens the file, and creates or migrates the store if needed. Only tests pass `migrations`. */
   static async open(relativePath: string, migrations: readonly string[] = SQLITE_MIGRATIONS): Promise<SqliteFile> {
     const path = resolve(relativePath)
-    // only here, as Node.js 22 and 24 warn of it
+    // imported lazily, because Node.js 22 and 24 print a warning when this module loads
     const { DatabaseSync } = await import('node:sqlite')
     let file: SqliteFile
     try {
@@ -86,14 +88,14 @@ export class SqliteFile implements Database {
     return await SqliteFile.open(path)
   }
 
-  /** Parameters are `?`. */
+  /** Returns the cached prepared statement for an SQL text, whose parameters are written `?`. */
   statement(text: string): StatementSync {
     let statement = this.#statements.get(text)
     if (statement === undefined) this.#statements.set(text, (statement = this.database.prepare(text)))
     return statement
   }
 
-  /** Returns how many rows it has changed. */
+  /** Runs a statement, and returns the number of rows that it has changed. */
   run(text: string, ...values: SqlValue[]): number {
     return Number(this.statement(text).run(...values).changes)
   }
@@ -102,12 +104,14 @@ export class SqliteFile implements Database {
     return this.statement(text).get(...values) as T | undefined
   }
 
-  /** Rows as ordinary objects, read as they are taken. */
+  /** Runs a query, and lazily yields its rows as plain objects. */
   *each<T>(text: string, ...values: SqlValue[]): Generator<T> {
     for (const row of this.statement(text).iterate(...values)) yield { ...row } as T
   }
 
-  /** Runs `work` in a transaction, once no other process is in the way. `work` may be started more than once. */
+  /**
+   * Runs `work` in a transaction. While another process holds the lock it retries, so `work` may start more than once.
+   */
   async transaction<T>(mode: 'read' | 'write', work: () => T): Promise<T> {
     try {
       return await this.#whenFree(() => this.#atomically(mode, work), LOCK_TIMEOUT_MS)
@@ -124,7 +128,7 @@ export class SqliteFile implements Database {
     return this.transaction('read', () => this.readPage(select))
   }
 
-  /** `page`, within a transaction. */
+  /** Reads one page of a query. Unlike `page`, it needs the caller to hold a transaction. */
   readPage<T>(select: PagedSelect): Page<T> {
     const { limit, sizeColumn = '' } = select
     const bytesOf = (row: T): number => (row as Record<string, string | null>)[sizeColumn]?.length ?? 0
@@ -174,7 +178,7 @@ export class SqliteFile implements Database {
     this.id = this.#record()!.id
   }
 
-  /** Null for a file that is still empty. */
+  /** Reads the row of the table `store`. Null for an empty database. Throws if the file belongs to another program. */
   #record(): StoreRecord | undefined | null {
     const application = this.get<{ application_id: number }>('pragma application_id')!.application_id
     if (application === APPLICATION_ID) return this.get('select id, format, oldest_format from store')
@@ -198,7 +202,8 @@ export class SqliteFile implements Database {
     }
   }
 
-  // SQLite's own busy handler blocks the thread, and sleeps up to 100 ms, in which a busy process takes the lock again.
+  // Retries `attempt` while another process holds the lock. SQLite's own busy handler would block the thread, and sleep
+  // for up to 100 ms, in which a busy process takes the lock again.
   async #whenFree<T>(attempt: () => T, timeoutMs: number): Promise<T> {
     const deadline = performance.now() + timeoutMs
     for (;;) {
@@ -213,7 +218,9 @@ export class SqliteFile implements Database {
   }
 }
 
-/** Each `$n` becomes a `?` with its own value, as early releases of node:sqlite take numbered parameters for named ones. */
+/**
+ * Rewrites `$n` parameters as `?`, because early versions of node:sqlite mistake numbered parameters for named ones.
+ */
 function positional({ text, values }: Statement): [text: string, ...values: SqlValue[]] {
   const inOrder = Array.from(text.matchAll(/\$(\d+)/g), ([, number]) => values[Number(number) - 1]!)
   return [text.replaceAll(/\$\d+/g, '?'), ...inOrder]
@@ -229,7 +236,7 @@ function cannotOpen(path: string, error: unknown): StoreUnusable {
   )
 }
 
-/** A new folder survives a power cut only if its parent is synced. */
+/** Creates a folder and its missing parents, and syncs the parent of each, so that they survive a power cut. */
 export async function createFolder(folder: string): Promise<void> {
   const first = await mkdir(folder, { recursive: true })
   if (first === undefined || process.platform === 'win32') return
@@ -238,7 +245,7 @@ export async function createFolder(folder: string): Promise<void> {
 }
 
 export async function syncFolder(folder: string): Promise<void> {
-  if (process.platform === 'win32') return // it cannot open folders, and NTFS logs their changes
+  if (process.platform === 'win32') return // Windows cannot open folders, and NTFS journals their changes
   const handle = await open(folder, 'r')
   try {
     await handle.sync()

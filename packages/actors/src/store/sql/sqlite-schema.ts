@@ -1,9 +1,10 @@
-// The tables of a store in SQLite, as numbered migrations. README.md says what the columns mean.
+// The tables of a SQLite store, as numbered migrations. README.md explains the columns.
 //
-// Invariants: this is a stored format, so a released migration never changes; add one instead. Large values stand last in
-// their row, so that reading the other columns follows no overflow pages.
+// Invariants:
+// - This is a stored format, so a released migration never changes. Add a migration instead.
+// - Large values come last in their row, so that reading the other columns follows no overflow pages.
 
-/** In the file's header: "TrSt". It tells a store from any other database. */
+/** SQLite's `application_id` in the file header ("TrSt"), which distinguishes a Troupe store from other databases. */
 export const APPLICATION_ID = 0x54725374
 
 const FORMAT_1 = `

@@ -1,7 +1,9 @@
-// The reads and writes of a batch, as statements of SQLite.
+// The reads and writes of a batch, as SQLite statements.
 //
-// Invariants: the caller holds a transaction. A commit writes nothing before its key's row has matched its epoch. A key
-// has `expires` exactly when it has no state.
+// Invariants:
+// - The caller holds a transaction.
+// - A commit writes nothing before its epoch has matched that of its key's row.
+// - A key has `expires` exactly when it has no state.
 import { FENCED, type Tables, type WriterRecord } from '../batches.ts'
 import {
   type ActorKey,
@@ -91,7 +93,9 @@ export class SqliteTables implements Tables {
   }
 
   row({ group, key }: ActorKey, name: string): JsonText | null {
-    return this.#file.get<{ value: JsonText }>(`select value from entry where ${NAMED}`, group, key, name)?.value ?? null
+    return (
+      this.#file.get<{ value: JsonText }>(`select value from entry where ${NAMED}`, group, key, name)?.value ?? null
+    )
   }
 
   #create({ group, key, state, version = 0, status }: Commit, now: number): number {
@@ -111,7 +115,8 @@ export class SqliteTables implements Tables {
       return epoch
     }
     if (state !== undefined) {
-      // SQLite rewrites the index of each column that is set, changed or not. Most commits leave the status as it is.
+      // try without setting `status` first: it rarely changes, and SQLite rewrites the index of every column that is
+      // set
       const stateOnly = `update actor set version = ?, state = ? where ${OWNED} and +status is ? and +expires is null`
       if (file.run(stateOnly, version, state, group, key, epoch, status) > 0) return epoch
     }

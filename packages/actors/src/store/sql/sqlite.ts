@@ -1,8 +1,9 @@
-// The store in one SQLite file, which the processes of one machine can share.
+// The SQLite store: one file, which the processes of one machine can share. Its statements block the thread, so a
+// system gives it a thread of its own.
 //
-// Invariants: the batches that arrive in one turn of the event loop share a transaction, and so one sync of the disk. None
-// is answered before that. Statements block the thread, so a system gives this store a thread of its own. A sweep or an
-// expiry that finds nothing takes no lock.
+// Invariants:
+// - Writing batches that arrive in one turn of the event loop share a transaction, and are answered after its sync.
+// - A sweep or an expiry that finds nothing takes no write lock.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { applyBatch } from '../batches.ts'
 import { rejectionOf } from '../checks.ts'
@@ -95,7 +96,7 @@ export class SqliteStore extends SqlQueries implements StateStore {
     return { batches, results }
   }
 
-  /** Returns the errors that concern this batch alone, and throws those that end the transaction. */
+  /** Applies one batch in a savepoint. Returns an error that concerns only this batch, and throws any other. */
   #apply(batch: StoreBatch): BatchResult | Error {
     this.#file.run('savepoint batch')
     let result: BatchResult | Error

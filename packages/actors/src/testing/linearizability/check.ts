@@ -44,7 +44,10 @@ export type Judgement =
   | { readonly verdict: 'linearizable'; readonly operations: number; readonly parts: number }
   | Unexplained
 
-/** No order explains the history, or none was found. `judgement` says which. */
+/**
+ * Thrown by `assertLinearizable` if a history is not linearizable, or the search ran out of steps. `judgement` says
+ * which.
+ */
 export class NotLinearizable extends Error {
   readonly judgement: Unexplained
   constructor(judgement: Unexplained) {
@@ -83,7 +86,7 @@ export function judge<State>(
   return undecided ?? { verdict: 'linearizable', ...whole }
 }
 
-/** Does the same as `judge`, and throws NotLinearizable unless the history is good. */
+/** Judges a history like `judge`, and throws NotLinearizable unless the verdict is `linearizable`. */
 export function assertLinearizable<State>(
   history: Iterable<Operation>,
   model: SequentialModel<State>,

@@ -8,7 +8,7 @@ import { type Operation, formatValue } from './model.ts'
 /** The codes of a HistoryError: `not-json`, `bad-operation`, `bad-time`, `client-overlaps`, `client-used-again`. */
 export type HistoryErrorCode = 'not-json' | 'bad-operation' | 'bad-time' | 'client-overlaps' | 'client-used-again'
 
-/** A history that cannot be right. `code` says why, `line` where. */
+/** The error for a malformed history of operations. `code` says why, `line` where. */
 export class HistoryError extends Error {
   readonly code: HistoryErrorCode
   /** The line of the text, from 1 on; undefined where the operations were given as objects. */

@@ -16,8 +16,8 @@ interface Grant {
   /** The earliest time at which the lease may expire. */
   readonly until: number
   /**
-   * The fewest permits that other grants have left free since this one came into doubt. Infinity if it is certainly
-   * held.
+   * For a grant whose lease may have expired: the fewest permits that other grants have left free since. If that is
+   * less than its own, it has expired. Infinity if it is certainly held.
    */
   readonly spare: number
 }
@@ -192,14 +192,14 @@ function asOf(state: LockState, op: Operation): LockState | undefined {
   return stillHeld === undefined ? state : asOf(withCertain(state, stillHeld), op)
 }
 
-/** Marks a grant as held all along, and reduces the spare permits of the other grants in doubt accordingly. */
+/** Marks a grant whose lease might have expired as held all along, which leaves fewer permits for other such grants. */
 function withCertain(state: LockState, known: Grant): LockState {
   if (known.spare === Infinity) return state
   const at = state.held.indexOf(known)
   const left = known.spare - known.permits
   const others = state.held.toSpliced(at, 1).map((each, n) => ({
     ...each,
-    // Grants that came into doubt earlier had already counted this one until it came into doubt itself.
+    // Grants that became possibly expired before this one have already counted its permits up to that point.
     spare: n < at ? Math.min(each.spare, left) : each.spare - known.permits,
   }))
   return withoutExpired({ ...state, held: [...others, { ...known, spare: Infinity }] })

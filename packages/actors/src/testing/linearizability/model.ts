@@ -24,7 +24,10 @@ export interface Operation {
   readonly status: 'ok' | 'fail' | 'info'
 }
 
-/** How an object behaves when operations happen one after the other. */
+/**
+ * The sequential specification that a history is checked against: how an object behaves when operations run one at a
+ * time.
+ */
 export interface SequentialModel<State> {
   /** The initial state of each key. */
   readonly init: State

@@ -86,7 +86,7 @@ class EventList {
   }
 }
 
-/** An operation that the search has taken, with the values to restore on backtracking. */
+/** An operation that the search has appended to its candidate order, with the values to restore on backtracking. */
 interface Taken<State> {
   op: number
   state: State
@@ -104,10 +104,10 @@ class Search<State> {
   readonly #seen = new Map<string, { state: State; unknown: bigint }[]>()
   readonly #trail: Taken<State>[] = []
   #state: State
-  /** The number of completed operations taken. `#latest` is the highest index among them. */
+  /** The number of completed operations in the candidate order. `#latest` is the highest index among them. */
   #known = 0
   #latest = -1
-  /** The taken operations of unknown outcome, as a bit set. */
+  /** The operations of unknown outcome that are in the candidate order, as a bit set. */
   #unknown = 0n
   /** The remaining budget of steps and comparisons. */
   #stepsLeft: number
@@ -173,7 +173,9 @@ class Search<State> {
     return 1n << BigInt(op - this.#events.count)
   }
 
-  /** Takes an operation if the model accepts it and it leads to a new configuration. */
+  /**
+   * Appends an operation to the candidate order, if the model accepts it and the resulting configuration is unexplored.
+   */
   #take(op: number, settled: boolean): boolean {
     this.#stepsLeft--
     const step = this.#model.step(this.#state, this.#ops[op]!)
@@ -193,7 +195,9 @@ class Search<State> {
     this.#undo()
     return false
   }
-  /** True if a remaining operation returned before the state's time, so that it can never be taken. */
+  /**
+   * True if a remaining operation returned before the model state's time, so the current candidate order is a dead end.
+   */
   #isTooLate(): boolean {
     const time = this.#model.time?.(this.#state) ?? -Infinity
     if (time === -Infinity) return false

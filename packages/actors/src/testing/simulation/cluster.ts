@@ -100,11 +100,11 @@ export class SimCluster {
     return this.nodes.filter(other => node.links.has(other.id))
   }
   get living(): SimNode[] {
-    return this.nodes.filter(({ status: life }) => life === 'runs')
+    return this.nodes.filter(({ status }) => status === 'runs')
   }
   /** The nodes that have not ended or been expelled, including those that are joining or leaving. */
   get members(): SimNode[] {
-    return this.nodes.filter(({ status: life }) => life !== 'expelled' && life !== 'over')
+    return this.nodes.filter(({ status }) => status !== 'expelled' && status !== 'over')
   }
 
   // ── membership ────────────────────────────────────────────────────────────────────────────────────────────────
@@ -226,7 +226,7 @@ export class SimCluster {
     await node.system.close()
     node.stop()
   }
-  /** Rejoins an expelled node's process as a temporary node, for its last handoff. */
+  /** Lets an expelled node's process rejoin as a temporary node, so that it can hand off its unreplicated data. */
   async #rejoin({ name }: SimNode): Promise<RejoinedNode> {
     const next = await this.join(1, name)
     return { system: next.system as unknown as SystemScope, leave: () => this.leave(next) }
@@ -260,7 +260,7 @@ export class SimCluster {
     const node = this.#add(count, name)
     node.status = 'joining'
     const others = this.#others(node)
-    const ended = this.nodes.filter(({ status: life }) => life === 'over' || life === 'expelled')
+    const ended = this.nodes.filter(({ status }) => status === 'over' || status === 'expelled')
     for (const { id } of ended.slice(-MIN_REMEMBERED_MEMBERS)) node.hub.hub.endedBefore(id, 'it had ended before')
     // The member that admits the node knows of it at once.
     const [first] = others

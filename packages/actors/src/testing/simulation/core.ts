@@ -108,7 +108,7 @@ export class SimBehaviors {
   }
 
   numberOf(from: Source): number {
-    // A source without a number was wrapped again around an upgraded behavior.
+    // The source has no number if its wrappers were reapplied to an upgraded behavior, so register that behavior now.
     return (from as Partial<NumberedSource>).number ?? (this.simulated(defined(from)!)[source] as NumberedSource).number
   }
   /**

@@ -31,7 +31,7 @@ const POLL_INTERVAL_MS = 5
 /** A thread that reads no frame for this long counts as blocked. */
 const STALL_TIMEOUT_MS = 20
 
-// The kinds of step, for the trace.
+// The codes that identify each kind of simulation step in the trace hash.
 const STEP_READ = 7
 const STEP_NOTICE = 8
 
@@ -170,9 +170,9 @@ export class SimHub implements HubLanes, Stepper {
   }
   #poll(): void {
     this.#nextPollAt = Infinity
-    const { isMainBlocked: computes } = this.hub
+    const { isMainBlocked } = this.hub
     this.hub.poll()
-    if (this.hub.isMainBlocked !== computes) this.onChange()
+    if (this.hub.isMainBlocked !== isMainBlocked) this.onChange()
   }
   #read(lane: SimLane, from: number): void {
     const { trace, random, now } = this.world

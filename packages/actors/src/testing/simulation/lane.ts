@@ -16,7 +16,10 @@ export interface SimLaneLimits {
   readonly bytes: number
 }
 
-/** The delay that keeps a system frame behind a barrier, because system frames win ties. */
+/**
+ * The tiny delay that keeps a system frame behind the user frames before a barrier. At equal times it would arrive
+ * first.
+ */
 const TIE_BREAK_MS = 1e-6
 
 export class SimLane {

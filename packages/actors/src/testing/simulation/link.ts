@@ -26,7 +26,7 @@ export interface LinkLimits {
   readonly room: number
 }
 
-// The kinds of step, for the trace.
+// The codes that identify each kind of simulation step in the trace hash.
 const RECORD = 9
 const ACKNOWLEDGED = 10
 

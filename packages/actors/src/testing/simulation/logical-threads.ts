@@ -41,8 +41,8 @@ export class SimLogicalThreads implements LogicalThreads {
   }
 
   /**
-   * Returns the thread with the fewest actors. It prefers running threads, then starting ones, then those to be
-   * replaced.
+   * Returns the thread for a new actor: the one with the fewest actors. It prefers running threads, then starting ones,
+   * then lost ones that will be replaced.
    */
   place(): number {
     const { threads, random, count } = this.#world
@@ -170,7 +170,8 @@ export class SimLogicalThreads implements LogicalThreads {
   }
 
   /**
-   * Returns the threads to take over from: `lost`, preceded by its lost predecessors whose vaults still hold records.
+   * Returns the threads whose actors a replacement must recover: `lost`, preceded by its lost predecessors whose vaults
+   * still hold records.
    */
   #threadsToTakeOver(lost: SimThread): number[] {
     const { threads } = this.#world

@@ -17,21 +17,29 @@ export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
   nodes?: number
 }
 
-/** The nodes of a simulated cluster, by their names. `node('b')` works as a place in each of their systems. */
+/**
+ * The nodes of a simulated cluster, by name. In each of their systems, `node('b')` works as a target for spawns and
+ * moves.
+ */
 export interface SimulatedNodes {
   /** The names of all nodes, including those that have ended. */
   readonly names: readonly string[]
   /** The system of this node. */
   system(name: string): Simulation
-  /** Stops what `from` sends to `to`, until it is mended. Call it twice to cut both ways. */
+  /**
+   * Blocks the network from `from` to `to` until `mend` is called. For a full partition, also cut the opposite
+   * direction.
+   */
   cut(from: string, to: string): void
-  /** Ends a cut. */
+  /** Restores the network between two nodes after `cut`, in both directions. */
   mend(from: string, to: string): void
   /** Ends the node at once, as `kill -9` does. The others find out by themselves. */
   kill(name: string): void
   /** Blocks a thread of the node, as a long computation does, until you call the function that it returns. */
   block(name: string, thread?: number): () => void
-  /** The other nodes declare this one down while it still runs. Resolves when it has learned of that and ended. */
+  /**
+   * Makes the other nodes declare this one down while it still runs. Resolves when it has learned of that and ended.
+   */
   expel(name: string): Promise<void>
   /** The node leaves, as by `system.leave()`. */
   leave(name: string, options?: { deadline?: number }): Promise<Drained>

@@ -15,7 +15,7 @@ import type { World } from './world.ts'
 
 /** The wall-clock time at the start of every simulation: 2001-01-01. */
 export const EPOCH = Date.UTC(2001, 0, 1)
-/** The longest duration of an ordinary step. */
+/** The longest virtual time for which an ordinary simulation step keeps its thread busy. */
 export const MAX_STEP_MS = 0.02
 /** The maximum number of channel operations that a goroutine completes before it yields. */
 const MAX_PACE = 8
@@ -29,7 +29,7 @@ export abstract class SimPlatform {
   actors = 0
   #ids = 0
   readonly #loaded = new Map<number, BehaviorValue>()
-  /** The vault that outlives this thread. Thread 0 has none. */
+  /** The store for recovery records, such as checkpoints, that survives the loss of this thread. Thread 0 has none. */
   readonly vault: SimVault | undefined
 
   constructor(world: World, thread: number, slot: number, vault: number) {
@@ -99,7 +99,9 @@ export abstract class SimPlatform {
   yieldToEventLoop(): Promise<void> {
     return this.world.after(this.world.random.delay(MAX_STEP_MS), this.self)
   }
-  /** Does nothing, because garbage collection is not deterministic. */
+  /**
+   * Would watch an object for garbage collection, but does nothing in a simulation, because that is not deterministic.
+   */
   watch(): void {}
   get offloading(): Offloading {
     return this.world.offloading

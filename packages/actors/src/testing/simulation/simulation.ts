@@ -64,20 +64,20 @@ export interface Simulation extends System {
   /** Resolves after `ms` milliseconds of virtual time. In a handler it stands in for slow I/O. */
   sleep(ms: number): Promise<void>
   /**
-   * Ends thread `n` at once, as if it had run out of memory. What it held, and some of what it sent last, is lost.
-   * Another thread takes its place later, unless `replaceThreads` is false.
+   * Ends thread `n` at once, as if it had run out of memory. Its actors' states and some of its last messages are lost.
+   * Another thread replaces it later, unless `replaceThreads` is false.
    */
   loseThread(n: number): void
   /** Blocks thread `n`, as in an endless loop. It is lost after `endBlockedAfter`. */
   hangThread(n: number): void
   /**
-   * Changes the time of day, which is `ctx.now()`, by `ms`, as if somebody had set the clock. Timers and
-   * `ctx.elapsed()` do not notice.
+   * Shifts the wall clock, `ctx.now()`, by `ms`, as if the system time had been set. Timers and `ctx.elapsed()` are
+   * unaffected.
    */
   jumpClock(ms: number): void
 }
 
-/** What went wrong in a simulation. `cause` is the error itself, `seed` the seed to replay it. */
+/** The error of a failed simulation. `cause` is the original error, and `seed` the seed that replays the run. */
 export class SimulationFailed extends Error {
   readonly seed: number
   constructor(seed: number, at: number, cause: unknown) {
@@ -266,11 +266,11 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
   /** Returns the current incarnation of host thread `n`. Throws InvalidCall if there is no such thread. */
   #hostThread(call: string, n: number): SimThread {
-    const { threads, logicalThreads: lines, count } = this.#world
+    const { threads, logicalThreads, count } = this.#world
     if (n === 0 || threads[n] === undefined) {
       throw new InvalidCall(`sim.${call}(${n}): there are threads 1 to ${count - 1} that can be lost`)
     }
-    return threads[lines.current(n)]!
+    return threads[logicalThreads.current(n)]!
   }
   get #core(): Core {
     return this.#world.threads[0]!.core

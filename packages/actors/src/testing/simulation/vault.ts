@@ -12,7 +12,14 @@ export class SimVault implements Vault {
     this.#maxBytes = maxBytes
   }
 
-  put(record: number, kind: VaultRecordKind, actor: ActorNumbers, bytes: Uint8Array, start: number, end: number): number {
+  put(
+    record: number,
+    kind: VaultRecordKind,
+    actor: ActorNumbers,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): number {
     const old = this.#records.get(record)
     const grown = this.bytes + (end - start) - (old?.bytes.length ?? 0)
     if (grown > this.#maxBytes) return 0

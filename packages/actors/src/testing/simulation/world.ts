@@ -62,7 +62,9 @@ export class World {
   readonly pipes: SimPipes | undefined
   readonly behaviors = new SimBehaviors()
   readonly offloading = new OffloadingInPlace(() => this.after(this.random.delay(this.latency), this.threads[0]!))
-  /** The claims by which selects pick one case, shared by all threads as in a real system. */
+  /**
+   * The shared memory in which a select atomically claims one of its cases, used by all threads as in a real system.
+   */
   readonly claims: Int32Array
   readonly methods: SimSymbols
   readonly protocols: SimSymbols
@@ -74,7 +76,7 @@ export class World {
   readonly emit: (event: string, data: unknown) => void
   /** The total offset of the wall clock from `jumpClock`, in ms. */
   jumped = 0
-  /** True while this node holds the leases of a majority. */
+  /** True while this node holds leases from a majority of the cluster, and so cannot have been declared down. */
   leased = true
   /** The hub, which carries frames between this world's threads and other nodes. Undefined outside a cluster. */
   hub: SimHub | undefined

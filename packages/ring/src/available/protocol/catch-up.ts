@@ -16,9 +16,9 @@ interface Round {
   readonly parts: Gathered
 }
 
-/** The longest wait before a node is asked again, as a multiple of the timeout. */
+/** The cap on the backoff between unanswered catch-up requests to one node, as a multiple of the timeout. */
 const MAX_BACKOFF = 8
-/** A request is abandoned after this long without a part. */
+/** A catch-up request is abandoned after this long without receiving a part of its answer. */
 const ABANDON_MS = 600_000
 
 export class CatchUp {

@@ -65,8 +65,8 @@ function add(keys: Map<string, Last>, writer: string, { key, number }: Logged): 
   if (!last.has(writer)) keys.set(key, last.set(writer, number))
 }
 /**
- * Returns the first change number in `ranges` that is not in `others`, or Infinity. A closed restart gap holds no
- * changes.
+ * Returns the first change number in `ranges` that is not in `others`, or Infinity. Numbers that a writer skipped at a
+ * restart do not count, as they hold no changes.
  */
 function firstMissing(ranges: readonly number[] = [], others: readonly number[] = []): number {
   for (let at = 0; at < ranges.length; at += 2) {

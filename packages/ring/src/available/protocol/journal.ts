@@ -20,7 +20,7 @@ export type Entry =
   /** Retires a writer name, because other replicas know more changes under it than this disk did. */
   | { readonly is: 'over'; readonly name: string }
 
-/** The complete state of a replica. `seen`, `over` and `gone` mean the same as in a catch-up answer. */
+/** The complete state of a replica on disk. `seen` is its version vector, and `gone` its garbage collection horizon. */
 export interface Snapshot {
   /** The writer names that the replica may use, with the last change number written under each. */
   readonly names: ReadonlyMap<string, number>

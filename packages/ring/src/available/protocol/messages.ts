@@ -14,14 +14,20 @@ export interface KeyStateWire {
   readonly fields: DeltaWire['fields']
   /** The number of each writer's last change of the key, for the receiver's change log. */
   readonly last: ReadonlyMap<string, number>
-  /** True if this is a further fragment of the preceding key (answer-parts.ts). */
+  /**
+   * True if this entry holds more data of the preceding entry's key, which was too large for one part
+   * (answer-parts.ts).
+   */
   readonly continues?: boolean
 }
 /** The fields that all parts of a catch-up answer share. */
 export interface AnswerHeaderWire {
   /** The sender's version vector, which the receiver has seen too once it has merged the answer. */
   readonly seen: VersionVector
-  /** Events that the sender has not received, but knows to be superseded. */
+  /**
+   * Changes that the sender has not received, but knows to be overwritten, so that they take no effect if they arrive
+   * later.
+   */
   readonly over?: VersionVector | undefined
   /** The garbage collection horizon: keys deleted up to this version vector are forgotten. */
   readonly gone: VersionVector
@@ -30,7 +36,7 @@ export interface AnswerHeaderWire {
 }
 /** The status that a replica reports to all peers. `seen` is the version vector of its disk, `life` its incarnation. */
 export interface ReplicaStatusWire {
-  /** The writer names that only this replica uses. */
+  /** The names under which this replica, and no other, numbers its changes in version vectors. */
   readonly names: readonly string[]
   readonly seen: VersionVector
   /** The replica has dropped its tombstones up to this version vector, and will not build on the deleted values. */
@@ -54,12 +60,21 @@ export type Message =
       readonly is: 'has'
       /** The time of sending, in ms by the sender's clock, which restarts with each incarnation of a replica. */
       readonly at: number
-      /** The last `at` that the sender got from the receiver. `of` is the receiver's incarnation at that time. */
+      /**
+       * The last `at` that the sender got from the receiver, echoed so that the receiver can date this status by its
+       * own clock. `of` is the receiver's incarnation at that time.
+       */
       readonly echo: number | undefined
       readonly of?: string | undefined
-      /** True if a call is waiting: the receiver answers at once with a `has`, even if it has no replica. */
+      /**
+       * True if a call waits on the sender. The receiver then replies at once with its own status, even if it has no
+       * replica.
+       */
       readonly asks?: boolean | undefined
-      /** True if no `change` will bring what the receiver lacks, so it should request that at once. */
+      /**
+       * True if the sender will not push the changes that the receiver lacks, so the receiver should request them at
+       * once.
+       */
       readonly urgent?: boolean | undefined
     })
   | { readonly is: 'want'; readonly round: string; readonly seen: VersionVector }
@@ -76,7 +91,7 @@ export type AnswerPart = CatchUpAnswerWire & {
   /** The id of the answer, since a duplicated request has two answers. `at` is the index of this part. */
   readonly answer: string
   readonly at: number
-  /** The number of parts, or Infinity if only the last part will carry it. */
+  /** The number of parts of the answer. A streamed answer has Infinity here in all parts but the last. */
   readonly of: number
 }
 /** Splits an answer into parts of at most `chunk` keys. */

@@ -13,14 +13,20 @@ interface Milestone {
   readonly seen: VersionVector
 }
 
-/** A token longer than this causes a new milestone. */
+/**
+ * A session token longer than this causes a new milestone: one event that replaces the version vector in later tokens.
+ */
 const LONG_TOKEN_CHARS = 640
-/** Rather than grow longer than this, a token names a milestone that some owner still lacks. */
+/**
+ * The length beyond which a session token is shortened with the newest milestone, even if some owner still lacks that.
+ */
 const MAX_TOKEN_CHARS = 900
 
 export class Milestones {
   #latest: Milestone | undefined
-  /** The latest milestone that all owners have. */
+  /**
+   * The latest milestone that all owners have. Session tokens prefer it, since any owner can then serve the session.
+   */
   #stable: Milestone | undefined
 
   get latest(): Event | undefined {

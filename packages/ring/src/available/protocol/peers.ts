@@ -1,4 +1,5 @@
-// What a replica knows of the other replicas of its shard: what each has on disk, and how fresh that knowledge is.
+// A replica's knowledge of the other replicas of its shard: which changes each has on disk, and how fresh that report
+// is.
 //
 // Invariants:
 // - Within one incarnation of a peer, its version vector only grows.
@@ -18,26 +19,40 @@ export interface PeerReplica {
   at: number
   life: string | undefined
   heardAt: number
-  /** A time by the local clock after which the peer is known to have reported its status. */
+  /**
+   * The latest reading of the local clock that the peer has echoed. It proves that the peer's status is newer than that
+   * time.
+   */
   answered: number
-  /** A time by the local clock: this replica has everything that the peer had on disk then. */
+  /**
+   * The latest time, by the local clock, as of which this replica has everything on the peer's disk. It bounds
+   * staleness.
+   */
   asOf: number
   isFull: boolean
   /**
-   * True if the peer was unreachable until now, or a call is waiting, so missing changes are requested without delay.
+   * True if changes missing from the peer's next status must be requested without the usual delay, because the peer has
+   * just become reachable again or a call is waiting.
    */
   isBack: boolean
-  /** A version vector of the peer that this replica does not cover yet, and when that was first noticed. */
+  /**
+   * Set while the peer has changes that this replica lacks: the peer's version vector, and since when. If the lack
+   * persists, this replica requests a catch-up.
+   */
   lack: { readonly seen: VersionVector; readonly since: number } | undefined
 }
-/** The replica that receives a `has`. */
+/**
+ * The incarnation, version vector and clock of the local replica when it receives a peer's status (a `has` message).
+ */
 export interface Receiver {
   readonly life: string
   readonly seen: VersionVector
   readonly now: number
 }
 
-/** Returns a peer's record after its `has` message, or undefined if a later `has` has overtaken this one. */
+/**
+ * Returns a peer's record updated from its status (a `has` message), or undefined if a newer status has arrived before.
+ */
 export function updatePeer(
   before: PeerReplica | undefined,
   { names, seen, tidied, at, life, echo, of, urgent, isFull = false }: Extract<Message, { is: 'has' }>,

@@ -1,4 +1,4 @@
-// What a replica needs from its node: a disk, a network and clocks.
+// The dependencies that a replica gets from its node: a disk, a network and clocks.
 //
 // Invariant: `keep` writes in order. When a write is on disk, all earlier writes are too.
 import type { ValueRules } from '../../mergeable/values.ts'
@@ -42,9 +42,12 @@ export interface ReplicaDeps<S> {
   readonly time: () => number
   /** The maximum number of keys in one message. */
   readonly chunk: number
-  /** How long a missing change may still be in transit, and so is not requested. */
+  /** How long a replica waits before it requests a missing change, since the change may still be in transit. */
   readonly messageDelayMs: number
-  /** Returns when a part of a long answer last arrived from a node, for any shard. */
+  /**
+   * Returns when a part of a long catch-up answer last arrived from a node, for any shard. A request queued behind such
+   * an answer must not time out.
+   */
   readonly transferAt?: (from: string) => number
   readonly values?: ValueRules
   readonly saved?: Saved | undefined

@@ -57,7 +57,8 @@ export class Replica<S extends object> {
   readonly #writer: ReplicaWriter
   readonly #states: States<S>
   /**
-   * The version vector of all changes merged here, and the superseded events. Both objects are shared with the writer.
+   * The version vectors of all changes merged here, and of changes not yet received but known to be overwritten. Both
+   * objects are shared with the writer.
    */
   readonly #seen: VersionVector
   readonly #superseded: VersionVector
@@ -77,7 +78,7 @@ export class Replica<S extends object> {
   #tidied: VersionVector | undefined
   #owners: readonly string[]
   #reach: ReadonlySet<string>
-  /** The reachable nodes as the host last reported them, including nodes that are full. */
+  /** The reachable nodes as the host last reported them, including non-owners that have reached their storage limit. */
   #reportedReach: Reach
 
   // ── work that waits for the next save ──
@@ -93,7 +94,7 @@ export class Replica<S extends object> {
   readonly #incomingHandoffs = new IncomingHandoffs()
 
   constructor(deps: ReplicaDeps<S>) {
-    const { node, life, owners, reach, write, effects: hands, saved } = deps
+    const { node, life, owners, reach, write, effects, saved } = deps
     this.#deps = deps
     this.#writer = new ReplicaWriter(life, deps.time, name => this.#entries.push({ is: 'over', name }))
     this.#seen = this.#writer.seen
@@ -104,7 +105,7 @@ export class Replica<S extends object> {
     this.#reach = new Set(reach.nodes)
     this.#reportedReach = reach
     this.#log = new ChangeLog(saved?.snapshot?.log)
-    this.#replicator = new Replicator(node, write, reach, (to, message) => hands.send(to, message))
+    this.#replicator = new Replicator(node, write, reach, (to, message) => effects.send(to, message))
     if (saved !== undefined) this.#load(saved)
     this.#durable = copyOf(this.#seen)
     if (owners.includes(node)) this.#resumeWriterName()
@@ -113,7 +114,7 @@ export class Replica<S extends object> {
     for (const [name, last] of snapshot?.names ?? []) this.#writer.restore(name, last)
     if (snapshot !== undefined) {
       for (const [key, part] of snapshot.states) mergeInto(this.state(key), part, true)
-      // only now: what has been seen and is not there was deleted
+      // only after the states are loaded: a merge treats a value that counts as seen, but is absent, as deleted
       seeAll(this.#seen, snapshot.seen)
       seeAll(this.#superseded, snapshot.over ?? new Map())
       seeAll(this.#gcHorizon, snapshot.gone)
@@ -193,7 +194,7 @@ export class Replica<S extends object> {
     this.#states.refuse(refusal)
   }
   #record(key: string, part: DeltaWire): Change {
-    // the writer's latest number may belong to another key
+    // take the number from the delta, since the writer's latest number may belong to another key
     const event: Event = [this.#writer.id, part.seen.get(this.#writer.id)!.at(-1)!]
     this.#entries.push({ is: 'change', key, parts: [part], event, isOwn: true })
     this.#logChange(key, ...event)
@@ -206,12 +207,15 @@ export class Replica<S extends object> {
 
   // ── sessions ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A short list of events such that a replica that has them has everything on this disk (see milestones.ts). */
+  /**
+   * The content of a session token: a few events such that a replica with them has all on this disk (milestones.ts).
+   */
   get sessionEvents(): VersionVector {
     return this.#milestones.standingFor(this.#durable, event => this.#isOn(this.#otherOwners, event))
   }
   /**
-   * Creates a milestone if session tokens have grown long, and returns whether it did. `key` is any key of the shard.
+   * If session tokens have grown long, creates a milestone (one event that stands for all seen so far), and returns
+   * true. `key` is any key of the shard.
    */
   shortenTokens(key: string): boolean {
     if (!this.#milestones.isDue(this.#seen)) return false
@@ -237,8 +241,8 @@ export class Replica<S extends object> {
     this.#states.commitAll()
     switch (message.is) {
       case 'change':
-        // Report being full, so that the sender tries the next node. A sender whose incarnation is unknown might keep
-        // waiting for this node, so its change is accepted.
+        // A non-owner at its storage limit declines the change and reports that, so the sender tries the next node. A
+        // sender whose incarnation is unknown might keep waiting for this node, so its change is accepted.
         if (this.#isFull && this.#peers.get(from)?.life !== undefined) return this.#sendStatus(from)
         this.#mergeChange(message)
         this.#deps.effects.merged?.([message.key])
@@ -286,29 +290,29 @@ export class Replica<S extends object> {
    * to the end of the order, as it may have dropped its replica.
    */
   #requestMissing(): void {
-    const { node, messageDelayMs: patience, now, effects: hands, life } = this.#deps
+    const { node, messageDelayMs, now, effects, life } = this.#deps
     const at = now()
     if (!this.#owners.includes(node) || this.#catchUp.isWaiting(at, this.#reach)) return
     for (const [to, peer] of this.#peers) {
       const { lack } = peer
-      if (lack === undefined || at - lack.since < patience || !this.#reach.has(to)) continue
+      if (lack === undefined || at - lack.since < messageDelayMs || !this.#reach.has(to)) continue
       if (covers(this.#seen, lack.seen) || !this.#catchUp.mayAsk(to, at)) continue
       // the id includes the incarnation, because an answer to an earlier incarnation does not fit this one
       const round = `${life} ${++this.#rounds}`
       this.#catchUp.asked(round, to, at)
       this.#peers.delete(to)
       this.#peers.set(to, peer)
-      hands.send(to, { is: 'want', round, seen: copyOf(this.#seen) })
+      effects.send(to, { is: 'want', round, seen: copyOf(this.#seen) })
       return
     }
   }
   /** Builds the catch-up answer for a replica with the version vector `theirs`. Returns a function that sends it. */
   #prepareAnswer(to: string, round: string, theirs: VersionVector): () => void {
-    const { effects: hands, chunk, life } = this.#deps
+    const { effects, chunk, life } = this.#deps
     const [answer, remains] = [`${life} ${++this.#rounds}`, this.#changesSince(theirs)]
     return () => {
-      if (hands.stream?.(to, round, answer, remains) === true) return
-      for (const part of inParts(answer, remains, chunk)) hands.send(to, { is: 'news', round, ...part })
+      if (effects.stream?.(to, round, answer, remains) === true) return
+      for (const part of inParts(answer, remains, chunk)) effects.send(to, { is: 'news', round, ...part })
     }
   }
   #changesSince(theirs: VersionVector): CatchUpAnswerWire {
@@ -390,7 +394,10 @@ export class Replica<S extends object> {
 
   // ── writer names ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Resumes the writer name of an earlier incarnation, once every owner has reported its version vector. */
+  /**
+   * Continues to number changes under an earlier incarnation's writer name, so that version vectors do not grow with
+   * each restart. Waits until every owner has reported its version vector.
+   */
   #resumeWriterName(): void {
     if (!this.#writer.mayResume || !this.#otherOwners.every(owner => this.#peers.has(owner))) return
     this.#states.commitAll()
@@ -406,7 +413,7 @@ export class Replica<S extends object> {
   /** Updates the shard's owners and the set of reachable nodes. */
   reaches(owners: readonly string[], reach: Reach): void {
     this.#states.commitAll()
-    // an owner removed before it reported may know more changes under the old names than this disk, and may return
+    // a removed owner that never reported may return with later changes under the old names, so never reuse them
     if (this.#otherOwners.some(owner => !owners.includes(owner) && !this.#peers.has(owner)))
       this.#writer.retireSpareNames()
     this.#owners = owners
@@ -433,9 +440,9 @@ export class Replica<S extends object> {
     this.#requestMissing()
   }
   #sendStatus(to: string, flags?: { readonly asks: true } | { readonly urgent: true }): void {
-    const { effects: hands, now } = this.#deps
+    const { effects, now } = this.#deps
     const { at: echo, life: of } = this.#peers.get(to) ?? {}
-    hands.send(to, { is: 'has', ...this.status, at: now(), echo, of, ...flags })
+    effects.send(to, { is: 'has', ...this.status, at: now(), echo, of, ...flags })
   }
   /** The status that this replica reports to all peers. */
   get status(): ReplicaStatusWire {
@@ -453,7 +460,7 @@ export class Replica<S extends object> {
   get #isFull(): boolean {
     return !this.#owners.includes(this.#deps.node) && this.#deps.isFull?.() === true
   }
-  /** The reachable nodes that accept changes, which excludes full ones. */
+  /** The reachable nodes that accept changes, which excludes non-owners that have reached their storage limit. */
   get #acceptingNodes(): Reach {
     return {
       ...this.#reportedReach,
@@ -503,7 +510,7 @@ export class Replica<S extends object> {
 
   // ── the disk ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The number of the save that will contain the current state. */
+  /** The sequence number of the disk write that will contain the current state. A reply waits for that write. */
   get #nextSave(): number {
     return this.#saves + (this.#entries.length > 0 ? 1 : 0) + (this.#saving === undefined ? 0 : 1)
   }

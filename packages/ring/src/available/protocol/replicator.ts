@@ -24,7 +24,7 @@ export interface Reach {
 export interface Change {
   readonly part: DeltaWire
   readonly event: Event
-  /** The number of the local save that contains the change. */
+  /** The sequence number of the write to the local disk that contains the change. */
   readonly save: number
   readonly on: Set<string>
   readonly sentTo: Set<string>
@@ -34,7 +34,10 @@ export interface Change {
 /** The changes that one turn has made. */
 export class Turn {
   #changes: Change[] = []
-  /** The lowest disk count among the changes that were dropped from `#changes`. */
+  /**
+   * The lowest number of disks that hold any of the changes that were dropped from `#changes` as sufficiently
+   * replicated.
+   */
   #copies = Infinity
 
   add(change: Change): void {
@@ -65,7 +68,7 @@ interface Waiting {
   readonly turn: Turn
   readonly answer: OnDurable
 }
-/** At most this many pending changes of a key are resent with its next change. */
+/** At most this many changes of a key that are not on enough disks yet are resent along with its next change. */
 const MAX_RESENT_CHANGES = 32
 
 export class Replicator {
@@ -161,7 +164,7 @@ export class Replicator {
     const { nodes, owners } = this.#reach
     for (const node of nodes.slice(0, Math.max(owners, this.#write))) {
       if (last.sentTo.has(node)) continue
-      for (const { sentTo: told } of changes) told.add(node)
+      for (const { sentTo } of changes) sentTo.add(node)
       this.#send(node, { is: 'change', key, parts: changes.map(({ part }) => part), event: last.event })
     }
   }

@@ -28,11 +28,20 @@ export class States<S extends object> implements StateHost {
   readonly #writer: Writer
   readonly #record: (key: string, part: DeltaWire) => Change
   readonly #all = new Map<string, S>()
-  /** The states of forgotten keys, which user code may still hold and change. */
+  /**
+   * The states of keys that were garbage-collected as empty. User code may still hold one and change it, which revives
+   * the key.
+   */
   readonly #forgotten = new Map<string, WeakRef<S>>()
-  /** Keys with changes that are not recorded, or with working copies of values. */
+  /**
+   * The keys that a commit must examine: they have unrecorded changes, or user code holds mutable copies of their
+   * values.
+   */
   readonly #dirty = new Set<string>()
-  /** The suspended turns of each key. Each stretch between two awaits is a separate change. */
+  /**
+   * The turns of each key that are suspended at an await. Every change of the key that is committed meanwhile counts
+   * for them.
+   */
   readonly #open = new Map<string, Set<Turn>>()
   #refusal: ((key: string) => Error) | undefined
 
@@ -85,8 +94,8 @@ export class States<S extends object> implements StateHost {
     return key === undefined ? this.#open.size > 0 : this.#open.has(key)
   }
   /**
-   * Records the key's changes since the last commit. They count for every suspended turn, and for the turn that
-   * `ended`.
+   * Records the key's changes since the last commit as one delta. Every suspended turn of the key, and the turn
+   * `ended`, must wait for its replication.
    */
   commit(key: string, ended?: Turn): Refused | undefined {
     if (!this.#dirty.has(key)) return undefined

@@ -7,11 +7,14 @@
 import type { ReplicaStatusWire } from './messages.ts'
 
 export interface Summary {
-  /** The sender's incarnation, with which its clock restarts. */
+  /** The sender's incarnation. Its clock (`at`) and its summary numbers restart with each incarnation. */
   readonly life: string
   /** The time of sending, in ms by the sender's clock. */
   readonly at: number
-  /** The last `at` that the sender got from the receiver. `of` is the receiver's incarnation at that time. */
+  /**
+   * The last `at` that the sender got from the receiver, echoed so that the receiver can date this summary by its own
+   * clock. `of` is the receiver's incarnation at that time.
+   */
   readonly echo: number | undefined
   readonly of: string | undefined
   /** The number of the summary that this one is a delta to; 0 if it is complete. */
@@ -63,7 +66,9 @@ export class SummarySender {
     )
     return { life: this.#incarnation, at, echo: heard?.at, of: heard?.life, after, number: this.#number, words }
   }
-  /** Makes the next summary to this node a complete one. */
+  /**
+   * Makes the next summary to the node `to` list all statuses, not only changed ones, e.g. after a summary was lost.
+   */
   forget(to: string): void {
     this.#lastSent.delete(to)
   }

@@ -8,11 +8,14 @@
 import type { Writer } from '../../mergeable/mergeable.ts'
 import { hasSeen, type VersionVector, without } from '../../mergeable/version-vector.ts'
 
-/** How many change numbers a resumed name skips: more than a replica uses between two backups of its disk. */
+/**
+ * How many change numbers a replica skips when it reuses a writer name after a restart. More than it uses between two
+ * backups of its disk, so no number repeats even after a restore.
+ */
 const RESTART_GAP = 2 ** 30
 /**
- * How many restart gaps of one name stay open. After a backup is restored, an open gap shows sessions and returning
- * nodes which changes are missing.
+ * How many of the number ranges skipped at restarts stay as gaps in a writer's version vector. After a backup is
+ * restored, such a gap shows sessions and returning nodes which changes are missing.
  */
 const MAX_OPEN_GAPS = 8
 
@@ -25,7 +28,7 @@ export class ReplicaWriter implements Writer {
   readonly #incarnation: string
   readonly #retired: (name: string) => void
   #last = 0
-  /** Names of earlier incarnations, with their last numbers. */
+  /** The writer names of this replica's earlier incarnations, which it may reuse, each with its last change number. */
   readonly #spare = new Map<string, number>()
 
   /** `retired` is called to persist that a name must not be used again. */
@@ -70,7 +73,7 @@ export class ReplicaWriter implements Writer {
    */
   resume(others: readonly VersionVector[]): boolean {
     for (const [name, last] of this.#spare) {
-      // this replica may already have merged the later changes from its peers
+      // check this replica's own vector too: it may already have merged the later changes from its peers
       if ([this.seen, ...others].some(seen => (seen.get(name)?.at(-1) ?? 0) > last)) {
         this.#retire(name)
         continue
@@ -85,7 +88,8 @@ export class ReplicaWriter implements Writer {
     return false
   }
   /**
-   * Returns the old restart gaps of the current name in which no replica knows a change. They may be marked as seen.
+   * Returns the number ranges that this writer skipped at old restarts, and in which no replica knows a change. Marking
+   * them as seen keeps the version vector short.
    */
   oldGaps(others: readonly VersionVector[]): VersionVector {
     const ranges = this.seen.get(this.id) ?? []
@@ -98,7 +102,9 @@ export class ReplicaWriter implements Writer {
   }
 }
 
-/** True if the missing numbers from `first` to `last` consist only of restart gaps. */
+/**
+ * True if the missing change numbers from `first` to `last` were only skipped at restarts, and so stand for no changes.
+ */
 export function isGap(first: number, last: number): boolean {
   return (last - first + 1) % RESTART_GAP === 0
 }

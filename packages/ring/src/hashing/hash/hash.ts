@@ -13,7 +13,7 @@ import { checkedBytes, KeyBytes, type Key } from './key-bytes.ts'
 import { mix, murmur3, murmur3OfText, NOT_ASCII } from './murmur3.ts'
 import { RingError, formatValue } from '../ring-error.ts'
 
-/** `'murmur3'`, `'xxh64'`, `'md5'` or `'fnv1a64'`. */
+/** The name of the hash function that a ring uses: `'murmur3'`, `'xxh64'`, `'md5'` or `'fnv1a64'`. */
 export type HashName = 'murmur3' | 'xxh64' | 'md5' | 'fnv1a64'
 
 /** A 64-bit hash value, as two signed 32-bit halves. */
@@ -24,7 +24,10 @@ export interface Digest {
 
 export interface Hash {
   readonly name: HashName
-  /** Returns the upper half of the digest, 0 to 2^32 - 1. Most strategies need no more. */
+  /**
+   * Returns a key's position on the hash circle: the upper half of its digest, 0 to 2^32 - 1. Most strategies need no
+   * more.
+   */
   position(key: Key): number
   digest(key: Key, into: Digest): void
 }
@@ -33,7 +36,10 @@ const text = new KeyBytes()
 const scratchDigest: Digest = { hi: 0, lo: 0 }
 const { h64, h64Raw } = await xxhash() // compiles 3 kB of WebAssembly: the only asynchronous step in this module
 
-/** Longer strings are encoded to UTF-8 first. Encoding has a fixed cost, but then four bytes are read at a time. */
+/**
+ * Strings up to this length are hashed directly. Longer ones are encoded to UTF-8 first, which has a fixed cost but
+ * then reads four bytes at a time.
+ */
 const MAX_DIRECT_CHARS = 64
 
 const murmurOf = (key: Key, seed: number): number => {

@@ -7,7 +7,7 @@ import { RingError, formatValue } from '../ring-error.ts'
 /** A key of a ring: a string or bytes. */
 export type Key = string | Uint8Array
 
-/** For longer strings, the encoder is faster than the loop. */
+/** Strings up to this length are copied to bytes by a loop. For longer ones, TextEncoder is faster. */
 const MAX_LOOP_CHARS = 48
 
 const encoder = new TextEncoder()

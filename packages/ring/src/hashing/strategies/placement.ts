@@ -15,7 +15,9 @@ import { RingError, formatValue } from '../ring-error.ts'
 import type { Spans } from './spans.ts'
 import { VirtualNodes } from './virtual-nodes.ts'
 
-/** `'ring'`, `'ketama'`, `'rendezvous'`, `'jump'` or `'maglev'`. */
+/**
+ * The algorithm by which a ring assigns keys to nodes: `'ring'`, `'ketama'`, `'rendezvous'`, `'jump'` or `'maglev'`.
+ */
 export type Strategy = 'ring' | 'ketama' | 'rendezvous' | 'jump' | 'maglev'
 
 /** The options of a ring, with the defaults filled in. */

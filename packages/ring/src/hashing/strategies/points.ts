@@ -29,7 +29,7 @@ export class PointList {
     this.#positions = new Uint32Array(count)
     this.#nodes = new Uint16Array(count)
   }
-  /** `position` may be signed. */
+  /** Adds a node's point on the circle. `position` may be a signed 32-bit value, and is stored as unsigned. */
   add(position: number, node: number): void {
     this.#positions[this.#length] = position
     this.#nodes[this.#length++] = node
@@ -63,7 +63,8 @@ export class Points implements Spans {
   readonly #positions: Uint32Array
   readonly #nodes: Uint16Array
   /**
-   * For each value of a position's upper bits: the index of the first point whose upper bits are at least that value.
+   * An index that speeds up lookups. For each value of a position's upper bits, it has the first point whose upper bits
+   * are at least that value.
    */
   readonly #starts: Uint32Array
   readonly #shift: number
@@ -89,7 +90,7 @@ export class Points implements Spans {
     return this.#positions.byteLength + this.#nodes.byteLength + this.#starts.byteLength
   }
 
-  /** The point that `position` belongs to. */
+  /** Returns the index of the first point at or after `position`, wrapping around the circle. */
   at(position: number): number {
     const positions = this.#positions
     const { length } = positions

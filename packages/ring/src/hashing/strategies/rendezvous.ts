@@ -18,11 +18,11 @@ const time = (drawn: number, weight: number): number => -Math.log((drawn + 0.5) 
 
 export class Rendezvous {
   readonly #hash: Hash
-  /** The node index in each slot, sorted by weight and then by index. */
+  /** The nodes' indices, sorted by weight and then by index. A position in this array is called a slot. */
   readonly #nodes: Uint16Array
   readonly #his: Int32Array
   readonly #los: Int32Array
-  /** The weight of each group. `#ends` has the slot after each group's last node. */
+  /** The distinct node weights, ascending. `#ends` has the slot after the last node of each weight. */
   readonly #weights: number[] = []
   readonly #ends: number[] = []
 
@@ -62,7 +62,9 @@ export class Rendezvous {
     return this.#nodes[slot]!
   }
 
-  /** Returns the slot in the range with the highest draw; the first one on a tie. */
+  /**
+   * Among nodes of equal weight, returns the slot of the node with the highest score for the key; the first on a tie.
+   */
   #best(position: number, from: number, until: number): number {
     const his = this.#his
     const los = this.#los

@@ -11,7 +11,9 @@ import { mix } from '../hash/murmur3.ts'
 import type { RingNode } from '../node.ts'
 import { PointList, type Points, walk } from './points.ts'
 
-/** 2^32 divided by the golden ratio. Multiples of this step never repeat a position. */
+/**
+ * The step between the hash inputs of a node's virtual nodes: 2^32 divided by the golden ratio, so no input repeats.
+ */
 const STEP = 0x9e3779b9
 
 export class VirtualNodes {
