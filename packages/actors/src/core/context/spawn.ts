@@ -79,9 +79,9 @@ export type SpawnCall = [
   protocol: number,
   serial: number,
   init: unknown,
-  parent: ActorRef | undefined,
-  name: string | undefined,
-  pinned: boolean | undefined,
+  parent?: ActorRef | undefined,
+  name?: string | undefined,
+  pinned?: boolean | undefined,
 ]
 
 export class Spawning {
@@ -253,15 +253,11 @@ export class Spawning {
     const from = behavior[source]
     const localSource = 'inner' in from && home < FIRST_REMOTE_THREAD ? sealed(core, from) : from
     const found = home < FIRST_REMOTE_THREAD ? localSource : toRemoteBehavior(from, protocol)
-    const args: SpawnCall = [
-      found,
-      protocol.number,
-      address.serial,
-      sealedInit,
-      parentRef,
-      options.name,
-      pinnedBy(options),
-    ]
+    const args: SpawnCall = [found, protocol.number, address.serial, sealedInit]
+    const pinned = pinnedBy(options)
+    // A short list is cheaper to encode (core/values/names.ts). Other nodes always get the whole list.
+    if (home >= FIRST_REMOTE_THREAD || (parentRef ?? options.name ?? pinned) !== undefined)
+      args.push(parentRef, options.name, pinned)
     try {
       core.nodes.spawnedOn(home)
       return { address, outcome: core.calls.begin(home, call, args, true, by?.address) }
@@ -281,7 +277,9 @@ export class Spawning {
     const core = this.#core
     const address = core.directory.next(loaded.protocol, core.platform.thread)
     const cell = new Cell(core, address, 'placed', undefined, parent)
-    if (init !== undefined) cell.init = core.copyFor(init, cell, rootOf(loaded.behavior))
+    // The commonest init, the parent's ref, needs no walk.
+    if (isRefTo(by, init)) cell.init = new ActorRef(init.address, cell)
+    else if (init !== undefined) cell.init = core.copyFor(init, cell, rootOf(loaded.behavior))
     if (options.name !== undefined) cell.ensureExtra().name = options.name
     cell.pinned = pinnedBy(options)
     this.place(cell, loaded, by)
@@ -368,6 +366,11 @@ export class Spawning {
     const text = `'${from.name}' is defined more than once in ${from.url}: other threads find a behavior by its name, so define it once, at module level`
     throw new InvalidCall(text)
   }
+}
+
+/** True if `value` is a plain ref to the actor `cell`. */
+function isRefTo(cell: Cell | undefined, value: unknown): value is ActorRef {
+  return value instanceof ActorRef && value.constructor === ActorRef && value.address === cell?.address
 }
 
 /** Returns a promise that settles when the actor has started, or when the goroutine has ended. */

@@ -12,6 +12,7 @@ import { inMessage } from '../actors/display-names.ts'
 import { failDroppedSenders } from '../channels/kept-senders.ts'
 import { isReaderLeft } from '../channels/stream.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
+import { ActorRef } from '../actors/ref.ts'
 import type { Asker } from '../actors/ask.ts'
 import { type Started, stateOf, type Stopping } from '../behaviors/definition.ts'
 import { isDispatcher } from '../behaviors/dispatcher.ts'
@@ -80,7 +81,7 @@ function begin(cell: Cell, why: Started): void {
   core.checkpoints.begin(cell)
   core.scheduler.beginsState(cell)
   try {
-    const init = cell.init === undefined ? undefined : core.copyFor(cell.init, cell)
+    const init = needsCopy(cell.init, cell) ? core.copyFor(cell.init, cell) : cell.init
     const copy = <T>(value: T): T => core.copyFor(value, cell) as T
     cell.state = stateOf(behavior, copy, init, cell.extra?.previousState)
     if (typeof (cell.state as PromiseLike<unknown> | undefined)?.then === 'function') {
@@ -104,6 +105,10 @@ function begin(cell: Cell, why: Started): void {
     ctx => started(ctx, why),
     error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
   )
+}
+/** False if `init` cannot change and is already the actor's own: a primitive, or a ref such as its parent's. */
+function needsCopy(init: unknown, cell: Cell): boolean {
+  return typeof init === 'object' && !(init instanceof ActorRef && init.owner === cell)
 }
 /** Takes the first checkpoint after the `started` hook, and then lets the actor run. */
 function hasStarted(cell: Cell, why: Started): void {
@@ -427,15 +432,20 @@ function endOwnCalls(cell: Cell): void {
   const { extra } = cell
   if (extra === undefined) return
   extra.systemQueue = extra.interleavedSystemQueue = extra.endNotices = undefined
-  if (extra.timers !== undefined) {
-    for (const timer of extra.timers.values()) {
-      cell.core.timers.clear(timer)
-      timer.cancelled = true
-    }
-    extra.timers.clear()
+  if (extra.hasRareFields) {
+    cancelTimers(cell)
+    deathWatch.forget(cell)
   }
-  deathWatch.forget(cell)
   threadOf(cell).feeds.stopHearing(cell)
+}
+function cancelTimers({ core, extra }: Cell): void {
+  const timers = extra?.timers
+  if (timers === undefined) return
+  for (const timer of timers.values()) {
+    core.timers.clear(timer)
+    timer.cancelled = true
+  }
+  timers.clear()
 }
 
 function stopChildren(cell: Cell, then: () => void): void {
@@ -488,7 +498,7 @@ function finishStopping(cell: Cell, why: 'stopped' | 'faulted', error: TroupeErr
   if (cell.parent !== undefined) core.calls.childGone(cell.parent, cell)
   deathWatch.notifyWatchers(cell, why, error)
   cell.onStart?.(error ?? stoppedError(cell, 'no'))
-  if (extra === undefined) return
+  if (extra === undefined || !extra.hasRareFields) return
   extra.run?.finish(error)
   if (extra.onRoom !== undefined) for (const done of extra.onRoom) done(error ?? stoppedError(cell, 'no'))
   if (extra.onStop !== undefined) confirmStop(cell, extra.onStop, freed)

@@ -123,6 +123,11 @@ class RareFields {
 class WithRareFields {
   #rare: RareFields | undefined = undefined
 
+  /** False if all rare fields have their defaults. One test of it is cheaper than several accessors. */
+  get hasRareFields(): boolean {
+    return this.#rare !== undefined
+  }
+
   static {
     for (const [name, initial] of Object.entries(new RareFields()) as [keyof RareFields, unknown][]) {
       Object.defineProperty(this.prototype, name, {
@@ -137,7 +142,7 @@ class WithRareFields {
   }
 }
 
-export class Extra extends (WithRareFields as unknown as new () => RareFields) implements SendState {
+export class Extra extends (WithRareFields as unknown as new () => RareFields & WithRareFields) implements SendState {
   attention = false
   /** The queue of messages that may run during a suspended turn. */
   interleavedQueue: Mailbox | undefined = undefined

@@ -46,8 +46,8 @@ export class Mailbox {
     this.bytes -= slots[at + 3] as number
     slots[at + 1] = undefined
     slots[at + 2] = undefined
-    this.#first = (at + STRIDE) & this.#mask
-    this.count--
+    // An empty ring starts over, so that short bursts stay in the same cache lines of a large pooled mailbox.
+    this.#first = --this.count === 0 ? 0 : (at + STRIDE) & this.#mask
   }
 
   /** Returns the head (method number and flags) of the oldest message. The mailbox must not be empty. */

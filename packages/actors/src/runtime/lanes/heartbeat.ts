@@ -57,8 +57,9 @@ export class ThreadHeartbeat {
     Atomics.store(this.#words, this.#at + NATIVE, native)
   }
 
+  /** Only the thread itself writes this word, so each spawn and stop can do without an atomic operation. */
   addActors(count: number): void {
-    Atomics.add(this.#words, this.#at + ACTORS, count)
+    this.#words[this.#at + ACTORS]! += count
   }
   setHooks(count: number): void {
     Atomics.store(this.#words, this.#at + HOOKS, count)
