@@ -198,7 +198,7 @@ test('it moves with its state, and goes through a copy of an older version that 
 test('without Yjs it says what to install, and everything else works', () => {
   const folder = mkdtempSync(join(tmpdir(), 'troupe-text-'))
   try {
-    for (const room of ['mergeable', 'hash'])
+    for (const room of ['mergeable', 'hashing/hash'])
       cpSync(join(import.meta.dirname, `../src/${room}`), join(folder, room), { recursive: true })
     const program = `
       import { counter, mergeable, plain } from './mergeable/mergeable.ts'
