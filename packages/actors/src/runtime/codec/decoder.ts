@@ -22,6 +22,7 @@ const VALUE_BYTES = 24
  * would keep the whole section alive.
  */
 const MAX_SLICE_BYTES = 12
+const MAX_FIX_STRING_BYTES = 31
 const WINDOW_BYTES = 1024
 /** Smaller inputs have too few strings to make caching a section as one string (`#window`) worthwhile. */
 const MIN_WINDOWED_BYTES = 64
@@ -73,7 +74,7 @@ export class Decoder {
     const bytes = this.#bytes
     const first = bytes[this.#at]!
     this.#values++
-    if (first >= FIX_STRING && first <= FIX_STRING + MAX_SLICE_BYTES) return this.#shortString(first - FIX_STRING)
+    if (first >= FIX_STRING && first <= FIX_STRING + MAX_FIX_STRING_BYTES) return this.#shortString(first - FIX_STRING)
     if (first >= FIX_STRING) return first < ARRAY_16 || first > MAP_16 + 1 ? this.#leaf() : this.#long(first)
     this.#at++
     if (first >= FIX_ARRAY) return this.#array(first & 15)
@@ -98,12 +99,13 @@ export class Decoder {
     let bits = 0
     for (let at = start; at < end; at++) bits |= bytes[at]!
     if (bits > 0x7f || this.#end < MIN_WINDOWED_BYTES) return this.#leaf()
+    this.#at = end
+    if (length > MAX_SLICE_BYTES) return bytes.toString('latin1', start, end)
     if (end > this.#windowEnd) {
       this.#windowStart = start
       this.#windowEnd = Math.min(start + WINDOW_BYTES, this.#end)
       this.#window = bytes.toString('latin1', start, this.#windowEnd)
     }
-    this.#at = end
     return this.#window.slice(start - this.#windowStart, end - this.#windowStart)
   }
 
