@@ -221,7 +221,7 @@ export interface FrameCodec {
   writeFlat(value: object, target: Uint8Array, at: number): number
   /**
    * Writes an object as a flat record and returns the end offset, or returns it as msgpack if it is not flat. Reads the
-   * object only once, before writing.
+   * object only once, while writing, so a getter must not write to `target`.
    */
   packInto(value: object, target: Uint8Array, at: number): number | Packed
   readFlat(bytes: Uint8Array, at: number): unknown

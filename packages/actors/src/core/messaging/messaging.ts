@@ -114,16 +114,17 @@ export abstract class Messaging implements RefReceiver {
     const { cell } = to
     if (cell !== undefined && outbox !== undefined) return this.#tellLater(outbox, to, cell, method, shape, argument)
     if (cell !== undefined && fence === undefined) return this.#tellHere(to, cell, owner, method, shape, argument)
-    const name = (): string => this.platform.methods.text(method)
+    const { methods } = this.platform
     const reason = fence === undefined ? this.unreachable(to) : undefined
-    if (reason !== undefined) return this.deadLetter(to, name(), reason, argument)
+    if (reason !== undefined) return this.deadLetter(to, methods.text(method), reason, argument)
     let sent: boolean
     try {
       sent = this.outbound.tell(to, owner?.address, method, shape, argument, outbox ?? fence)
     } catch (error) {
-      throw this.failures.unsendable(error, argumentName(to, name(), shape), to.id, name(), 'no')
+      const name = methods.text(method)
+      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
     }
-    if (!sent) this.deadLetter(to, name(), 'full', argument)
+    if (!sent) this.deadLetter(to, methods.text(method), 'full', argument)
   }
 
   /** For an actor not hosted here: returns why a message cannot reach it, or undefined if the message can be sent. */

@@ -3,7 +3,8 @@
 // Invariants:
 // - A frame is posted only after all of it has been encoded.
 // - If a user frame is refused, the method returns false, and the caller fails the ask or reports a dead letter.
-// - Arguments are read completely before the frame is written, because getters and codecs may send messages themselves.
+// - Getters and codecs may send messages themselves. So a frame's arguments are read before the rest of it is written,
+//   and such a send replaces the scratch buffer if a flat record is being written there.
 // - A buffer that grew for a large frame is not kept.
 import type { Address } from '../actors/address.ts'
 import type { Ask, Asker, Chain, From } from '../actors/ask.ts'
@@ -49,6 +50,8 @@ export class Outbound {
    * encoding, but a wrong guess costs a second encoding.
    */
   protected isRemote = false
+  /** True while the codec may write a flat record into the scratch buffer. */
+  #isLent = false
   /** By thread id: 1 if a frame for an actor has been sent there since the last `takeAddressed`. */
   readonly #addressed = new Uint8Array(65_536)
   /** The key of the channel that was last sent to. The next three fields cache its encoded header words. */
@@ -381,6 +384,7 @@ export class Outbound {
   }
   /** Writes the arguments at byte `at`: directly if all are small primitives, and otherwise through the codec. */
   protected arguments(at: number, shape: number, argument: unknown): void {
+    if (this.#isLent) this.#leaveLent()
     this.encoding = frame.PRIMITIVES
     this.count = 0
     this.at = at
@@ -426,14 +430,17 @@ export class Outbound {
     const { bytes } = this
     let result: number | Packed
     channels.entries.begin()
+    this.#isLent = true
     try {
       result = platform.codec.packInto(value, bytes, at)
     } catch (error) {
+      this.#isLent = false
       channels.entries.undo()
       throw error
     }
+    this.#isLent = false
     if (typeof result !== 'number') return this.#copyIn(at, result, 1)
-    // A getter on the value sent a large message, which replaced the scratch buffer. Copy the result over.
+    // A getter on the value sent a message, which replaced the scratch buffer. Copy the result over.
     if (bytes !== this.bytes) this.bytes.set(bytes.subarray(at, result), at)
     this.at = result
     this.count = 1
@@ -521,7 +528,13 @@ export class Outbound {
     return was
   }
 
+  /** Leaves the scratch buffer to the flat record whose getter is sending, and continues in a new one. */
+  #leaveLent(): void {
+    this.#isLent = false
+    this.resize(SCRATCH_BYTES)
+  }
   protected reserve(bytes: number): void {
+    if (this.#isLent) this.#leaveLent()
     if (bytes + 4 > this.bytes.length) this.resize(2 ** Math.ceil(Math.log2(bytes + 4)))
   }
   protected resize(bytes: number): void {

@@ -29,7 +29,7 @@ const SHAPES_PER_DOUBLING = 128
 const MAX_CANDIDATE_KEYS = 8192
 
 /** A node of the trie of keys. The last child used is tried first, because most streams have few shapes. */
-class KeyNode {
+export class KeyNode {
   lastKey: string | undefined = undefined
   lastChild: KeyNode | undefined = undefined
   children: Map<string, KeyNode> | undefined = undefined
@@ -39,6 +39,16 @@ class KeyNode {
    * How often the key list that ends at this node was seen. It gets a shape number once it has recurred often enough.
    */
   count = 0
+
+  child(key: string): KeyNode | undefined {
+    return this.lastKey === key ? this.lastChild : this.#otherChild(key)
+  }
+  #otherChild(key: string): KeyNode | undefined {
+    const child = this.children?.get(key)
+    if (child === undefined) return undefined
+    this.lastKey = key
+    return (this.lastChild = child)
+  }
 }
 
 export class RecordShapes {
@@ -60,15 +70,20 @@ export class RecordShapes {
     return this.#nodes
   }
 
+  /** The root of the trie, for a caller that follows the keys while it reads them. */
+  get root(): KeyNode {
+    return this.#root
+  }
+
   keysOf(shape: number): readonly string[] {
-    if (shape >= this.#keys.length) this.#readTable()
+    if (shape >= this.#keys.length) this.readTable()
     return this.#keys[shape]!
   }
 
-  /** Returns the shape number of the first `length` entries of `fields`, or -1 if the shape has none. */
-  find(fields: Fields, length = fields.length): number {
-    const shape = this.#lookUp(fields, length)
-    return shape < 0 && this.#readTable() ? this.#lookUp(fields, length) : shape
+  /** Returns the shape number of `fields`, or -1 if the shape has none. */
+  find(fields: Fields): number {
+    const shape = this.#lookUp(fields)
+    return shape < 0 && this.readTable() ? this.#lookUp(fields) : shape
   }
 
   /** Returns the shape number of an object's keys, or -1. Assigns a new number if they have recurred often enough. */
@@ -85,19 +100,10 @@ export class RecordShapes {
     return this.find(fields)
   }
 
-  #lookUp(fields: Fields, length: number): number {
-    let node = this.#root
-    for (let i = 0; i < length; i += 2) {
-      const key = fields[i] as string
-      if (node.lastKey !== key) {
-        const child = node.children?.get(key)
-        if (child === undefined) return -1
-        node.lastKey = key
-        node.lastChild = child
-      }
-      node = node.lastChild!
-    }
-    return node.shape
+  #lookUp(fields: Fields): number {
+    let node: KeyNode | undefined = this.#root
+    for (let i = 0; i < fields.length && node !== undefined; i += 2) node = node.child(fields[i] as string)
+    return node?.shape ?? -1
   }
 
   #insert(keys: readonly string[]): KeyNode {
@@ -114,7 +120,7 @@ export class RecordShapes {
   }
 
   /** Loads the shapes that were published since the last call. Returns true if there were any. */
-  #readTable(): boolean {
+  readTable(): boolean {
     const known = this.#keys.length
     const length = Math.min(this.#table.length, MAX_SHAPES)
     for (let shape = known; shape < length; shape++) {
