@@ -13,7 +13,8 @@ import { type Grant, guard, type LockServer } from '@troupe/lock'
 import { runway, vacate } from './runways.ts'
 
 /**
- * The protocol of a destination, as its origins see it. Behaviors that refer to each other do so through an interface.
+ * The protocol that a departure airport uses to call a flight's destination airport. Behaviors that refer to each other
+ * do so through an interface.
  */
 export interface Destination {
   /**

@@ -41,7 +41,10 @@ export interface Sharded {
   readonly turn?: { readonly due: Sender<null>; readonly done: Receiver<null> } | undefined
 }
 
-/** Spreads the airports over `placement`, with their runways at the lock server `locks`, and makes `wanted` moves. */
+/**
+ * The goroutine that feeds batches of flights to the airport actors. It spreads the airports over `placement`, with
+ * their runways at the lock server `locks`, and migrates airports `wanted` times.
+ */
 export const feeder = goroutine(
   import.meta,
   'feeder',

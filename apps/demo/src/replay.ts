@@ -53,7 +53,9 @@ export interface Plan {
 
 export interface Replayed {
   readonly airports: AllFigures
-  /** The result of the plain reduce; undefined if the replay was stopped before the last batch was read. */
+  /**
+   * The expected figures, computed without actors; undefined if the replay was stopped before the last batch was read.
+   */
   readonly reference: AllFigures | undefined
   readonly moved: MoveCounts
   /** The codes of the airports that were on the thread that was lost. */

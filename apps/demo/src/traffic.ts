@@ -54,7 +54,7 @@ export class Traffic {
   readonly #codes: string[] = []
   /** The airports' refs, by airport number. */
   readonly airports: Ref<typeof airport>[] = []
-  /** Whether each route has been opened, by the numbers of origin and destination. */
+  /** Whether a departure airport has been sent the ref of a destination airport, by the numbers of the two. */
   readonly #routes: boolean[][] = []
   #fed = 0
   #landed = 0
@@ -65,7 +65,7 @@ export class Traffic {
   #lastOrigin = 0
   /** The number of airports that have answered at least once. */
   #started = 0
-  /** Resolves when the origin of the previous batch's last flight has room for more messages. */
+  /** Resolves when the departure airport of the previous batch's last flight has room for more messages. */
   #backpressure: Promise<void> | undefined
   #counting: Promise<void> | undefined
 
@@ -98,7 +98,7 @@ export class Traffic {
   get #inAir(): number {
     return this.#fed - this.#landed - this.#lost
   }
-  /** An upper bound of the flights that are still messages to their origins. */
+  /** An upper bound of the flights that are still unhandled messages to their departure airports. */
   get #inMailboxes(): number {
     return Math.min(this.#inAir, this.#fed - this.#departed)
   }
@@ -115,8 +115,8 @@ export class Traffic {
     } catch (error) {
       await this.#unlessLost(Promise.reject(error))
     }
-    // Wait for a first reply: until this thread knows the group's shards, and while a backlog lasts, messages take a
-    // detour through its proxy.
+    // Wait for a first reply: until this thread has the shard table, and while a backlog lasts, messages take a detour
+    // through the shard proxy.
     if (isFirst && this.#sharded !== undefined && codes.length > 0)
       await this.#unlessLost(this.airports[0]!.ask.landed())
   }
@@ -184,7 +184,8 @@ export class Traffic {
   async recovered(): Promise<void> {
     await Promise.allSettled([this.#counting])
     this.#backpressure = this.#counting = undefined
-    for (const routes of this.#routes) routes.length = 0 // the messages that opened routes may be lost too
+    // the messages that gave airports the refs of their destinations may be lost too, so send them again
+    for (const routes of this.#routes) routes.length = 0
     await this.#unlessLost(this.#cleared())
     this.#lost = this.#fed - this.#landed
   }
@@ -205,8 +206,8 @@ export class Traffic {
   }
 
   /**
-   * Awaits `work`, and throws if a loss is reported. If `work` fails, waits briefly for a loss, whose report may arrive
-   * later.
+   * Awaits `work`, and throws if the loss of a thread, node or flight is reported. If `work` fails, waits briefly for
+   * such a report, which may arrive later.
    */
   async #unlessLost(work: Promise<unknown>): Promise<void> {
     const loss = this.#losses.receiving()

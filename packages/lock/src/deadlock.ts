@@ -37,7 +37,9 @@ const blocksOthers = ({ lock, ticket }: Request): boolean => (lock.waiters.last?
 interface Front {
   /** The first request that cannot be granted. */
   next: Request | undefined
-  /** The permits of earlier requests that are not released, because their owners are blocked. */
+  /**
+   * In the deadlock search: the permits that earlier requests would never release, because their owners are blocked.
+   */
   kept: number
 }
 

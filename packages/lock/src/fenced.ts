@@ -15,7 +15,10 @@ import { NoToken, StaleToken } from './lock-errors.ts'
  */
 export type Pass = bigint | { readonly token: bigint; readonly oldest: bigint }
 
-/** Checks a pass against `seen`, and returns the oldest token to admit from now on. Throws StaleToken or NoToken. */
+/**
+ * Checks a caller's fencing token (`pass`) against `seen`, the oldest token still admitted, and returns the oldest
+ * token to admit from now on. Throws StaleToken or NoToken.
+ */
 function admit(seen: bigint, pass: unknown, what: string): bigint {
   const { token, oldest } = typeof pass === 'bigint' ? { token: pass, oldest: pass } : ((pass ?? {}) as Partial<{ token: bigint; oldest: bigint }>) // prettier-ignore
   if (typeof token !== 'bigint' || typeof oldest !== 'bigint' || oldest > token) throw new NoToken({ what })
@@ -30,7 +33,7 @@ export interface Guard {
    * to `guard` after a restart.
    */
   readonly newest: bigint
-  /** Checks the pass of a lock (`lock.pass`). Throws StaleToken if a newer holder was there before. */
+  /** Checks a lock holder's fencing token (`lock.pass`). Throws StaleToken if a newer holder was there before. */
   check(pass: Pass): void
 }
 
@@ -63,7 +66,7 @@ const fencing = wrapper(import.meta, {
   },
 })
 
-/** The type of a fenced behavior: each handler takes a pass first. */
+/** The type of a behavior wrapped by `fenced`: each handler takes a lock's fencing token (a `Pass`) first. */
 export type Fenced<B extends AnyBehavior, Open extends string = never> = Behavior<
   InitOf<B>,
   StateOf<B>,

@@ -6,7 +6,7 @@
 import type { AskOptions, ProtocolOf, Ref } from '@troupe/actors'
 import type { Pass } from './fenced.ts'
 
-/** The methods of a fenced actor as the holder of a lock calls them, without the pass. */
+/** The methods of an actor that checks fencing tokens, as a lock holder calls them: without the token argument. */
 export type Unfenced<B> = {
   readonly [K in keyof ProtocolOf<B>]: ProtocolOf<B>[K] extends (pass: Pass, ...args: infer A) => infer R
     ? (...args: A) => R

@@ -99,7 +99,10 @@ export class HeldLock implements AsyncDisposable {
     this.#end('lease')
     return 0
   }
-  /** A ref to a `fenced` actor that adds this lock's pass to each call. Its asks are aborted when the lock is lost. */
+  /**
+   * Wraps a ref to a `fenced` actor so that each call carries this lock's fencing token. Its asks are aborted when the
+   * lock is lost.
+   */
   guard<B>(ref: Ref<B>): Ref<Unfenced<B>> {
     return guardedRef(ref, this)
   }

@@ -12,7 +12,7 @@ import type { Lock, Request } from './lock.ts'
 export interface LockReport {
   readonly name: string
   readonly permits: number
-  /** The holders in token order. `waiters` are in ticket order. */
+  /** The holders, ordered by fencing token. `waiters` are in order of arrival. */
   readonly holders: readonly {
     token: bigint
     permits: number

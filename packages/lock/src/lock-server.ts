@@ -74,7 +74,7 @@ interface State {
   readonly longest: number
   readonly quiet: boolean
   table: LockTable
-  /** The open replies of waiting requests, by request id. */
+  /** The deferred replies to the `acquire` calls that still wait for their lock, by request id. */
   readonly open: Map<string, OpenReply>
   readonly clients: WatchedClients<AnyRef>
   timer: Timer | undefined

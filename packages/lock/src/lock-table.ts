@@ -36,7 +36,7 @@ export type RefusedBecause =
   | { readonly why: 'mismatch'; readonly permits: number }
   | { readonly why: 'cycle'; readonly path: readonly WaitStep[] }
 
-/** An action that the host of a `LockTable` must carry out after a call: grant, refuse, or watch a client. */
+/** An action that the caller of a `LockTable` method must carry out: grant, refuse, or watch a client. */
 export type Effect =
   /** Grants a request. `oldest` is the token of the lock's oldest holder; all earlier tokens have ended. */
   | { readonly do: 'grant'; readonly id: string; readonly token: bigint; readonly oldest: bigint }
@@ -61,7 +61,7 @@ const WITHDRAWAL_RETENTION_MS = 60_000
  * `quietUntil` (the table grants nothing before this time; 0 for no quiet period).
  */
 export interface TableOptions {
-  /** The last ticket issued. The first request gets the next number. */
+  /** The last ticket issued. A ticket is a request's sequence number, and becomes its fencing token when granted. */
   readonly counter: bigint
   /** The maximum number of requests, held and waiting. */
   readonly most: number
@@ -344,7 +344,7 @@ export interface TableSnapshot {
   readonly counter: bigint
   readonly most: number
   readonly quietUntil: number
-  /** All requests in ticket order, which is also the order of every queue. */
+  /** All requests in order of arrival (by ticket number), which is also the order of every lock's queue. */
   readonly requests: readonly (RequestData & { readonly name: string; readonly permits: number })[]
   readonly givenUp: readonly { readonly id: string; readonly due: number }[]
 }

@@ -13,7 +13,7 @@ export const ALL = 2 ** 30
 
 /** A request for a lock, in a `LockTable`. */
 export interface Request {
-  /** The request's arrival order, which breaks ties in the heap. */
+  /** The request's arrival order, which breaks ties between requests that expire at the same time. */
   readonly number: number
   readonly lock: Lock
   /** The id that the client chose. A retry has the same id. */

@@ -25,7 +25,7 @@ export class TicketQueue<Member extends Ticketed> {
     return this.#count
   }
 
-  /** Appends a member, whose ticket must be later than all tickets in the queue. */
+  /** Appends a request, whose ticket (its arrival number) must be greater than all tickets in the queue. */
   push(member: Member): void {
     member.before = this.#last
     member.behind = undefined

@@ -12,7 +12,9 @@ const TOMBSTONE_ALLOWANCE = 64
 
 export class TombstoneMap<Value> {
   readonly #map = new Map<string, Value | undefined>()
-  /** The keys of all tombstones, and of some that have a value again. */
+  /**
+   * The keys whose entries are marked as deleted but not yet removed (tombstones). Some may have been set again since.
+   */
   #deleted: string[] = []
   #size = 0
 

@@ -124,7 +124,7 @@ function findInvalidOption(options: Partial<Record<keyof ReplicatedOptions, unkn
   if (lease! > 0 && drift! >= 0 && drift! < 1) return undefined
   return `reads is 'quorum', or { lease, drift }: lease in ms above 0, drift from 0 to 1, such as 0.01 if clocks may run 1 % wrong`
 }
-/** The parameters of one spawn. `acceptReplay` is not a property of the group, and is not stored. */
+/** The parameters of one spawn of a replicated actor. `acceptReplay` applies to this spawn only, and is not stored. */
 type Opening = GroupSpec & { readonly acceptReplay?: true }
 const host = hostedAs<Opening>(import.meta, 'replicated', open)
 
@@ -165,7 +165,8 @@ async function open(
     try {
       return await attempt(system, b, { ...spec, group, options }, init, key)
     } catch (error) {
-      // retry if a node was lost meanwhile, as others take over, or if the key has just been passivated
+      // retry if a node was lost meanwhile, as others take over, or if this key's replicas have just been stopped as
+      // idle
       const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
       if (!mayRetry || clock(system) > until) throw error
     }
@@ -187,7 +188,10 @@ async function attempt(
   await first.with({ deadline: OPEN_DEADLINE_MS }).ask.begin(init, key)
   return refs.at(CALL)
 }
-/** Sends the `acceptReplay` option to all replicas, as any of them may become the leader. */
+/**
+ * Allows all replicas, as any may become the leader, to keep the state from a log replay that gave other replies than
+ * the original run (the `acceptReplay` option).
+ */
 async function allowReplay(system: Opener, group: string): Promise<void> {
   const running = await findReplicas(system, group)
   await Promise.allSettled(

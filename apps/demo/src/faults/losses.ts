@@ -14,8 +14,9 @@ export interface Loss {
 }
 
 /**
- * Returns a channel that receives the first loss. If `expected`, the loss of one thread is ignored. `others` is called
- * with a function for reporting losses that this system does not emit.
+ * Returns a Go-style channel that receives the first failure that loses flights, such as a lost thread or node. If
+ * `expected`, the loss of one thread is ignored. `others` is called with a function for reporting losses that this
+ * system does not emit.
  */
 export function firstLossOf(
   system: System,
@@ -69,7 +70,10 @@ export function replacedThread(system: System, now: () => number): () => Replace
   return () => replaced
 }
 
-/** Returns the refusal that reports a loss, as opposed to an error in the input file. */
+/**
+ * Returns the user-facing error for flights lost with an actor, thread or node, as opposed to an error in the input
+ * file.
+ */
 export function lossError({ text, cause }: Loss): Refusal {
   return new Refusal('flights-lost', undefined, { message: text, cause })
 }

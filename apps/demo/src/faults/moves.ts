@@ -19,7 +19,7 @@ export interface MoveCounts {
 }
 
 const MAX_CONCURRENT_MOVES = 32
-/** How many moves are due with each batch if the number of batches is unknown. */
+/** How many airport actors are moved for each batch of flights if the number of batches is unknown. */
 const MOVES_PER_BATCH = 16
 
 export class Moves {

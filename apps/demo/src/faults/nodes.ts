@@ -59,7 +59,7 @@ export class Nodes implements AsyncDisposable {
 
   /**
    * Starts one more node, and resolves with its name once it is up. Resolves with undefined if Ctrl-C killed the
-   * process before it could ignore the signal. Any other exit is a loss.
+   * process before it could ignore the signal. Any other exit is reported as a lost node.
    */
   join(system: System, name = `node-${this.names.length + 1}`): Promise<string | undefined> {
     const child = this.#start(name)

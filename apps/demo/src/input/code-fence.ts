@@ -5,7 +5,7 @@
 // - At most the opening fence, or as many characters as the closing fence has, are buffered.
 
 const FENCE = '```'
-/** Matches the opening fence, with an optional language name. */
+/** Matches the opening line of a Markdown code block: three backticks, and an optional language name. */
 const OPENING = /^```[^\r\n]{0,40}(?=[\r\n])/
 const LONGEST_OPENING = 50
 const CLOSING = /[\r\n]```/

@@ -15,7 +15,10 @@ export interface ReplayOutcome {
   flights: number
   seconds: number
   airports: AllFigures
-  /** The figures that differ from the plain reduce; undefined if the replay did not finish. */
+  /**
+   * The figures in which the actors differ from a reference computed without actors; undefined if the replay did not
+   * finish.
+   */
   differences: readonly Difference[] | undefined
   /** The results of `--moves`; undefined if no moves were requested. */
   moves: MovesMade | undefined

@@ -8,7 +8,7 @@ import type { Receiver, Sender } from '@troupe/actors'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Batch } from '../batch.ts'
 
-/** The interval between two parts of a batch. */
+/** The interval at which a throttled replay releases the next few flights of a batch. */
 const PART_INTERVAL_MS = 50
 
 /** The settings of a throttled replay. */

@@ -250,7 +250,7 @@ export interface Context<State = any, Names extends string = string> extends Sco
    * of this actor.
    */
   pipe(work: Promise<unknown>, then: Names, ...args: unknown[]): void
-  /** Makes a reply to give later. Return it from the handler, and resolve it in another turn. */
+  /** Makes a deferred reply to the current ask. Return it from the handler, and resolve it in a later turn. */
   later<T>(): Later<T>
   /**
    * Passes this turn's message on to another actor, as a call of `method` with `args`. That actor answers the asker.
@@ -321,7 +321,7 @@ const supervisionRules = ['onFault', 'max', 'within', 'backoff']
 const overflows = ['refuse', 'dropOldest', 'dropNewest']
 const faultDecisions = ['restart', 'resume', 'stop', 'escalate']
 
-/** Validates the options that behaviors have and wrappers do not. */
+/** Validates the options that a behavior's definition has and a wrapper's (middleware's) does not. */
 function checkRules(what: string, definition: Definition<any, any, any, any>): void {
   checkOptionKeys(what, definition, definitionKeys)
   for (const hook of hooks) {

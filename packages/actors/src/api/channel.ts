@@ -58,13 +58,14 @@ export interface Sender<T> {
    */
   fail(error: unknown): void
   /**
-   * A signal that is aborted when the channel is a streamed reply and its caller has stopped reading. `send` then
-   * rejects with the signal's ChannelClosed. Pass it to work that feeds the channel, such as `fetch`.
+   * For a channel that a handler has returned to stream its reply: a signal that is aborted when the caller stops
+   * reading. `send` then rejects with the signal's ChannelClosed. Pass it to work that fills the channel, such as
+   * `fetch`.
    */
   readonly signal: AbortSignal
 }
 
-/** Both ends of a channel. Channels can be sent to any actor or goroutine, whole or one end only. */
+/** Both ends of a Go-style channel. Channels can be sent to any actor or goroutine, whole or one end only. */
 export interface Channel<T> extends Sender<T>, Receiver<T> {
   /** The sending end alone. */
   readonly sender: Sender<T>

@@ -28,9 +28,9 @@ type ArgumentsBefore<P extends unknown[], Last> = P extends []
 export interface SelfCalls<B> {
   /** `ctx.self`, with the arguments and replies of the handlers. */
   readonly self: Ref<B>
-  /** `ctx.after`. `args` must fit the handler. */
+  /** `ctx.after`, a one-shot timer that calls the handler `then`, with `args` type-checked against that handler. */
   after<M extends HandlerName<B>>(ms: number, then: M, ...args: ArgumentsOf<B, M>): Timer
-  /** `ctx.every`. `args` must fit the handler. */
+  /** `ctx.every`, a periodic timer that calls the handler `then`, with `args` type-checked against that handler. */
   every<M extends HandlerName<B>>(ms: number, then: M, ...args: ArgumentsOf<B, M>): Timer
   /** `ctx.pipe`. `args`, followed by the promise's value, must fit the handler. */
   pipe<T, M extends HandlerName<B>>(work: Promise<T>, then: M, ...args: ArgumentsBefore<ArgumentsOf<B, M>, T>): void

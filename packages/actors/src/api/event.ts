@@ -39,18 +39,18 @@ export interface EventOptions {
 
 /** A kind of event, made by `event`. */
 export interface EventKind<Data> {
-  /** The event's name inside the system. A door may expose it under another name. */
+  /** The event's name inside the system. A door (an endpoint for external callers) may expose it under another name. */
   readonly name: string
   /** The store of a durable event; otherwise `undefined`. */
   readonly durable: EventStore | undefined
-  /** In a handler: sends the event to all followers of this actor, once this turn has ended without a fault. */
+  /** In a handler: sends the event to all subscribers of this actor, once this turn has ended without a fault. */
   emit(ctx: Turn, data: Data): void
   /**
    * In a handler: subscribes this actor to this event of the actor `of`, until this actor ends or restarts. Each event
    * calls the handler `then` with `args` and the event's data.
    */
   follow(ctx: Turn, of: AnyRef, then: string, ...args: unknown[]): void
-  /** In a program: calls the listener with the data of each event of an actor, from now on. */
+  /** Outside of actors: calls the listener with the data of each such event that the actor `of` emits, from now on. */
   on(system: Pick<Scope, 'channel'>, of: AnyRef, listener: (data: Data) => void): Stop
 }
 

@@ -73,7 +73,9 @@ export interface Events {
   threadStuck: { thread: number }
   /** A node has joined or left the cluster, or its state has changed. `from` is `undefined` for a new node. */
   nodeChanged: { node: string; id: string; from: MemberState | undefined; to: MemberState; why: string }
-  /** This node can reach a majority of the voting nodes, again or for the first time: `heard` of `of` nodes. */
+  /**
+   * This node can reach a majority of the voting nodes, again or for the first time: it reaches `heard` out of `of`.
+   */
   majority: { heard: number; of: number }
   /** This node cannot reach a majority. The others may continue without it, and declare it down. */
   minority: { heard: number; of: number; why: string }

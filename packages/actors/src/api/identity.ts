@@ -12,30 +12,30 @@ import type { AnyRef } from './ref.ts'
 
 export type { Identity }
 
-/** The context of any turn. */
+/** The `ctx` that any actor's handler receives, whatever its behavior. */
 export interface Turn {
   readonly self: AnyRef
 }
 /**
- * An external caller's request at a door, as an access rule sees it. It omits the call's arguments: the handler itself
- * must check those.
+ * An external caller's request at a door (an exposed endpoint), as an access rule sees it. It omits the call's
+ * arguments: the handler itself must check those.
  */
 export interface Knock {
-  /** The name of the door. */
+  /** The name of the door (the exposed endpoint) that the caller has requested. */
   readonly door: string
-  /** The key of the requested actor, if the door leads to actors addressed by key. */
+  /** The key of the requested actor, if the endpoint leads to a group of actors that are addressed by key. */
   readonly key: string | undefined
-  /** The name of the handler or the event. */
+  /** The name of the handler that the caller wants to call, or of the event that it wants to subscribe to. */
   readonly name: string
 }
-/** An access rule of a door: returns true to admit the caller. */
+/** An access rule of a door (an endpoint for external callers): returns true to admit the caller. */
 export type Rule = (who: Identity | undefined, knock: Knock) => boolean
 /** A rule that maps a caller to the key of the one actor that it may reach. */
 export interface KeyRule {
   readonly '~key': (who: Identity | undefined) => string
 }
 
-/** A kind of caller, made by `identity`. */
+/** A kind of authenticated external caller, such as a user or a device, made by `identity`. */
 export interface IdentityKind<Who> {
   /**
    * Makes the identity of a caller of this kind, for a gateway's `identify` to return or for `ref.with({ caller })`.
@@ -50,17 +50,23 @@ export interface IdentityKind<Who> {
   maybe(ctx: Turn): Who | undefined
   /**
    * In a handler: returns the callers of this kind that are subscribed to this actor's events now, once for each
-   * connected page.
+   * connected client, such as a browser page.
    */
   here(ctx: Turn): Who[]
   /**
-   * In a handler: ends the event subscriptions (feeds) of the callers for whom `test` returns true. Their clients
-   * reconnect at once, unless the door's `enter` rule refuses them.
+   * In a handler: ends the subscriptions to this actor's events of the callers for whom `test` returns true. Their
+   * clients reconnect at once, unless the `enter` rule of their door (exposed endpoint) refuses them.
    */
   dismiss(ctx: Turn, test: (who: Who) => boolean): void
-  /** For `allow` of a door: lets in only the callers for whom `test` returns true. */
+  /**
+   * Makes an access rule for `allow` of a door (an exposed endpoint): admits only the callers for whom `test` returns
+   * true.
+   */
   if(test: (who: Who, knock: Knock) => boolean): Rule
-  /** For `key` of a door: each caller reaches only the actor whose key `of` returns for them. */
+  /**
+   * Makes a rule for `key` of a door (an exposed endpoint): each caller reaches only the actor whose key `of` returns
+   * for them.
+   */
   key(of: (who: Who) => string): KeyRule
 }
 

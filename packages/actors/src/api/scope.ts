@@ -56,8 +56,8 @@ export interface SpawnOptions {
    */
   pinned?: boolean
   /**
-   * For authors of hosts (docs/hosting.md): a ref that the child uses as `ctx.self` in place of its own address, such
-   * as the ref of its key in a sharded group. @default none
+   * For authors of hosts, which run groups of actors (docs/hosting.md): a ref that the child uses as `ctx.self` in
+   * place of its own address, such as the ref of its key in a sharded group. @default none
    */
   as?: AnyRef
 }
@@ -81,8 +81,8 @@ export type SpawnArgs<Init extends unknown[], O = SpawnOptions> = [] extends Ini
  */
 export interface Scope {
   /**
-   * Makes a channel. Without a `capacity` it is unbuffered: each send waits for a receiver. Throws InvalidCall or
-   * SystemClosed.
+   * Makes a Go-style channel. Without a `capacity` it is unbuffered: each send waits for a receiver. Throws InvalidCall
+   * or SystemClosed.
    */
   channel<T>(options?: ChannelOptions): Channel<T>
   /**

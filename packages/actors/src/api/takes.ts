@@ -32,7 +32,10 @@ type OutputOf<S> = TypesOf<S> extends { readonly output: infer O } ? O : never
 export type Schemas = Schema<any, any> | readonly Schema<any, any>[]
 type Outputs<S> = S extends readonly unknown[] ? { -readonly [I in keyof S]: OutputOf<S[I]> } : [OutputOf<S>]
 
-/** A handler with argument schemas. Refs inside the system see a handler like any other. */
+/**
+ * A handler with schemas that validate the arguments of external callers. Refs inside the system see a handler like any
+ * other.
+ */
 export interface Taking<C, S, A extends unknown[], R, G> {
   // A call signature, because an intersection with a function type would lose the type of `ctx`.
   (this: void, ctx: C, ...args: A): R
@@ -82,7 +85,7 @@ export function schemasOf(handler: Handler): {
   const { '~takes': schemas, '~gives': gives } = handler as Described
   return { takes: schemas === undefined ? undefined : ([schemas].flat() as readonly Schema[]), gives }
 }
-/** Copies the schemas of `handler` to `around`, and returns `around`. */
+/** Copies the argument and reply schemas of `handler` to `around`, the function that wraps it, and returns `around`. */
 export function copySchemas(handler: Handler, around: Handler): Handler {
   const { '~takes': schemas, '~gives': gives } = handler as Described
   return schemas === undefined ? around : Object.assign(around, { '~takes': schemas, '~gives': gives })

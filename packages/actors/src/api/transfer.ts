@@ -4,7 +4,7 @@
 // (in an object, an array or a message) it is refused with NotSendable.
 import { MovedBytes } from '../core/values/transfer.ts'
 
-/** Bytes that are handed over instead of copied. */
+/** Bytes marked with `moved()`: their ownership is transferred to the receiver, instead of their being copied. */
 export interface Moved<T> {
   readonly '~moved': T
 }

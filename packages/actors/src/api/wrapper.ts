@@ -53,7 +53,7 @@ export interface Call {
   readonly kind: 'ask' | 'tell'
 }
 
-/** The parts of a wrapper: the second argument of `wrapper`. */
+/** The definition of a wrapper, which is middleware around a behavior's handlers: the second argument of `wrapper`. */
 export interface WrapperDefinition<State, Options, Names extends string, Extra> {
   /** The wrapper's identity, like the name of a behavior. @default required */
   name: string
@@ -122,7 +122,10 @@ export interface AnyWrapper {
   handlers?: Record<string, Handler>
 }
 
-/** `inside` returns the context of the inner behavior, and `outside` that of the wrapper. */
+/**
+ * Given the `ctx` of a behavior with a wrapper (middleware), `inside` returns a `ctx` whose `state` is the inner
+ * behavior's, and `outside` one whose `state` is the wrapper's.
+ */
 export const inside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(INNER)
 export const outside = (ctx: unknown): CoreContext => (ctx as CoreContext).layer(OWN)
 
@@ -202,7 +205,9 @@ function checkWrappable(name: string, inner: BehaviorValue): void {
  */
 export class Layer {
   readonly name: string
-  /** True if each replica of an `available` actor keeps its own state of this layer. */
+  /**
+   * True if each replica of an `available` (eventually consistent) actor keeps its own, unmerged state of this wrapper.
+   */
   readonly isPerCopy: boolean
   readonly #combinedState: Record<string, unknown>
   readonly #part: string
@@ -215,7 +220,7 @@ export class Layer {
   get state(): unknown {
     return this.#combinedState[this.#part]
   }
-  /** Replaces this layer's part of the combined state. */
+  /** Replaces the part of the actor's state that belongs to this wrapper, or to the innermost behavior. */
   set state(state: unknown) {
     this.#combinedState[this.#part] = state
   }

@@ -103,7 +103,7 @@ const STREAMED = { duplex: 'half' } as const
 export function retryDelayOf(error: CallError, tries: number, jitter: number): number | undefined {
   const { code, status, ran, retryAfter = 0 } = error
   if (status === 401 && tries === 0) return 0 // retry with fresh headers
-  // a `behind` response resets the session token, so the retry can succeed (requests.ts)
+  // `behind` means that the replica lags the client's session token; the token is then reset, so a retry can succeed
   const isTransient = status === 503 || status === 429 || code === 'behind'
   if (code !== 'unreachable' && !(ran === 'no' && isTransient)) return undefined
   return Math.max(retryAfter * 1_000, BASE_RETRY_DELAY_MS * 2 ** tries) + jitter * BASE_RETRY_DELAY_MS * 2 ** tries

@@ -36,7 +36,7 @@ export function client(to: string | URL | object, options: ClientOptions = {}): 
   return lazyRecord(door => remote(deps, `/${door}`, {}))
 }
 
-/** The objects that all remotes of one client share. */
+/** The objects that all actor handles of one HTTP client share. */
 interface ClientDeps {
   readonly requests: Requests
   readonly feeds: Feeds
@@ -48,7 +48,7 @@ interface ClientDeps {
   readonly tells: Map<string, Promise<number>>
 }
 
-/** Identifies an actor of one client. Each remote is a new object, so the React hooks compare this instead. */
+/** Identifies an actor of one client. Each handle to it is a new object, so the React hooks compare this instead. */
 export type Target = readonly [client: Pick<Requests, 'onLogin'>, path: string]
 
 /**

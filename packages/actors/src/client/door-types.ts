@@ -20,7 +20,10 @@ export interface AnyDoor {
   readonly '~door': unknown
 }
 
-/** The state of a feed. `'open'`: up to date. `'waiting'`: interrupted, and will be retried. `'refused'`: ended. */
+/**
+ * The state of a feed (a live subscription). `'open'`: up to date. `'waiting'`: interrupted, and will be retried.
+ * `'refused'`: ended.
+ */
 export type FeedState = 'open' | 'waiting' | 'refused'
 
 /** The options of `remote.with(…)`, for its calls and feeds. */
@@ -63,7 +66,7 @@ export interface Remote<Calls, Reads extends keyof Calls, Events> {
    * its later asks. If a tell does not arrive, `problem` receives the error.
    */
   readonly tell: TellsOf<Calls>
-  /** Calls the listener with the current reply of a read, and again each time that the reply changes. */
+  /** Calls the listener with the current reply of a read-only handler, and again each time that the reply changes. */
   live<M extends Reads>(method: M, listener: (answer: ReplyIn<Calls[M]>) => void, ...args: ArgumentsIn<Calls[M]>): Stop
   /** Calls the listener with each event from now on, also after the connection was down. */
   on<N extends keyof Events>(event: N, listener: (data: Events[N]) => void, options?: FollowOptions): Stop
@@ -85,7 +88,7 @@ type RemoteOf<D> =
       ? Remotes<Calls, Reads & keyof Calls, Events>
       : Remote<Calls, Reads & keyof Calls, Events>
     : never
-/** The result of `client<typeof api>(url)`: an actor, or a group of them, for each door of the gateway. */
+/** The result of `client<typeof api>(url)`: a handle for each actor, or group of actors, that the gateway exposes. */
 export type Client<Gateway> = Gateway extends { readonly '~doors': infer Doors }
   ? { readonly [Name in keyof Doors]: RemoteOf<Doors[Name]> }
   : never

@@ -8,7 +8,7 @@ import type { CallOptions } from './door-types.ts'
 import type { CallError } from './failure.ts'
 
 export interface Feed {
-  /** The number that identifies this feed in messages. */
+  /** The id of this subscription in the messages of the connection that it shares with others. */
   readonly of: number
   readonly path: string
   readonly onData: (data: unknown) => void
@@ -21,15 +21,15 @@ export interface Feed {
   last?: string | undefined
   /** The text of the last message, to drop a duplicate: the gateway may send the same answer twice. */
   lastText?: string
-  /** When the feed was last requested, by `performance.now()`. */
+  /** When the client last sent the gateway its request for this subscription, by `performance.now()`. */
   askedAt: number
-  /** When to request the feed next, by `performance.now()`. Infinity while the feed is open. */
+  /** When the client should next try to subscribe, by `performance.now()`. Infinity while the subscription is open. */
   from: number
   /** The number of retries since the feed was last stable. */
   retries: number
 }
 
-/** The shortest delay before a feed is requested again. */
+/** The shortest delay before the client retries an interrupted subscription. */
 const MIN_RETRY_DELAY_MS = 250
 /** The longest delay of the backoff. */
 const MAX_RETRY_DELAY_MS = 15_000

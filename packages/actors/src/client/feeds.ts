@@ -35,7 +35,10 @@ interface Connection {
   send?: ((message: object) => void) | undefined
 }
 
-/** How long changes to the set of feeds are batched before a new event stream replaces the current one. */
+/**
+ * How long the client collects added and removed subscriptions before it reopens its server-sent event stream, whose
+ * set of subscriptions is fixed.
+ */
 const BATCH_DELAY_MS = 20
 /** After this many WebSockets fail to open, the client uses event streams. A proxy may be blocking WebSockets. */
 const MAX_SOCKET_FAILURES = 2
@@ -50,7 +53,7 @@ export class Feeds {
   readonly #connectionId = newId()
   #count = 0
   #connection: Connection | undefined
-  /** True if the connection is an event stream that still carries a stopped feed. */
+  /** True if the server-sent event stream still carries a cancelled subscription, and so should be reopened. */
   #stale = false
   #timer: ReturnType<typeof setTimeout> | undefined
   #state = ''
@@ -85,7 +88,9 @@ export class Feeds {
     return stop
   }
 
-  /** Sets the timer for the next feed that is due. Closes the connection if no feed is left. */
+  /**
+   * Sets the timer for the next subscription that must be requested or retried. Closes the connection if none is left.
+   */
   #schedule(): void {
     clearTimeout(this.#timer)
     const connection = this.#connection
@@ -257,7 +262,7 @@ export class Feeds {
   }
 }
 
-/** The value of `Feed.from`, the time of the next request, for a feed that is open and so needs none. */
+/** The next-retry time (`Feed.from`) of a subscription that is open, and so needs no retry. */
 const OPEN = Number.POSITIVE_INFINITY
 const isOpen = ({ from }: Feed): boolean => from === OPEN
 

@@ -27,7 +27,7 @@ export interface ClientOptions {
    * @default none
    */
   state?: (state: FeedState) => void
-  /** Called when the doors of the server have changed: ask the user to reload the page. @default none */
+  /** Called when the API that the server exposes has changed: ask the user to reload the page. @default none */
   changed?: () => void
   /** Receives the error of a failed `tell` or feed, and errors that a listener throws. @default `console.error` */
   problem?: (error: Error) => void
@@ -45,7 +45,7 @@ export interface PlainRequestInit extends RequestInit {
   headers: Record<string, string>
 }
 
-/** The path at which all feeds of a client share one connection. */
+/** The URL path at which all subscriptions of a client share one connection. */
 export const ALL_FEEDS = '/all.feeds'
 /** The error code for each HTTP status with which a proxy, rather than the gateway, may refuse a request. */
 const CODES: Record<number, string> = {
@@ -55,7 +55,7 @@ const CODES: Record<number, string> = {
   429: 'too-many-requests',
 }
 const SESSION_HEADER = 'troupe-session'
-/** The number of actors whose session tokens are remembered. */
+/** For how many actors the client keeps session tokens, which record the state it has seen, for monotonic reads. */
 const MAX_SESSIONS = 1_000
 /** The maximum length of the session tokens kept for one actor, because servers limit the size of headers. */
 const MAX_SESSION_LENGTH = 4_096
@@ -70,7 +70,9 @@ export class Requests {
   #apiHash: string | undefined
   /** A hash of the caller's identity, from the last response that had one. */
   #caller: string | undefined
-  /** The session tokens from responses, by the path of the actor. */
+  /**
+   * The session tokens (the state versions that this client has seen, for monotonic reads), by the actor's URL path.
+   */
   readonly #sessions = new Map<string, string>()
   /** True if the last request got no response, or a 503. */
   isDown = false

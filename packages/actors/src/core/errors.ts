@@ -23,7 +23,7 @@ export class Expired extends coded('expired') {}
 export class Aborted extends coded('aborted') {}
 /** The actor or goroutine has stopped, or never started. */
 export class ActorStopped extends coded('stopped') {}
-/** The handler threw anything but a Refusal. `cause` is what it threw. */
+/** The handler threw anything but a Refusal (a deliberate rejection of the request). `cause` is what it threw. */
 export class ActorFault extends coded('fault') {}
 /** The mailbox, or the queue towards it, is at its limit. Wait for `ref.ready()`, or send less. */
 export class MailboxFull extends coded('mailbox-full') {}
@@ -77,7 +77,7 @@ export class CheckpointFailed extends coded('checkpoint-failed') {}
 export class UpgradeFailed extends coded('upgrade-failed') {}
 /** The system is closed or closing. */
 export class SystemClosed extends coded('system-closed') {}
-/** An actor whose work `close()` has cut off. */
+/** An actor whose `stopping` hook or last messages could not finish before `system.close()` ended it. */
 export interface CutOff {
   /** The id of the actor. */
   readonly actor: ActorId
@@ -173,7 +173,10 @@ export interface PackedError {
   ran: Ran
   data?: unknown
   cause?: unknown
-  /** The original stack trace. It is omitted for refusals, which are frequent and act as ordinary replies. */
+  /**
+   * The original stack trace. It is omitted for a Refusal (a handler's deliberate rejection), which is frequent and
+   * acts as an ordinary reply.
+   */
   stack?: string
 }
 

@@ -10,7 +10,10 @@ export const FIRST_REMOTE_THREAD = 4096
 /** The maximum size of a message, or of a moving actor, that another node accepts. */
 export const MAX_REMOTE_FRAME_BYTES = 64 * 1024 * 1024
 
-/** The numbers that identify an actor in frames and vaults. core/actors/address.ts explains them. */
+/**
+ * The numeric parts of an actor's address, as messages and checkpoints store them. core/actors/address.ts explains
+ * them.
+ */
 export interface ActorNumbers {
   readonly home: number
   readonly birth: number
@@ -32,8 +35,8 @@ export interface LocalNode {
 }
 
 /**
- * The platform services that any part of a thread may use. core/thread/platform.ts adds code loading and the thread
- * pool for `run`.
+ * The environment (clock, messaging, shared memory) that any part of a thread's actor runtime may use.
+ * core/thread/platform.ts adds code loading and the thread pool for `run`.
  */
 export interface Platform {
   readonly thread: number
@@ -79,22 +82,26 @@ export interface Platform {
   current(thread: number): number
   /** True if the thread has ended and its replacement is still expected. */
   awaited(thread: number): boolean
-  /** Abandons a lost remote thread. The frames queued for it are handed back through `takeover.returned`. */
+  /**
+   * Gives up sending to a lost thread of another node. The messages queued for it are handed back through
+   * `takeover.returned`.
+   */
   abandonThread?(thread: number): void
   /**
-   * Sends a marker to a thread of a lost node. The hub returns it after all earlier frames for that thread, which shows
-   * that they have all come back. If only other nodes know of the loss, the marker also informs the hub.
+   * Sends a marker to a thread of a lost node. The hub (this node's networking thread) returns it behind all
+   * undelivered messages for that thread, which shows that they have all come back. If only other nodes know of the
+   * loss, the marker also informs the hub.
    */
   bounce?(thread: number, ticket: number): void
   /** Returns the number of frames that this thread has sent to a remote thread. */
   sentTo?(thread: number): number
-  /** Signals that remote threads may have room for user frames again. */
+  /** Signals that backpressure has eased: the queues to other nodes' threads may accept actor messages again. */
   room?(): void
   /** Returns the addresses and key with which a remote thread can connect directly to this one, if it can. */
   path?(from: number): Promise<PathAnswer | undefined>
   /** Lists the remote threads that this thread has a direct connection to, each with its scheme, such as `unix`. */
   paths?(): Iterable<readonly [thread: number, scheme: string]>
-  /** True if outgoing frames of this thread are waiting for room. False if absent. */
+  /** True if this thread has outgoing messages that wait for space in a full queue. Treated as false if absent. */
   stalled?(): boolean
   /** Reports that the number of actors on this thread has changed by `change`. */
   hosts(change: number): void
@@ -115,15 +122,18 @@ export interface Platform {
   yieldToEventLoop(): Promise<void>
   /** True if this thread has run for so long without yielding that it should let the event loop run. */
   overdue(): boolean
-  /** The number of channel operations between two checks of `overdue`; 64 by default. */
+  /**
+   * How many operations on Go-style channels run between two checks whether the thread should yield to the event loop;
+   * 64 by default.
+   */
   readonly pace?: number
   /** Calls the callback after the object has been garbage-collected. The call may never happen. */
   watch(object: object, onCollected: () => void): void
   /** Shared memory in which this thread publishes its current turn (core/turns/current-turn.ts). */
   readonly turnWords?: Int32Array | undefined
   /**
-   * Memory shared by all threads, for selects that wait on several threads (core/channels/claims.ts). The next field is
-   * the index of this thread's section.
+   * Shared memory in which threads atomically decide which case wins a Go-style `select` over channels on several
+   * threads (core/channels/claims.ts). The next field is the index of this thread's section.
    */
   readonly claims: Int32Array
   readonly slot: number
@@ -136,9 +146,15 @@ export interface Platform {
    * because the process ends with it.
    */
   readonly vault: Vault | undefined
-  /** Reads the records in a lost thread's vault. Each call reads a new point-in-time view. */
+  /**
+   * Reads the spawn records and checkpoints that a lost thread left in shared memory. Each call reads a new
+   * point-in-time view.
+   */
   vaultOf(thread: number): Iterable<VaultRecord>
-  /** Clears a lost thread's vault, so that another thread may write to it. */
+  /**
+   * Clears the shared memory in which a lost thread kept its actors' checkpoints, so that another thread may write to
+   * it.
+   */
   emptyVault(thread: number): void
 }
 
@@ -171,15 +187,16 @@ export interface Vault {
 }
 
 /**
- * The kind of a vault record. `source`: where a behavior is loaded from, shared by many actors. `birth`: the data
- * needed to spawn an actor again. `state`: an actor's checkpoint.
+ * The kind of a record that a thread keeps in shared memory, to revive its actors if it is lost. `source`: where a
+ * behavior is loaded from, shared by many actors. `birth`: the data needed to spawn an actor again. `state`: an actor's
+ * checkpoint.
  */
 export type VaultRecordKind = 'source' | 'birth' | 'state'
 
 export interface VaultRecord {
   readonly kind: VaultRecordKind
   readonly handle: number
-  /** The home thread. With the next three fields, it forms the actor's address. */
+  /** The thread on which the actor was spawned. With the next three fields, it forms the actor's address. */
   readonly home: number
   readonly birth: number
   readonly serial: number
@@ -200,7 +217,10 @@ export interface Packed {
   bytes: Uint8Array
   start: number
   end: number
-  /** In the wire encoding: an upper bound on the nesting depth of the sealed values inside. */
+  /**
+   * In the encoding for other nodes: an upper bound on how deeply pre-serialized (`Sealed`) values nest inside this
+   * one.
+   */
   sealed?: number
 }
 
@@ -239,7 +259,7 @@ export interface SystemLimits {
   bytes: number
   /** The maximum bytes of an actor's packed state, in a move or a checkpoint. */
   snapshot: number
-  /** The size of a thread's vault in bytes. */
+  /** The bytes of shared memory in which each thread keeps its actors' spawn records and checkpoints for failover. */
   vault: number
 }
 export const defaultLimits: SystemLimits = {

@@ -36,8 +36,8 @@ export interface Record extends Readonly<LogMetadata> {
   readonly number: number
   readonly kind: RecordKind
   /**
-   * For a `votes` record: it covers the `count` slots from `from` on, and the first `skip` votes of its value are
-   * ignored.
+   * For a record of Paxos log entries (`votes`): it covers the `count` slots from `from` on, and the first `skip`
+   * entries of its value are ignored.
    */
   readonly from: number
   readonly count: number

@@ -20,7 +20,10 @@ export interface ValueLocation {
   readonly length: number
   readonly crc: number
 }
-/** The votes of `count` slots starting at `from`. They are stored in one value, after `skip` other votes. */
+/**
+ * The disk location of `count` consecutive Paxos log entries, from slot `from` on. They are stored in one value, after
+ * `skip` other entries.
+ */
 export interface Extent extends ValueLocation {
   readonly from: number
   readonly count: number
@@ -131,7 +134,7 @@ function put(entry: ReplicaEntry, extent: Extent): void {
   const at = entry.extents.findIndex(({ from }) => from > extent.from)
   entry.extents.splice(at === -1 ? entry.extents.length : at, 0, extent)
 }
-/** Removes the votes of the slots `from` to `to`, inclusive, from the index. */
+/** Removes the replica's log entries in the slots `from` to `to`, inclusive, from the in-memory index. */
 export function clear(entry: ReplicaEntry, from: number, to: number): void {
   entry.extents = entry.extents.flatMap(extent => {
     const end = extent.from + extent.count - 1

@@ -73,7 +73,8 @@ export class Cleaner {
       if (extent.segment !== victim) continue
       const { from, count, skip, crc } = extent
       const value = this.#segments.read(extent)
-      // The value is damaged. A replica that starts from this store will find these votes missing.
+      // The value is damaged, so drop its log entries from the index. A replica that starts here will find them
+      // missing.
       if (value === undefined) clear(entry, from, from + count - 1)
       else yield { replica, kind: 'votes', from, count, skip, value, crc }
     }

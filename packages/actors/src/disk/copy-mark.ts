@@ -22,7 +22,7 @@ export class CopyMark {
   get #createdAt(): string {
     return String(fstatSync(this.#fd, { bigint: true }).birthtimeNs)
   }
-  /** Marks this directory as the original. */
+  /** Rewrites the marker file, so that this directory no longer counts as a copy restored from a backup. */
   adopt(): void {
     const createdAt = this.#createdAt
     this.#write(createdAt)

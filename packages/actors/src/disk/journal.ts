@@ -18,11 +18,13 @@ export interface JournalItem {
   readonly kind: RecordKind
   readonly promised?: unknown
   readonly decided?: number
-  /** For a `votes` record: the first slot. `count` is the number of votes, after the first `skip` of the value. */
+  /**
+   * For a record of Paxos log entries (`votes`): the first slot. `count` entries follow the first `skip` of the value.
+   */
   readonly from?: number
   readonly count?: number
   readonly skip?: number
-  /** For a snapshot: `first` is the first vote that is kept, and `slot` the last slot that the snapshot covers. */
+  /** For a snapshot: `first` is the first log entry that is kept, and `slot` the last one that the snapshot covers. */
   readonly first?: number
   readonly slot?: number
   readonly value?: Uint8Array
@@ -41,7 +43,7 @@ const PREALLOCATIONS_PER_SEGMENT = 16
 export class Journal {
   readonly #segments: Segments
   readonly #limit: number
-  /** True if a commit marker follows the last batch. */
+  /** True if a commit marker, an empty batch that proves the previous one was synced, follows the last batch. */
   hasCommitMarker = false
   #markerEnd = 0
 
@@ -80,8 +82,8 @@ export class Journal {
       )
       return
     }
-    // Write the marker before truncating the torn tail, because until then that tail proves that earlier batches were
-    // synced.
+    // Write the commit marker (proof that the batches before it were synced) before truncating the torn tail, because
+    // until then that tail is the proof.
     this.writeCommitMarker(error => {
       if (error === undefined && last.file.size > this.#markerEnd) last.file.truncate(this.#markerEnd)
       onSynced(error)
@@ -127,7 +129,10 @@ export class Journal {
     // Ignore an error of the preallocation: the disk may still have room for the batch itself.
     file.write([new Uint8Array(room)], file.size, false, write)
   }
-  /** Writes a commit marker after the last batch. The store calls this when it is idle. */
+  /**
+   * Appends an empty batch which proves that the last batch was synced, so that later damage there is not mistaken for
+   * a torn write. The store calls this when it is idle.
+   */
   writeCommitMarker(done: Done, isSynced = false): void {
     const last = this.#segments.last!
     const { front, back } = frame(this.#segments.mark, [], false)

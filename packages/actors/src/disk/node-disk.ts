@@ -25,7 +25,7 @@ import { CopyMark } from './copy-mark.ts'
 
 /** The largest write that is done synchronously. */
 const MAX_INLINE_WRITE_BYTES = 1 << 16
-/** The delay of `whenQuiet`. */
+/** How long `whenQuiet` postpones disk work that is not urgent. */
 const QUIET_DELAY_MS = 20
 
 export class NodeDisk implements Disk {

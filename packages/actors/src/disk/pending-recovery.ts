@@ -13,7 +13,9 @@ export function markStore(dataDir: string, store: string, lineage: number): void
   replaceFile(join(dataDir, store, MARKER_FILE), String(lineage))
 }
 
-/** A recovery from one disk that the owner of a store has yet to carry out. */
+/**
+ * A disaster recovery (the cluster is rebuilt from this node's disk alone) for which a store must still be converted.
+ */
 export interface PendingRecovery {
   /** The start of the recovery, in ms since 1970. */
   readonly at: number

@@ -15,9 +15,12 @@ export const RECOVERY_FILE = 'recovery.json'
 const FORMAT = 1
 
 export interface RecoveryRecord {
-  /** Identifies the cluster's latest recovery by its start, in ms since 1970. Each recovery has a higher lineage. */
+  /**
+   * When the cluster's latest disaster recovery (a rebuild from one node's disk) began, in ms since 1970. It serves as
+   * that recovery's id, and grows with each recovery.
+   */
   readonly lineage: number
-  /** The ids of the recoveries that were made from this folder. */
+  /** The ids of the disaster recoveries in which the cluster was rebuilt from this data folder. */
   readonly ids: readonly string[]
   /** True if the cluster was recovered from this folder, and no other node has connected since. */
   readonly alone: boolean
@@ -39,8 +42,8 @@ export function writeRecovery(dataDir: string, record: RecoveryRecord): void {
 }
 
 /**
- * Records in the `dataDir`, if there is one, that the node has met other nodes of the cluster that the recovery
- * `lineage` has created. That clears `alone`.
+ * Records in the `dataDir`, if there is one, that this node has met other nodes of the cluster as it was rebuilt by the
+ * disaster recovery with the id `lineage`. That clears the record's flag `alone`.
  */
 export function storeLineage(dataDir: string | undefined, lineage: number): void {
   if (dataDir !== undefined) writeRecovery(dataDir, { lineage, ids: readRecovery(dataDir)?.ids ?? [], alone: false })

@@ -20,7 +20,7 @@ const VALUE_READ_AHEAD_BYTES = 1 << 12
 const IDENTITY_FILE = 'identity'
 const SEGMENT_NAME = /^(\d{10})\.log$/
 
-/** The id of a store, and the random mark that starts each of its batches. */
+/** The id of a store, and the random magic number that starts each batch in its files. */
 interface Identity {
   readonly id: string
   readonly mark: number
@@ -143,7 +143,8 @@ export class Segments {
         held = batch
         if (isTorn && batch !== undefined) this.#lose(current)
         isTorn = batch === undefined
-        // The next batch overwrites a commit marker, which may not be durable itself.
+        // A commit marker (an empty batch that proves the previous one was synced) may not be durable itself, so the
+        // next batch overwrites it.
         if (batch !== undefined) current.size = isCommitMarker(batch) ? batch.at : batch.end
         if (current === this.last && batch?.isDamaged === true) this.isClosed = true
       }

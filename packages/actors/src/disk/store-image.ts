@@ -9,7 +9,10 @@ import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 
 const SEGMENT_NAME = /^\d{10}\.log$/
-/** The other files of an image. `place` lets a restored store detect that it is a copy (copy-mark.ts). */
+/**
+ * The files besides the segments that a backup of a store includes. `place` is the marker by which a restored store
+ * detects that it is a copy (copy-mark.ts).
+ */
 const SMALL_FILES = ['identity', 'place']
 /**
  * The folder depth to which a `dataDir` is searched for stores. Deeper ones belong to the program, such as earlier

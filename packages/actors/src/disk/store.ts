@@ -137,8 +137,8 @@ export class Store {
     return { ...remainsOf(entry, this.#segments), isCopy }
   }
   /**
-   * Returns a log's promise, its last entry number and an upper bound of its size in bytes, without reading the disk.
-   * Returns undefined if the log does not exist or is lost.
+   * Returns a replica's Paxos promise, its last entry number and an upper bound of its log's size in bytes, without
+   * reading the disk. Returns undefined if the log does not exist or is lost.
    */
   outline(replica: string): { readonly promised: unknown; readonly last: number; readonly bytes: number } | undefined {
     const entry = this.#segments.catalog.find(replica)
@@ -157,7 +157,10 @@ export class Store {
     const entry = this.#segments.catalog.find(replica)
     return entry && remainsOf(entry, this.#segments).snapshot
   }
-  /** Queues effects, to be stored in order and each atomically. Writes that arrive during a sync share the next one. */
+  /**
+   * Queues changes to a replica's log, to be stored in order and each atomically. Writes that arrive during an fsync
+   * share the next one.
+   */
   write(replica: string, effects: readonly LogEffect[]): void {
     this.writeAll(new Map([[replica, effects]]))
   }
@@ -310,8 +313,8 @@ export class Store {
     if (!hasNoRoom) for (const writer of this.#writers.values()) writer.fail(error)
   }
   /**
-   * Rolls back to the state on disk after the disk was full, and frees the reserve so that `hasRoom` can resume
-   * compaction.
+   * After a write has found the disk full: rolls the in-memory index back to what is on disk, and frees the reserved
+   * space so that `hasRoom` can resume compaction.
    */
   #rollBack(error: StoreError): void {
     this.#full = error

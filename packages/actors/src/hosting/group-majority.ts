@@ -4,7 +4,10 @@
 import { receiver, type Sends } from './host.ts'
 
 export const MAJORITY_REPORT = '~majority'
-/** A report of a missing majority expires after this time, so a host must repeat it sooner. */
+/**
+ * A health report that a replica group lacks its majority expires after this time, so the reporter must repeat it
+ * sooner.
+ */
 export const MAJORITY_REPORT_TTL_MS = 30_000
 
 export interface MajorityReport {

@@ -28,7 +28,7 @@ import { type AnyBehavior, type Behavior, checkDefinition, type Definition, type
 import type { RootSpawnOptions, Scope, SpawnArgs, SpawnOptions } from '../api/scope.ts'
 import type { AnyRef, Ref } from '../api/ref.ts'
 
-/** A behavior together with what hosts it, such as `sharded(…)`. `system.spawn` takes it. */
+/** A behavior together with the layer that runs its actors, such as `sharded(…)`. `system.spawn` takes it. */
 export interface Hosted<Handle> {
   readonly '~handle': Handle
 }
@@ -52,7 +52,10 @@ export interface Keyed<B> {
   at(key: string): Ref<B>
 }
 
-/** The handlers that a router must have. */
+/**
+ * The handlers that a router must have. A router is the actor that spawns the actors of some entity keys and forwards
+ * their messages, like a shard in Akka.
+ */
 export interface Router {
   /** Forwards a message to the actor of a key, with `ctx.forward`. */
   route(key: string, method: string, ...args: unknown[]): unknown
@@ -66,12 +69,17 @@ export interface Router {
   routeOnce?(key: string, from: string, number: number, method: string, ...args: unknown[]): unknown
 }
 
-/** The system that a hosted behavior is opened in. */
+/**
+ * The part of the system that a layer such as `sharded` or `replicated` gets to start its actors when it is spawned.
+ */
 export interface Opener extends Pick<Scope, 'lookup'> {
   spawn<T extends AnyBehavior | Hosted<unknown>>(what: T, ...args: SpawnOf<T>): Promise<HandleOf<T>>
 }
 
-/** Makes a hosted value for `system.spawn`. `open` runs on the thread that spawns the value, and returns the handle. */
+/**
+ * Makes a value with custom spawn logic, as `sharded(…)` does. `system.spawn(value)` calls `open` on the spawning
+ * thread, and returns the handle that `open` gives.
+ */
 export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => Promise<Handle>): Hosted<Handle> {
   if (typeof open !== 'function') throw new InvalidCall('hosted: pass the function that opens it')
   const value: HostedValue = {
@@ -79,13 +87,22 @@ export function hosted<Handle>(open: (system: Opener, options: SpawnOptions) => 
   }
   return Object.freeze(value) as unknown as Hosted<Handle>
 }
-/** The options for opening a hosted behavior. If it is the actor of a key, its handlers must see `key` as `ctx.key`. */
+/**
+ * The spawn options that a layer such as `replicated` receives. If it runs a sharded entity, the handlers must see
+ * `key` as `ctx.key`.
+ */
 export interface HostOptions extends SpawnOptions {
   readonly key?: string | undefined
 }
-/** The host names that were passed to `hostedAs`, by which `withKey` recognizes a host nested in another. */
+/**
+ * The names of the layers declared with `hostedAs`, such as `replicated`, by which `withKey` recognizes one that is
+ * nested in `sharded`.
+ */
 const hostNames = new Set<string>()
-/** Opens a hosted behavior in `system`. `spawned` holds the options of the spawn, whose `name` is the group's name. */
+/**
+ * The function by which a layer such as `replicated` starts or finds the actors that run `inner`. `spawned` holds the
+ * options of the spawn, whose `name` is the group's name.
+ */
 type OpenHosted<Options> = (
   system: Opener,
   inner: AnyBehavior,
@@ -94,10 +111,10 @@ type OpenHosted<Options> = (
   spawned: HostOptions,
 ) => Promise<AnyRef>
 /**
- * Declares a host that wraps one behavior and returns a ref. Call it at module level: `const host =
- * hostedAs(import.meta, 'host', open)`. `host(counter, options)` is then a behavior that `system.spawn` accepts, and
- * that an outer host opens with `openHosted`. It is plain data, like a wrapped behavior. It cannot be wrapped: wrap the
- * inner behavior instead.
+ * Declares a host: a layer, such as `replicated`, that runs one behavior in its own way behind one ref. Call it at
+ * module level: `const host = hostedAs(import.meta, 'host', open)`. `host(counter, options)` is then a behavior that
+ * `system.spawn` accepts, and that an outer host opens with `openHosted`. It is plain data, like a wrapped behavior. It
+ * cannot be wrapped: wrap the inner behavior instead.
  */
 export function hostedAs<Options>(
   meta: ImportMeta,
@@ -129,8 +146,8 @@ export function hostedAs<Options>(
   return wrap as never
 }
 /**
- * Opens a behavior that `hostedAs` has made, on behalf of an actor. Returns undefined for any other behavior, which the
- * caller must spawn instead.
+ * Starts or finds, on behalf of an actor, a behavior with its own spawn logic (`hostedAs`), such as `replicated(…)`.
+ * Returns undefined for any other behavior, which the caller must spawn instead.
  */
 export function openHosted(
   by: Sends,
@@ -143,8 +160,9 @@ export function openHosted(
 }
 
 /**
- * Returns the ref of another key in the same group as `ref`. Hosts use it to address their internal keys. For a key of
- * `sharded(replicated(…))`, the group is that key's inner host. Throws InvalidCall if the ref belongs to no group.
+ * Returns a ref into the same sharded or replicated group as `ref`, but with another key. Such layers use reserved keys
+ * for special calls, such as stale reads. For a key of `sharded(replicated(…))`, the group is that key's replicated
+ * actor. Throws InvalidCall if the ref belongs to no group.
  */
 export function withKey(ref: AnyRef, key: string): AnyRef {
   const routed: unknown = ref
@@ -178,9 +196,10 @@ export function keyed<B extends AnyBehavior>(
 }
 
 /**
- * Registers the routers of a group, by slot. Call it in any turn of the group's proxy. Messages for a key then bypass
- * the proxy, unless their slot has no router or the router has ended. Returns false, and registers nothing, while
- * messages wait in the proxy's mailbox, because later messages would overtake them.
+ * Registers a group's routers (the actors that forward to its keys' actors), indexed by the hash slot of the key. Call
+ * it in any turn of the group's proxy. Messages for a key then bypass the proxy, unless their slot has no router or the
+ * router has ended. Returns false, and registers nothing, while messages wait in the proxy's mailbox, because later
+ * messages would overtake them.
  */
 export function direct(ctx: Sends, routers: readonly (AnyRef | undefined)[]): boolean {
   const { cell } = receiver(ctx)
@@ -230,8 +249,8 @@ export function composed<Options, B extends AnyBehavior>(
   name: string,
   make: (inner: AnyBehavior, options: Options) => ComposedDefinition<B>,
 ): (inner: AnyBehavior, options: Options) => B {
-  // Cached, because a thread builds a method table for each behavior value, and hosts compose the same one for each
-  // key.
+  // Cached, because a thread builds a method table for each behavior value, and sharding wraps the same behavior again
+  // for each entity key.
   const withoutOptions = new WeakMap<BehaviorValue, BehaviorValue>()
   const wrap: Wrap = (inner, options) => {
     if (inner?.[source] === undefined) {

@@ -21,7 +21,7 @@ export interface Reply {
   /** Fails the ask. */
   reject(error: TroupeError): void
 }
-/** Receives replies on behalf of a host: the second argument of `interceptReply`. */
+/** Receives a handler's reply before the caller does, and passes it on: the second argument of `interceptReply`. */
 export interface ReplyInterceptor {
   /**
    * Receives the reply in place of the caller. `isDeferred` is true if the reply comes through `ctx.later()` or

@@ -31,8 +31,8 @@ export function stopIfIdle(ctx: Sends, ref: AnyRef): Promise<boolean> {
 }
 
 /**
- * Like `ctx.watch`, for a host that watches on behalf of the actor behind `self`. The handler runs only after all
- * messages from the watched actor to `self` have arrived.
+ * Like `ctx.watch`, for an actor that watches on behalf of another, as a replica does for its replicated actor `self`.
+ * The handler runs only after all messages from the watched actor to `self` have arrived.
  */
 export function watchAs(ctx: Sends, self: AnyRef, ref: AnyRef, then: string, ...args: unknown[]): void {
   ;(ctx as unknown as Context).watch(ref as unknown as ActorRef, then, ...args)

@@ -72,9 +72,9 @@ interface Member {
 interface RouterState {
   readonly init: unknown
   members: Member[]
-  /** The slot of each member, by the member's id. */
+  /** Each member's index (slot) in the pool, by the member's id. */
   slots: Map<string, number>
-  /** The index of the host thread that the member of slot 0 starts on. */
+  /** Where the pool's first member starts, as an index into the threads that accept actors. */
   firstThread: number
   lastSlot: number
   /** The times of recent member failures, by `ctx.elapsed()`. */

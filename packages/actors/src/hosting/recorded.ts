@@ -29,7 +29,7 @@ export interface Sealed {
 export function seal(by: Sends, value: unknown): Sealed {
   return sealedBy(receiver(by).core, value)
 }
-/** Deserializes a sealed value. Refs in it send on behalf of `by`. */
+/** Deserializes a value that `seal` has serialized. Refs in it send on behalf of `by`. */
 export function unseal(by: Sends, { bytes }: Sealed): unknown {
   return unsealed(receiver(by), bytes)
 }
@@ -70,12 +70,12 @@ export interface Call {
 }
 
 /**
- * An actor that its host drives call by call. It records its side effects instead of performing them, so the same calls
- * give the same results on every replica.
+ * An actor without a mailbox, which a replica drives call by call. It records its side effects instead of performing
+ * them, so the same calls give the same results on every replica.
  */
 export class RecordedActor {
   readonly #actor: Actor
-  /** `self` is the group ref by which other actors address this one. Throws InvalidCall. */
+  /** `self` is the ref of the whole replicated actor, by which other actors address this one. Throws InvalidCall. */
   constructor(by: Sends, behavior: AnyBehavior, self: AnyRef) {
     if (!((self as unknown) instanceof RoutedRef)) throw new InvalidCall('RecordedActor: self is a ref of a group')
     this.#actor = new Actor(receiver(by).core, behavior as unknown as BehaviorValue, self as unknown as RoutedRef)
@@ -122,8 +122,8 @@ export class RecordedActor {
     return ended && toOutcome(ended)
   }
   /**
-   * Returns the actor's complete state, valid until its next turn. Seal it at once, and pass the unsealed value to
-   * `restore`.
+   * Returns the actor's complete state, valid until its next turn. Serialize it at once with `seal`, and pass the
+   * deserialized value to `restore`.
    */
   snapshot(): unknown {
     return this.#actor.snapshot()
@@ -208,7 +208,7 @@ export function environmentOf(by: Sends): Surroundings {
 
 /**
  * The names of a behavior and of its wrappers, with their options. They identify the behavior in every program that has
- * imported it, so they can be sealed and stored.
+ * imported it, so they can be serialized and stored.
  */
 export type BehaviorNames = NamedSource
 export function namesIn(behavior: AnyBehavior): BehaviorNames {

@@ -127,8 +127,8 @@ export function keepChildrenAvailable(ctx: Sends): void {
 }
 
 /**
- * Returns the state object of the calling actor's parent, not a copy, so that a host and its actors can share objects.
- * Returns undefined if the parent is on another thread, or has ended.
+ * Returns the state object of the calling actor's parent, not a copy, so that a parent such as a shard can share
+ * objects with its children. Returns undefined if the parent is on another thread, or has ended.
  */
 export function stateOfParent(ctx: Sends): unknown {
   const { core, cell } = receiver(ctx)
@@ -144,7 +144,8 @@ export async function stopOrphans(ctx: Sends, parents: readonly AnyRef[]): Promi
   const nodes = [...new Set(refs.map(({ address }) => core.threadIds.node(address.home)))]
   const others = core.nodes.everywhere.map(thread => {
     const ended = core.calls.ask(thread, 'bereft', [refs])
-    // Always wait for a parent's home thread: the hub does not know which actors its main thread has spawned locally.
+    // Always wait for the thread that spawned a parent: the hub (the node's networking thread) cannot answer for it, as
+    // it does not know which actors its main thread has spawned locally.
     if (refs.some(({ address }) => address.home === thread)) return ended
     return core.stalls.unlessVouched(thread, { nodes }, ended, () => undefined)
   })

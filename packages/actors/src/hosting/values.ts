@@ -41,7 +41,7 @@ function partsOf(value: object, core: unknown): { readonly kind: unknown; readon
   if (Array.isArray(value)) return { kind: 'array', parts: [...(value as unknown[])] }
   const prototype = Object.getPrototypeOf(value) as object | null
   const kind = serializerOf(value)
-  // Compare channel ends by identity, because serializing one would count as sending it.
+  // Compare the ends of Go-style channels by identity, because serializing one would count as sending it.
   if (kind === endSerializer) return { kind, parts: [prototype, (value as { chan: unknown }).chan] }
   if (kind !== undefined) return { kind, parts: [kind.pack(value, core)] }
   const native = nativeOf(value, prototype)

@@ -8,7 +8,7 @@ import { InvalidCall, Refusal } from '../core/errors.ts'
 import type { OpenDoor, ExposedHandler } from './door.ts'
 import { Denied, notFound } from './problem.ts'
 
-/** The door, the actor and the handler or event that a path names. */
+/** What a URL path resolves to: the door (exposed endpoint), its actor, and the handler or event. */
 export interface DoorRoute {
   readonly name: string
   readonly door: OpenDoor
@@ -43,8 +43,8 @@ export class IdentifyRefusal extends Denied {
 }
 
 /**
- * Resolves a path and checks the door's rules. `path` is relative to the base, and still percent-encoded. Throws
- * Denied, or the error that a rule throws.
+ * Resolves a URL path to a door (exposed actor endpoint), and checks its access rules. `path` is relative to the base,
+ * and still percent-encoded. Throws Denied, or the error that a rule throws.
  */
 export function resolveRoute(doors: ReadonlyMap<string, OpenDoor>, path: string, who: Identity | undefined): DoorRoute {
   const [name = '', ...rest] = path.includes('%') ? path.split('/').map(decodeSegment) : path.split('/')

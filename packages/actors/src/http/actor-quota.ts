@@ -21,7 +21,7 @@ const KEY_LENGTH_PER_ACTOR = 1_024
 interface Count {
   readonly at: number
   readonly actors: Promise<number>
-  /** The number of keys admitted since the count was requested, which it does not include. */
+  /** The new actor keys admitted since the group was asked for its actor count. They are added to that count. */
   added: number
 }
 interface Tally {
@@ -42,12 +42,15 @@ export class ActorQuota {
     const admitted = this.#groups.get(ref.group)?.admitted
     const key = shortKey(ref.key)
     if (admitted?.has(key) !== true) return false
-    // if the group cannot list its keys, a key that is in use must not expire
+    // if the group cannot count its actors, the quota counts recently used keys instead, so refresh this key's time
     if (!hasCensus(ref) && admitted.delete(key)) admitted.set(key, ref.group.core.platform.now())
     return true
   }
 
-  /** Admits a key for which `knows` is false. Rejects with Denied if the key has no actor and the group is full. */
+  /**
+   * Checks an actor key that was not admitted before against the group's actor limit. Rejects with Denied if the key
+   * has no actor and the group is full.
+   */
   async admit(ref: RoutedRef): Promise<void> {
     if (this.#max === Infinity) return
     let tally = this.#groups.get(ref.group)

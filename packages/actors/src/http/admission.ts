@@ -130,7 +130,10 @@ export class Admission {
     return caller
   }
 
-  /** Finds the door, applies its rules, and counts the call. Rejects with Denied, or with what a rule throws. */
+  /**
+   * Resolves the request to an exposed actor, applies its access rules, and counts the call against the limits. Rejects
+   * with Denied, or with what a rule throws.
+   */
   async admit(incoming: Incoming, caller: IdentifiedCaller): Promise<AuthorizedRequest> {
     try {
       return await this.#admit(incoming, caller)

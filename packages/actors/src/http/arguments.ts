@@ -34,7 +34,7 @@ interface Arguments {
   readonly upload: Upload | undefined
 }
 
-/** The arguments of a read, from the query of its URL. Rejects with Denied. */
+/** Parses the arguments of a read-only handler from the query of a GET request. Rejects with Denied. */
 export async function queryArguments(
   query: URLSearchParams | undefined,
   schemas: readonly Schema[] | undefined,
@@ -106,7 +106,10 @@ function completeInput(
     skip: async () => {},
   }
 }
-/** The input of a call with a streamed upload. `pieces` is one of `args`, and is replaced by a channel's receiver. */
+/**
+ * Builds the input of a call with a streamed upload. The file's chunks, `pieces`, are one of `args`, and reach the
+ * handler through a Go-style channel.
+ */
 function streamedInput(
   pieces: AsyncIterable<Uint8Array>,
   args: readonly unknown[],

@@ -23,7 +23,10 @@ import type { Limiter } from './limits.ts'
 import { problemAnswer, SESSION_HEADER } from './problem.ts'
 import { deliver } from './tell.ts'
 
-/** The longest session token that a response carries. A longer one is omitted, as proxies limit header sizes. */
+/**
+ * The longest session token (the state version that a caller has seen, for monotonic reads) that a response carries. A
+ * longer one is omitted, as proxies limit header sizes.
+ */
 const MAX_SESSION_LENGTH = 4_096
 /** A caller's default timeout, the longest timeout that it may request, and the timeout of an upload. */
 const DEFAULT_WAIT_MS = 5_000
@@ -65,7 +68,8 @@ export class Calls {
     const reportedAge = incoming.header('troupe-again')
     const address = who === undefined && !isRandomKey(key) ? limitKey : undefined
     const scope = [who, name, request.query?.has('tell') === true, key, ...(address === undefined ? [] : [address])]
-    // the key is scoped by address, which may have changed since the first attempt; '1' means that the age is unknown
+    // if the Idempotency-Key is scoped by the caller's IP address, the first attempt may have had another scope, so
+    // treat the time since that attempt as unknown ('1')
     const age = reportedAge !== undefined && address !== undefined ? '1' : reportedAge
     const callKey = this.#keys.of(ref, scope, isIdempotent ? undefined : age, input.digest.value)
     const run = async (mayHaveRun: boolean): Promise<CallOutcome> => {

@@ -21,11 +21,13 @@ import { describeUnknownOption } from '../hosting/unknown-option.ts'
 
 // ── types ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** The type of a handler that a door refuses, because no schema checks its arguments. */
+/** The compile-time error shown when a handler is exposed to outside callers without a schema for its arguments. */
 export interface SaysNotWhatItTakes<Name> {
   readonly 'write this handler as takes(schema, handler), or make the door unchecked': Name
 }
-/** The type of a reply that a door does not send, because it is a ref. */
+/**
+ * The compile-time error that replaces a reply's type for HTTP clients if it is an actor ref, which is never sent out.
+ */
 export interface StaysInside<T> {
   readonly 'a ref does not leave through a door; reply with a key': T
 }
@@ -73,9 +75,9 @@ type ClientReply<F> = F extends { readonly '~gives': Schema<any, infer G> }
     ? ReceivedReply<ReplyOf<R>>
     : never
 
-/** A rule for the callers that a door admits: `anyone`, a kind of identity, or `user.if(…)`. */
+/** A rule for who may call an exposed actor: `anyone`, a kind of identity, or `user.if(…)`. */
 export type Allowed = Rule | IdentityKind<any>
-/** The options of `door`. */
+/** The options of `door`, which exposes an actor to outside callers: what they may use, and who may. */
 export interface DoorOptions<H, R, C, E, K, U> {
   /**
    * The callers that may use the door: `anyone`, a kind of identity, `user.if(…)`, or a list of these, of which one is
@@ -193,7 +195,10 @@ export class OpenDoor {
   get isKeyed(): boolean {
     return this.#to instanceof KeyedRefs && this.key === undefined
   }
-  /** Returns the actor of a key, or the door's only actor. Throws InvalidCall if no actor can have that key. */
+  /**
+   * Returns the actor of a key, or the only actor if this endpoint exposes just one. Throws InvalidCall if no actor can
+   * have that key.
+   */
   ref(key: string | undefined): ActorRef {
     return this.#to instanceof ActorRef ? this.#to : this.#to.at(key!)
   }

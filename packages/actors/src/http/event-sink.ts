@@ -7,7 +7,9 @@
 // - A reader that is cut off loses its connection (`onCut`), because it may never read to the end.
 // - Nothing is sent after the end. A heartbeat is sent only on an idle connection.
 
-/** One message of a feed, with the fields of a server-sent event. The event `again` asks the client to reconnect. */
+/**
+ * One message to a subscribed client, with the fields of a server-sent event. The event `again` asks it to reconnect.
+ */
 export interface FeedMessage {
   readonly id?: string
   readonly event?: 'missed' | 'again' | 'problem' | 'end' | 'reply'
@@ -24,7 +26,7 @@ const BEHIND_MESSAGES = 256
 /** A client also counts as behind if more characters than this are queued for it. */
 const BEHIND_CHARS = 2 ** 20
 export const STALL_TIMEOUT_MS = 5_000
-/** A reader with more queued characters than this is cut off, once it has been behind for BURST_MS. */
+/** A client with more queued characters than this is disconnected, once it has lagged for BURST_MS. */
 const MAX_CHARS = 2 ** 24
 /** How long a client may be behind before a queue above MAX_CHARS gets it cut off. This lets bursts pass. */
 const BURST_MS = 1_000
@@ -43,7 +45,7 @@ export class EventSink implements AsyncIterable<string> {
   #wake: (() => void) | undefined
   #hasEnded = false
   #isQuiet = true
-  /** The number of running calls whose replies go to this sink. */
+  /** The number of running calls whose replies will be sent over this client connection. */
   #running = 0
   #isEnding = false
   /**
@@ -88,7 +90,7 @@ export class EventSink implements AsyncIterable<string> {
     if (this.#isQuiet) this.push(this.#heartbeatText)
     this.#isQuiet = true
   }
-  /** Keeps the sink open for the reply of a running call, until the returned function is called. */
+  /** Keeps the client's connection open for the reply of a running call, until the returned function is called. */
   holdOpen(): () => void {
     this.#running++
     return () => {
@@ -159,7 +161,7 @@ export class EventSink implements AsyncIterable<string> {
   }
 }
 
-/** Returns true if a feed or a call ends with this message. */
+/** Returns true if this message is the last one of its subscription or call. */
 export const isLast = ({ event }: FeedMessage): boolean => event !== undefined && event !== 'missed'
 
 /** Formats a message as a server-sent event. */

@@ -19,10 +19,10 @@ import { Sockets } from './sockets.ts'
 import { abandonStream, STREAM_HEADERS, streamedReply, ReplyStream } from './streamed-reply.ts'
 import { type RequestMessageWire, parseSubscriptions } from './request-messages.ts'
 
-/** The path of the stream, or the WebSocket, that carries several feeds. */
+/** The URL path at which one server-sent event stream, or one WebSocket, carries several subscriptions. */
 export const ALL_FEEDS = 'all.feeds'
 
-/** The services that the feed routes need from their gateway. */
+/** What the HTTP routes for feeds (clients' live subscriptions) need from their gateway. */
 export interface FeedDeps {
   readonly admission: Admission
   readonly limiter: Limiter
@@ -52,7 +52,7 @@ export class FeedRoutes {
     this.#sockets = new Sockets(deps, this, this.#feeds)
   }
 
-  /** Serves one feed as an event stream. */
+  /** Serves one subscription as server-sent events. */
   async single(incoming: Incoming, request: AuthorizedRequest): Promise<HttpAnswer> {
     const sink = new EventSink(HEARTBEAT)
     const send = (message: FeedMessage): void => {
@@ -70,7 +70,7 @@ export class FeedRoutes {
     return { status: 200, headers: { ...STREAM_HEADERS }, body: sink }
   }
 
-  /** Serves several feeds in one event stream. */
+  /** Serves several subscriptions in one response of server-sent events. */
   async multiplexed(incoming: Incoming): Promise<HttpAnswer> {
     const caller = await this.#identify(incoming)
     const subscriptions = parseSubscriptions(parseBody(await incoming.read(this.#deps.limiter.limits.body)))
@@ -78,7 +78,8 @@ export class FeedRoutes {
     this.#feeds.addSink(sink, incoming.header('troupe-line'))
     const closed = new AbortController()
     sink.onEnd(() => closed.abort())
-    // no limit counts a stream without feeds, and no lifetime ends it, so it must not stay open
+    // end the response with its last subscription: limits and lifetimes apply only to subscriptions, so an empty
+    // response could stay open for ever
     let open = subscriptions.length
     if (open === 0) sink.end()
     for (const subscription of subscriptions) {
@@ -161,7 +162,7 @@ export class FeedRoutes {
   dismiss(test: (who: Identity) => boolean): void {
     this.#feeds.dismiss(test)
   }
-  /** The door name of each open feed, for the metrics. */
+  /** For each open subscription, the name of the exposed endpoint (door) that it follows. The metrics count these. */
   get followed(): readonly string[] {
     return this.#feeds.followed
   }

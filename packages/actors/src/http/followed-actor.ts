@@ -15,8 +15,8 @@ import { LiveAnswers, type SendMessage } from './live-answers.ts'
 import { Pages } from './pages.ts'
 
 /**
- * After this many events of names that a feed does not follow, it is sent the newest event id. Otherwise its last id
- * could drop out of the retained history before it reconnects.
+ * After the actor has emitted this many events that a subscriber did not ask for, the subscriber is sent the newest
+ * event id anyway. Otherwise its resume point could drop out of the retained history before it reconnects.
  */
 const MAX_SKIPPED_EVENTS = MAX_RETAINED_EVENTS / 4
 
@@ -40,7 +40,10 @@ export class FollowedActor {
   readonly #following: Following
   readonly #problem: (error: unknown) => string
   readonly #onClose: () => void
-  /** The send functions of all feeds of this actor, also those still starting. They keep the subscription open. */
+  /**
+   * The send functions of all clients that follow this actor, also those still starting. While there is one, the
+   * gateway keeps its shared subscription to the actor.
+   */
   readonly #holders = new Set<SendMessage>()
   readonly #listeners = new Set<Listener>()
   readonly #texts = new WeakMap<FeedEvent, string | undefined>()
@@ -83,7 +86,7 @@ export class FollowedActor {
   }
   #fail(error: Error): void {
     this.#ready.reject(error)
-    // before the first answer, each feed gets the error from `ready`
+    // until the actor has confirmed the subscription, clients get the error through the `ready` promise instead
     const data = this.#historyId === '' ? undefined : this.#problem(error)
     if (data !== undefined) for (const send of [...this.#holders]) send({ event: 'problem', data })
     this.close()

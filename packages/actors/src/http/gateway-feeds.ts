@@ -42,7 +42,9 @@ export class ReplyIsStream extends Error {
 interface OpenFeed {
   readonly door: string
   readonly who: Identity | undefined
-  /** When the feed's lifetime ends, by `performance.now()`. */
+  /**
+   * When this subscription expires, so that its client must reconnect and authenticate again, by `performance.now()`.
+   */
   readonly until: number
   readonly send: SendMessage
 }
@@ -120,7 +122,7 @@ export class GatewayFeeds {
     this.#timer = undefined
   }
 
-  /** The door name of each open feed, for the metrics. */
+  /** For each open subscription, the name of the exposed endpoint (door) that it follows. The metrics count these. */
   get followed(): readonly string[] {
     return Array.from(this.#open, ({ door }) => door)
   }
@@ -165,7 +167,7 @@ export class GatewayFeeds {
       const start = isStopped ? undefined : await this.#prepare(actor, request, incoming, args)
       if (!isStopped && who !== undefined) {
         cleanups.push(actor.pages.add(sink, who, () => send({ event: 'again', data: '0' })))
-        // the actor has dismissed followers before it knew this one, so ask its `enter` handler again
+        // the actor evicted subscribers while this one was not yet registered, so repeat its admission check (`enter`)
         if (actor.dismissals !== dismissals) await enter(request)
       }
       if (!isStopped) cleanups.push(start!(send))
@@ -177,7 +179,10 @@ export class GatewayFeeds {
     if (isStopped) stop() // release what was registered after the first stop
     return stop
   }
-  /** Calls the door's `enter`, and gets the first answer of a read. Returns the function that starts the feed. */
+  /**
+   * Prepares a subscription: calls the actor's admission handler (`enter`), and fetches the first result of a live
+   * query. Returns the function that starts sending.
+   */
   async #prepare(
     actor: FollowedActor,
     request: AuthorizedRequest,

@@ -30,8 +30,8 @@ export interface GatewayOptions {
     caller: CallerInfo,
   ) => Identity | Response | undefined | Promise<Identity | Response | undefined>
   /**
-   * How long a feed lasts, in ms. Then its client reconnects, and `identify`, `allow` and `enter` decide again.
-   * At least 1,000.
+   * How long a feed (a client's live subscription) lasts, in ms. Then its client reconnects, and `identify`, `allow`
+   * and `enter` authorize it again. At least 1,000.
    * @default 300,000
    */
   feedLifetime?: number

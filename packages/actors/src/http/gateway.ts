@@ -152,7 +152,7 @@ export class OpenGateway implements ObservedGateway {
       () => response.destroy(),
     )
   }
-  /** The names of the gateway's doors. */
+  /** The names of the gateway's doors (the actor endpoints that it exposes). */
   get names(): readonly string[] {
     return [...this.#doors.keys()]
   }
@@ -169,7 +169,7 @@ export class OpenGateway implements ObservedGateway {
   openapi(): object {
     return openapi(this.#doors, this['~base'])
   }
-  /** A hash of the OpenAPI document, by which pages notice that the API has changed. */
+  /** A hash of the OpenAPI document, by which clients notice that the API has changed. */
   get offer(): string {
     return this.#currentOpenapi().hash
   }

@@ -24,7 +24,7 @@ export interface Limits {
    * @default 100,000
    */
   actors?: number
-  /** The maximum open feeds of one caller, and of all callers. @default `[32, 10_000]` */
+  /** The maximum open feeds (live subscriptions) of one caller, and of all callers. @default `[32, 10_000]` */
   feeds?: readonly [each: number, all: number]
   /** The maximum open streamed replies of one caller, and of all callers. @default `[1_000, 10_000]` */
   streams?: readonly [each: number, all: number]
@@ -50,7 +50,9 @@ interface CallerUsage {
   /** When the bucket was last refilled, by `performance.now()`. */
   refilledAt: number
   keys: Set<string> | undefined
-  /** When the current minute for `keys` started, by `performance.now()`. */
+  /**
+   * The start of the one-minute window in which this caller's distinct actor keys are counted, by `performance.now()`.
+   */
   keysSince: number
   feeds: number
 }
@@ -73,7 +75,10 @@ export class Limiter {
     this.limits = { ...DEFAULTS, ...limits }
   }
 
-  /** Counts a call, and the key that it names. Throws Denied if a limit is exceeded. */
+  /**
+   * Counts a call against the caller's rate limit, and its actor key against the limit on distinct keys. Throws Denied
+   * if a limit is exceeded.
+   */
   countCall(callerKey: string | undefined, key: string | undefined): void {
     const { rate, waiting } = this.limits
     if (this.waiting >= waiting)
@@ -109,7 +114,9 @@ export class Limiter {
     return () => void this.waiting--
   }
 
-  /** Counts an open feed until the returned function is called. Throws Denied over a limit. */
+  /**
+   * Counts an open subscription against the limits until the returned function is called. Throws Denied over a limit.
+   */
   countFeed(callerKey: string | undefined): () => void {
     const [each, all] = this.limits.feeds
     if (this.#feeds >= all) throw new Denied(503, 'too-many-feeds', `${all} feeds are open already`, { retryAfter: 5 })

@@ -13,7 +13,7 @@ const MIN_INTERVAL_MS = 50
 
 /** Sends a message of one feed to its caller. */
 export type SendMessage = (message: FeedMessage) => void
-/** Calls a read on behalf of a caller, and returns the reply as JSON. */
+/** Calls a read-only handler on behalf of a caller, and returns the reply as JSON. */
 export type ReadAsCaller = (caller: Identity | undefined) => Promise<string>
 /** Starts a feed that has been prepared, and returns the function that stops it. */
 export type StartFeed = (send: SendMessage) => () => void
@@ -23,7 +23,9 @@ interface LiveAnswer {
   readonly ask: () => Promise<string>
   readonly subscribers: Set<SendMessage>
   answer: string
-  /** The actor's count of change notices when this answer's read started. If the count has grown, it is stale. */
+  /**
+   * How many state changes the actor had reported when this cached reply was requested. If more follow, it is stale.
+   */
   version: number
   askedAt: number
   /** The refresh timer. It stays set from when a read is scheduled until the read has replied. */
@@ -31,7 +33,7 @@ interface LiveAnswer {
 }
 
 export class LiveAnswers {
-  /** The live answers that have subscribers, by key. */
+  /** The live queries (read-only calls whose reply is pushed again on each change) that have subscribers, by key. */
   readonly #all = new Map<string, LiveAnswer>()
   readonly #arm: () => void
   readonly #problem: (error: unknown) => string
@@ -43,7 +45,10 @@ export class LiveAnswers {
     this.#problem = problem
   }
 
-  /** Gets the first answer of a read, and returns the function that starts its feed. Rejects with the read's error. */
+  /**
+   * Runs a live query for the first time, and returns the function that starts pushing its results. Rejects with the
+   * handler's error.
+   */
   async prepare(question: string, ask: ReadAsCaller, who: Identity | undefined): Promise<StartFeed> {
     const personal = `${question} ${who === undefined ? '' : toJson(who)}`
     const live =
@@ -99,7 +104,7 @@ export class LiveAnswers {
       for (const send of live.subscribers) send({ data: answer })
     } catch (error) {
       this.#remove(live)
-      // if a shared answer has come to depend on the caller, each client must resubscribe for its own
+      // if a query whose result clients share has now read the caller's identity, each must resubscribe for its own
       const last: FeedMessage = hasReadCaller(error)
         ? { event: 'again', data: '0' }
         : { event: 'problem', data: this.#problem(error) }

@@ -16,16 +16,19 @@ interface Page {
   /** The caller's identity, as JSON. */
   readonly who: string
   connection: object
-  /** The functions that end the page's feeds. */
+  /** The functions that end the subscriptions of this page (one caller on one connection). */
   readonly feeds: Set<() => void>
-  /** The timer that removes the page. It runs while the page has no feeds. */
+  /**
+   * The grace timer that removes this page (one caller's presence at the actor). It runs while the page has no
+   * subscriptions, so that a quick reconnect does not count as leaving.
+   */
   grace: NodeJS.Timeout | undefined
 }
 
 export class Pages {
   readonly #following: Pick<Following, 'pageJoined' | 'pageLeft'>
   readonly #onLeave: () => void
-  /** The pages by their caller's identity, as JSON. */
+  /** The pages that follow the actor, by their caller's identity as JSON. A page is one caller on one connection. */
   readonly #pages = new Map<string, Set<Page>>()
   #lastNumber = 0
 
@@ -38,8 +41,8 @@ export class Pages {
   }
 
   /**
-   * Adds a feed to the caller's page on this connection, creating the page if needed. `end` is called to end the feed
-   * if the actor dismisses the page. Returns the function that removes the feed.
+   * Registers a subscription under its page (this caller on this connection), which is created if needed. `end` is
+   * called if the actor evicts the page. Returns the function that unregisters the subscription.
    */
   add(connection: object, identity: Identity, end: () => void): () => void {
     const who = toJson(identity)
@@ -63,13 +66,13 @@ export class Pages {
     return page
   }
 
-  /** Removes the pages whose numbers pass the test, and ends their feeds. */
+  /** Evicts the pages (connected callers) whose serial numbers pass the test, and ends their subscriptions. */
   dismiss(test: (number: number) => boolean): void {
     for (const page of this.#all()) if (test(page.number)) this.#remove(page)
   }
   /**
-   * Ends the feeds of the pages numbered above `number`, which the actor's dismissal has not tested, so that their
-   * clients reconnect and are checked again. The pages stay, so the next dismissal tests them.
+   * Makes the pages (connected callers) with serial numbers above `number` reconnect and be authorized again: they
+   * joined too late for the actor's eviction to test them. They stay registered, so the next eviction tests them.
    */
   interruptAbove(number: number): void {
     for (const page of this.#all()) if (page.number > number) for (const end of [...page.feeds]) end()

@@ -38,7 +38,7 @@ export class Denied extends TroupeError {
     this.allow = more.allow
   }
 }
-/** The one error for all unknown paths, so that a caller cannot find out what a door hides. */
+/** The one 404 for all unknown paths, so that a caller cannot tell an unexposed handler from a missing one. */
 export const notFound = (): Denied =>
   new Denied(404, 'not-found', 'there is no such door, key or handler; openapi.json lists them')
 export const closingDown = (): Denied =>
@@ -104,7 +104,10 @@ function startFailureOf(error: unknown): SpawnFailed | undefined {
   const cause = error instanceof ActorStopped ? error.cause : error
   return cause instanceof SpawnFailed ? cause : undefined
 }
-/** True for a refusal that `later.reject(error)` has made of another error, whose text is not meant for callers. */
+/**
+ * True for a Refusal that only wraps another error, with which a handler has rejected its deferred reply. That error's
+ * text is not meant for HTTP callers.
+ */
 const wrapsError = (error: unknown): error is Refusal =>
   error instanceof Refusal && error.code === 'rejected' && error.cause !== undefined
 
@@ -124,7 +127,7 @@ export function problemAnswer(problem: Problem, allow = 'GET, HEAD, POST'): Http
   if (retryAfter !== undefined) headers['retry-after'] = String(Math.ceil(retryAfter))
   if (status === 401) headers['www-authenticate'] = 'Bearer'
   if (status === 405) headers['allow'] = allow
-  // no replica here is as recent as the caller's session, so reset the session for the next call
+  // no replica here has caught up with the state that the caller has seen, so clear its session token for a retry
   if (code === 'behind') headers[SESSION_HEADER] = ''
   return { status, headers, body: toJson(problem), problem: code }
 }

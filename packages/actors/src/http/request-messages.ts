@@ -5,7 +5,7 @@
 import { Denied } from './problem.ts'
 
 export interface RequestMessageWire {
-  /** The number that the client has chosen for this feed or call. The names in this type are fixed on the wire. */
+  /** The id that the client has chosen for this subscription or call. The names in this type are fixed on the wire. */
   readonly of: number
   /** The path relative to the gateway's base, with its query. */
   readonly path: string

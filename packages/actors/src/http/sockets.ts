@@ -21,7 +21,7 @@ const CLOSE_GOING_AWAY = 1001
 /** The WebSocket close code for a message that violates the protocol. */
 const CLOSE_POLICY_VIOLATION = 1008
 const PING_INTERVAL_MS = 20_000
-/** Feeds and calls that may be open on one WebSocket, including those that still wait for `identify`. */
+/** The maximum subscriptions and calls open on one WebSocket, including those that still await authentication. */
 const MAX_OPEN = 1_000
 
 export class Sockets {

@@ -16,7 +16,10 @@ import { discardReply } from './streamed-reply.ts'
 
 /** How long the message may wait in the mailbox before it becomes a dead letter. */
 const MAILBOX_TIMEOUT_MS = 3_600_000
-/** For a group that cannot confirm that a tell has arrived: how long to wait for a rejection before the 202. */
+/**
+ * How long the gateway waits for a tell to be rejected before it answers 202, if the target actor's group cannot
+ * confirm delivery.
+ */
 const UNCONFIRMED_WAIT_MS = 250
 
 export interface Tell {

@@ -15,7 +15,7 @@ import { ALL_FEEDS, type FeedRoutes } from './feed-routes.ts'
 import { NodeIncoming } from './incoming.ts'
 
 const PROTOCOL = 'troupe'
-/** How long a refused caller has to read the response. */
+/** How long the socket stays open after a WebSocket upgrade was refused, so that the caller can read the response. */
 const LINGER_MS = 1_000
 
 export interface UpgradeDeps {

@@ -16,7 +16,7 @@ const READ_AHEAD_CHUNKS = 4
 const READ_AFTER_REPLY_MS = 60_000
 
 export class Upload {
-  /** The receiving end of the channel, which the handler gets as its argument. */
+  /** The receiving end of the Go-style channel of the file's chunks, which the handler gets as its argument. */
   readonly receiver: unknown
   /** Resolves when the handler has taken the last chunk, or no more will come. */
   readonly done: Promise<void>

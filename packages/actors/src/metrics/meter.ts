@@ -12,7 +12,7 @@ import type { Cell } from '../core/turns/cell.ts'
 import { receiver } from '../hosting/host.ts'
 import { pinToNode } from '../hosting/routing.ts'
 
-/** The number of actors that the meter scans, in about 0.2 ms, before it yields to the event loop. */
+/** How many actors the metrics sampler scans, in about 0.2 ms, before it yields to the event loop. */
 const SCAN_BATCH_ACTORS = 2_000
 
 /** The statistics of one behavior on one thread. */
@@ -28,12 +28,12 @@ export interface BehaviorFigures {
 }
 export interface ThreadFigures {
   readonly thread: number
-  /** How many ms the request for this sample waited. */
+  /** The thread's scheduling delay: the ms from sending the request for this sample until the thread handled it. */
   readonly waited: number
   /** The share of time in which the thread worked, from 0 to 1. */
   readonly busy: number
   readonly heap: number
-  /** True if messages wait because the lane to another thread or node is full. */
+  /** True if outgoing messages wait because the buffer to another thread or node is full (backpressure). */
   readonly stalled: boolean
   /** The number of turns since the thread was first sampled. */
   readonly turns: number

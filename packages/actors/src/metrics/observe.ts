@@ -35,7 +35,9 @@ export interface ObserveOptions {
   groups?: Readonly<Record<string, ObservedGroup>>
 }
 
-/** How long a group, a lock server or the hub may take to answer. */
+/**
+ * How long metrics collection waits for a replicated group, a lock server or the node's networking thread to answer.
+ */
 const INSPECT_TIMEOUT_MS = 1_000
 /** All system events, so that each counter exists with the value 0 before its event first occurs. */
 const EVENTS: Readonly<Record<keyof Events, true>> = {

@@ -18,7 +18,7 @@ const READ_TIMEOUT_MS = 1_000
 
 export interface Reading {
   readonly thread: number
-  /** How many ms the request waited for the thread, or has waited so far if it is unanswered. */
+  /** The thread's scheduling delay: the ms from sending it a metrics request until it handled it, or until now. */
   readonly waited: number
   readonly busy: number
 }
@@ -96,7 +96,8 @@ class ThreadReader {
       this.#onSample(figures)
       return figures
     } catch (error) {
-      // after a first thread loss keep the ref, as the meter is revived; after a second or any other error, respawn
+      // if the sampling actor's thread died, keep its ref, as it is revived on the replacement thread; after a second
+      // such loss in a row, or any other error, spawn a new one
       this.#isLost = isLoss(error) && !this.#isLost
       if (!this.#isLost) this.#meter = undefined
       return undefined
@@ -104,7 +105,7 @@ class ThreadReader {
       this.#pending = undefined
     }
   }
-  /** Stops the meter without waiting, because its thread may be blocked. */
+  /** Stops the actor that samples this thread's metrics. Does not wait, because the thread may be blocked. */
   close(): void {
     void this.#meter?.stop()
     this.#meter = undefined

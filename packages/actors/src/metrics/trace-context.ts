@@ -38,7 +38,7 @@ export function contextOf(outer: Context, { baggage, ...span }: MessageTrace): C
   return propagation.getBaggage(traced) === undefined ? traced : propagation.deleteBaggage(traced)
 }
 
-/** Reads the trace context of the frame that starts at word `base`. Undefined if the frame has no valid one. */
+/** Reads the trace context of the frame (a binary-encoded message) at word `base`. Undefined if it has no valid one. */
 export function readTrace(words: Int32Array, base: number): MessageTrace | undefined {
   const at = frame.traceAt(words, base)
   if (at < 0) return undefined

@@ -194,7 +194,7 @@ class TracedMailbox extends Mailbox {
   }
 }
 
-/** Creates the core. Each thread of a traced system calls this (tracing.ts). */
+/** Creates a thread's actor runtime, with tracing. Each thread of a traced system calls this (tracing.ts). */
 export function makeCore(platform: ThreadPlatform, limits: SystemLimits): Core {
   return new TracedCore(platform, limits)
 }

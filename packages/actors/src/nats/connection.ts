@@ -35,7 +35,7 @@ export interface PacketRoute {
   onEnd(): void
 }
 
-/** The interval at which unconfirmed bytes are probed. */
+/** While sent bytes stay unacknowledged, the peer is asked this often how many it has, to detect a lost packet. */
 const PROBE_INTERVAL_MS = 250
 /** The connection ends after this many unanswered probes. */
 const MAX_UNANSWERED_PROBES = 8

@@ -11,19 +11,22 @@
 import type { Labels, Span } from './labels.ts'
 
 /**
- * For a message from release 8, which has no log time, the duplicate check uses the NATS server's clock instead. That
- * clock may be this far behind the log's.
+ * How far the NATS server's clock may lag a replicated actor's log clock. The duplicate check compares the two for
+ * messages stored by release 8, which carry no log timestamp.
  */
 const MAX_CLOCK_SKEW_MS = 2_000
 
 export interface EmittingTurn {
-  /** The turn's number. It grows with each turn of its sender, not always by one. */
+  /** The sequence number of the turn (handler run) that emitted the events. It grows per sender, not always by one. */
   readonly number: number
-  /** The log time in ms since 1970. Undefined if the sender is not replicated, or release 8 has applied the turn. */
+  /**
+   * The turn's timestamp in its actor's replicated log, in ms since 1970. Undefined if the actor is not replicated, or
+   * release 8 has applied the turn.
+   */
   readonly logTime: number | undefined
   readonly events: readonly Uint8Array[]
 }
-/** The position and the labels of a stored message. `seq` is 0 if the sender has no message yet. */
+/** The sequence and the parsed headers of a message in JetStream. `seq` is 0 if the sender has no message yet. */
 export interface SentMessage extends Labels {
   readonly seq: number
 }
@@ -35,7 +38,10 @@ export interface SentBody extends SentMessage {
 /** Looks up the sender's first stored message at or after the stream sequence `seq`. */
 export type SenderHistory = (seq: number) => Promise<SentBody | undefined>
 
-/** Returns how many turns at the head of a sender's queue are stored already. After a result above 0, call it again. */
+/**
+ * Deduplicates after a retry: counts the leading queued turns whose events JetStream already holds. After a result
+ * above 0, call it again.
+ */
 export async function countStored(
   turns: readonly EmittingTurn[],
   last: SentMessage,
@@ -72,7 +78,10 @@ function holdsWithoutSpan({ span, bytes, storedAt }: SentBody, { logTime, events
   const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   return events.every(event => body.includes(Buffer.from(event.buffer, event.byteOffset, event.length)))
 }
-/** A binary search within one run, for the first message that has at least that number. */
+/**
+ * Binary-searches a sender's stored messages between the sequences `from` and `to`, where turn numbers only grow, for
+ * the first message whose turn number is at least `number`.
+ */
 async function search(history: SenderHistory, number: number, from: number, to: number): Promise<SentBody | undefined> {
   let first: SentBody | undefined
   while (from <= to) {
@@ -89,7 +98,8 @@ async function search(history: SenderHistory, number: number, from: number, to: 
 }
 
 /**
- * Returns the `Troupe-Span` header for the message that stores these turns after `last`. Undefined without log times.
+ * Builds the deduplication header (`Troupe-Span`) of the message that stores these turns' events after `last`.
+ * Undefined if the turns have no timestamps from a replicated log.
  */
 export function nextSpan(turns: readonly EmittingTurn[], last: SentMessage): Span | undefined {
   if (turns.at(-1)!.logTime === undefined) return undefined

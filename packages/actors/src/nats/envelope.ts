@@ -7,14 +7,14 @@
 import type { TraceHeaders } from '../core/thread/core.ts'
 import { token } from './subjects.ts'
 
-/** The pseudo-door that lists a cluster's doors. No real door can have this name. */
+/** The reserved endpoint name that lists a cluster's doors (exposed actor endpoints). No real door can have it. */
 export const ANY_DOOR = '='
 
 export function doorSubject(cluster: string, door: string, from: string): string {
   return `troupe.${token(cluster)}.x.${door}.${from}`
 }
 
-/** The head of a request to another cluster, with fixed names. A request without `path` only checks for the door. */
+/** The header of a call to another cluster, with fixed names. Without `path`, it only asks if the endpoint exists. */
 export interface RequestHeadWire extends TraceHeaders {
   readonly path?: string
   /** The content type of the body, which is encoded as for HTTP. */

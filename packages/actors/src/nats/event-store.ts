@@ -34,7 +34,7 @@ export const UNHANDLED = '~unhandled'
 export const REMOVE = '~remove'
 /** The method that loads an unhandled event from its original stream. */
 export const LOAD = '~load'
-/** With this many writers on a thread, the idle ones are dropped before another is added. */
+/** The number of writers (per-sender queues of events for JetStream) on a thread at which idle ones are dropped. */
 const MAX_WRITERS = 1_000
 /** A page of unhandled events ends once it has this many bytes. */
 const PAGE_BYTES = 256 * 1024
@@ -44,7 +44,10 @@ const PAGE_ROWS = 100
 /** A message of the stream of unhandled events. */
 export type UnhandledRow = StoredMessageWire
 
-/** The writers, the feeders and the JetStream connection of one thread. It holds sockets, so it cannot move. */
+/**
+ * One thread's JetStream connection, with its tasks that write events and deliver them to subscribing actors. It holds
+ * sockets, so it cannot migrate.
+ */
 class ThreadEventStore {
   readonly #ctx: Context
   readonly #cluster: string
@@ -118,7 +121,7 @@ class ThreadEventStore {
     const known = this.#feeders.get(key)
     if (known !== undefined && known.by === request.by) return
     known?.end()
-    // a replicated reader never stops, so it needs no watch
+    // watch the subscribing actor to end its event delivery; a replicated one (no `by`) never stops
     if (request.by !== undefined) this.#ctx.watch(request.reader, 'ended', request.reader.id)
     const log = (text: string): void => this.#ctx.log.warn(`event '${event}': ${text}`)
     const names = [this.#streamFor(event, request.from), streamOf(this.#cluster, event, true)] as const
@@ -134,7 +137,7 @@ class ThreadEventStore {
     return streamAt(from, event, Object.hasOwn(domains, from) ? domains[from] : undefined)
   }
 
-  /** Ends the feeders of a reader that has stopped. */
+  /** Stops delivering events to the subscribing actor `id`, which has terminated. */
   ended(id: string): void {
     for (const [key, feeder] of this.#feeders) if (key.endsWith(` ${id}`)) feeder.end()
   }
@@ -232,7 +235,10 @@ const store = behavior(import.meta, {
       }
       throw new UnknownMethod(`durable events have no '${method}'`, { method })
     },
-    /** Stores a turn of a replicated actor. Its leader sends the turn, and forgets it after the reply. */
+    /**
+     * Stores the events that one turn of a replicated actor has emitted. The leader replica sends them, and drops them
+     * from its outbox after the reply.
+     */
     routeOnce(ctx, event: string, from: string, number: number, _method: string, ...args: unknown[]): unknown {
       const [events, logTime] = args as [Uint8Array[], number?]
       const reply = ctx.later<void>()

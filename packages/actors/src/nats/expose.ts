@@ -95,7 +95,7 @@ class Doors {
     })
   }
 
-  /** Subscribes to the doors. Rejects if the server denies this node the subscription. */
+  /** Subscribes to the NATS subjects of these exposed endpoints. Rejects if the server denies the subscription. */
   async open(names: readonly string[]): Promise<void> {
     const offered = encodeEnvelope({ status: 200, type: 'application/json' }, JSON.stringify(names))
     this.#subscriptions = [
@@ -179,7 +179,10 @@ class Doors {
   }
 }
 
-/** Validates a request's head. A path without its slash would extend the door's name, and bypass NATS permissions. */
+/**
+ * Validates the header of a call from another cluster. The path is appended to the endpoint's name, so without a
+ * leading slash it could name another endpoint, and bypass NATS permissions.
+ */
 function checkHead({ path, type, wait }: RequestHeadWire): void {
   if (path !== undefined && (typeof path !== 'string' || !path.startsWith('/')))
     throw new TypeError('path must begin with a slash')

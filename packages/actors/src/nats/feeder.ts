@@ -15,14 +15,15 @@ import { FailureLog, Retries } from './retries.ts'
 import type { ReadInterruptions, OmittedMessage, EventSource } from './source.ts'
 import { senderOf, type StoredMessageWire, type StreamName, type Streams } from './streams.ts'
 
-/** The reader's handler that takes a batch of messages. */
+/** The name of the hidden handler through which a subscribing actor receives a batch of durable events. */
 export const READ = '~read'
-/** The reader's handler that retries or discards an unhandled event. */
+/** The name of the hidden handler that makes a subscribing actor retry or discard an event that it failed to handle. */
 export const RETRY = '~retry'
 
 /**
- * A request to feed a reader's handler. It is sent between nodes, so the names are fixed. `from` is the source cluster,
- * or undefined for this one. `by` identifies the reader's incarnation, and is undefined for a replicated reader.
+ * A request to start delivering durable events to a handler of a subscribing actor (reader). It is sent between nodes,
+ * so the names are fixed. `from` is the source cluster, or undefined for this one. `by` identifies the reader's
+ * incarnation, and is undefined for a replicated reader.
  */
 export interface FeedRequestWire {
   readonly reader: AnyRef
@@ -34,13 +35,15 @@ export interface FeedRequestWire {
 export const handlerOf = ({ handler, from }: Pick<FeedRequestWire, 'handler' | 'from'>): string =>
   from === undefined ? handler : handler.slice(0, -`@${from}`.length)
 
-/** A reader's reply to `~read`. It is sent between nodes, so the names are fixed. */
+/**
+ * A subscribing actor's reply to a batch of events: how far it got. It is sent between nodes, so the names are fixed.
+ */
 export interface ReadProgressWire extends ReaderPositionWire {
   /** The number of finished messages in this batch. `handled` is the number of events handled in this turn. */
   readonly messages: number
   readonly handled: number
   readonly failed?: EventFailureWire
-  /** Set if the calling feeder belongs to an earlier incarnation of the reader, and so must stop. */
+  /** Set if the task that delivered this batch was started for an earlier incarnation of the actor, and must stop. */
   readonly isOver?: true
 }
 export interface EventFailureWire {
@@ -66,7 +69,8 @@ export interface EventReferenceWire {
   /** When the event's message was stored, in ms since 1970. */
   readonly storedAt: number
   /**
-   * True if the feeder could not fetch the message. If false, the event is only too large to be stored a second time.
+   * True if the event's message was too large to fetch from JetStream. If false, it was fetched, but the event is too
+   * large to be copied into its dead-letter record.
    */
   readonly wasOmitted: boolean
   /** True if the number of events in the message was unknown, so one unhandled record stands for all of them. */
@@ -79,7 +83,7 @@ const MAX_ERROR_CHARS = 500
 const MAX_ATTEMPTS = 5
 /** The delay before the second attempt. It doubles with each further one. */
 const RETRY_DELAY_MS = 100
-/** How long to pause while another feeder serves the reader. */
+/** How long an event-delivery task pauses when it finds that another one serves the same subscribing actor. */
 const STANDBY_DELAY_MS = 1_000
 /**
  * How long JetStream may leave requests unanswered before the feeder logs it: for this cluster's stream, and for
@@ -132,7 +136,7 @@ export class Feeder {
     this.#ending.abort()
   }
 
-  /** Feeds the reader until it has stopped, or another feeder has replaced this one. Never rejects. */
+  /** Delivers the stream's events to the subscribing actor until it stops or this task is replaced. Never rejects. */
   async run(): Promise<void> {
     while (!this.#isStopped) {
       try {
@@ -185,8 +189,8 @@ export class Feeder {
     }
   }
   /**
-   * Builds a stand-in for a message that could not be fetched. Its events are empty, so the reader fails on each, and
-   * the feeder records each as unhandled.
+   * Builds a stand-in for a message that could not be fetched. Its events are empty, so the subscribing actor fails on
+   * each, and each becomes a dead letter.
    */
   #placeholder({ seq, time, events = 1 }: OmittedMessage): StoredMessageWire {
     return { seq, time, bytes: this.#pack(Array.from({ length: events }, () => new Uint8Array(0))) }

@@ -10,9 +10,9 @@
 // - No id is used twice. JetStream confirms a repeated id without storing the message, even after a purge.
 import type { MsgHdrs } from '@nats-io/transport-node'
 
-/** An upper bound for these headers with one log time, plus the expected-sequence header. Size limits count headers. */
+/** An upper bound of an event message's NATS headers, with one timestamp in them. Size limits count headers. */
 export const MAX_HEADER_BYTES = 384
-/** The bytes that each further log time adds to the headers. */
+/** The bytes that each further timestamp (of a replicated actor's turn) adds to an event message's NATS headers. */
 export const TIME_BYTES = 20
 
 export interface Labels {
@@ -23,13 +23,18 @@ export interface Labels {
   readonly span?: Span | undefined
   readonly part?: Part | undefined
 }
-/** The position of a message's turns in the history of a replicated actor. */
+/** Deduplication data in a message's headers: where in a replicated actor's log its events were emitted. */
 export interface Span {
-  /** The distinct log times of the message's turns, in order, in ms since 1970. */
+  /**
+   * The distinct replicated-log timestamps of the turns that emitted the message's events, in order, in ms since 1970.
+   */
   readonly times: readonly number[]
-  /** The sequence of the sender's last message before its numbers or times went back, or 0 if they never did. */
+  /**
+   * The stream sequence of the sender's last message before its turn numbers or timestamps jumped back, as after a
+   * restore from a backup. 0 if they never did.
+   */
   readonly runAfter: number
-  /** The latest log time up to the message `runAfter`. */
+  /** The highest replicated-log timestamp that the sender had stored before it last jumped back, as after a restore. */
   readonly earlierTime: number
 }
 /** One part of a large body. The parts are consecutive on the sender's subject; other senders may interleave. */

@@ -20,7 +20,10 @@ export async function open(options: unknown, self: NodeIdentity, onWait: (why: s
   return transport
 }
 
-/** Looks up an actor of another cluster. The import is lazy, because the hub must not load the code of actors. */
+/**
+ * Looks up an actor of another cluster. The import is lazy, because the node's networking thread loads this module too,
+ * and must not load the code of actors.
+ */
 export async function lookup(...args: Parameters<typeof remote.lookup>): ReturnType<typeof remote.lookup> {
   return (await import('./remote.ts')).lookup(...args)
 }

@@ -10,7 +10,7 @@ import { isSameTime, type EventSource } from './source.ts'
 
 /** A reader's position: the sequence of a message, and how many of that message's events are done. */
 export type StreamPosition = readonly [message: number, events: number]
-/** The position that a reader reports. It is sent between nodes, so the names are fixed. */
+/** How far a subscribing actor has read its event stream. It is sent between nodes, so the names are fixed. */
 export interface ReaderPositionWire {
   readonly at: StreamPosition
   /**
@@ -25,7 +25,7 @@ export interface StreamResumePoint {
   /** The sequence of the first message to read. */
   readonly from: number
   readonly generation: number
-  /** Set if messages were deleted or lost: the warning that the feeder logs, prefixed with the reader's id. */
+  /** The warning to log if messages were deleted or lost before the subscriber read them. Its id is put in front. */
   readonly warning?: string
 }
 

@@ -33,10 +33,14 @@ import { type ReadProgressWire, READ, RETRY, type FeedRequestWire } from './feed
 import type { StreamPosition } from './position.ts'
 import type { StoredMessageWire } from './streams.ts'
 
-/** The state that a reader adds to that of the wrapped behavior. It is stored and moved, so the names are fixed. */
+/**
+ * The read positions that `reader` adds to a subscribing actor's state. They are stored and migrate with it, so the
+ * names are fixed.
+ */
 interface ReaderStateWire {
   /**
-   * A random id of the reader's incarnation. Feeders with another id are told to stop. Undefined if it is replicated.
+   * A random id of this incarnation of the subscribing actor. Event-delivery tasks that were started with another id
+   * must stop. Undefined if the actor is replicated.
    */
   by: number | undefined
   /**
@@ -54,9 +58,9 @@ type Reads = Readonly<Record<string, string>>
 
 /** The maximum number of events that one turn handles. */
 const MAX_EVENTS_PER_TURN = 1_000
-/** A reading turn ends after this long, so that other actors on the thread can run. */
+/** The time after which an actor stops working through a batch of events, so that others on its thread can run. */
 const MAX_TURN_MS = 20
-/** The time that a reading turn may take in addition to the deadline of its last handler. */
+/** Added to the longest handler deadline, to give the deadline of a turn that handles a whole batch of events. */
 const DEADLINE_SLACK_MS = 1_000
 
 const readerWrapper: AnyWrapper = {
@@ -83,7 +87,7 @@ const wrap: Wrap = (inner, options) => {
       startFeeders(ctx as Context, reads)
       return started?.(ctx, why)
     },
-    // replicas start nothing by themselves, so the thread that opens the group starts the feeders
+    // replicas may cause no side effects, so the thread that opens the replicated group starts the event delivery
     [opened]: (system: unknown, handle: unknown) => requestFeeders(system as Sends, reads, handle as AnyRef, undefined),
     [remake]: remaking(wrap, inner),
   }) as BehaviorValue
@@ -91,7 +95,8 @@ const wrap: Wrap = (inner, options) => {
 define('wrapper', import.meta.url, readerWrapper.name, wrap)
 
 /**
- * Returns the deadline option for `~read`: the longest deadline of the handlers that it calls, counting the default.
+ * Returns the deadline option of the hidden handler that takes a batch of events: the longest deadline among the event
+ * handlers that it calls, counting the default.
  */
 function readDeadlineOptions({ options = {} }: BehaviorValue, reads: Reads): BehaviorValue['options'] {
   const deadlines = Object.keys(reads).map(name => (options[name] ?? options[withoutCluster(name)])?.deadline)
@@ -129,7 +134,10 @@ type ReadArgs = [
   made: number,
   messages: readonly StoredMessageWire[],
   aside: string | undefined,
-  /** The stream generation that `made` replaces. The reader switches to `made` only if it is still at this one. */
+  /**
+   * The stream's previous generation (its number before it was replaced or lost messages). The actor adopts the new
+   * generation, `made`, only if it is still at this one.
+   */
   before?: number,
 ]
 /** The arguments of `~retry`. If `event` is undefined, the unhandled event is discarded instead of retried. */

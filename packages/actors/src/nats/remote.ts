@@ -38,13 +38,13 @@ import type { NatsSettings } from './options.ts'
 import { connectTo, identityOf, watchServer } from './server.ts'
 import { token } from './subjects.ts'
 
-/** The name of the group that holds the refs to other clusters. It is the prefix of their ids. */
+/** The name of the virtual actor group whose keys stand for actors of other clusters. It prefixes their ids. */
 const GROUP = 'remote'
-/** The pseudo-method with which `lookup` checks that the other cluster exposes a door. */
+/** The pseudo-method with which `lookup` checks that another cluster exposes a door (a named actor endpoint). */
 const CHECK_DOOR = '~isThere'
 /** The longest timeout of a call. No gateway lets one run for longer. */
 const MAX_CALL_TIMEOUT_MS = 30_000
-/** The timeout of a request that checks for a door or a cluster. */
+/** The timeout of a request that checks whether another cluster, or an endpoint that it exposes, exists. */
 const LOOKUP_TIMEOUT_MS = 1_000
 
 interface RemoteResponse {
@@ -157,7 +157,9 @@ class RemoteClusterClient {
         return unreachable(messageOf(error), 'unknown')
     }
   }
-  /** Builds the error for a request without responders: the cluster is unreachable, or it lacks this door. */
+  /**
+   * Builds the error for NATS's "no responders": the cluster is unreachable, or does not expose the endpoint `door`.
+   */
   async #noRespondersError(cluster: string, door: string): Promise<Error> {
     try {
       const { body } = await this.#request(cluster, ANY_DOOR, {}, LOOKUP_TIMEOUT_MS)
@@ -239,7 +241,7 @@ const clusters = behavior(import.meta, {
 
 routesOwnKeys(clusters.name)
 
-/** Returns the ref of an actor behind another cluster's door. Rejects if that door is not exposed now. */
+/** Returns a ref to the actor that another cluster exposes under the name `door`. Rejects if it is not exposed now. */
 export async function lookup(by: Sends, cluster: string, b: AnyBehavior, door: string, key?: string): Promise<AnyRef> {
   if (!/^[\w-]+$/.test(door)) throw new InvalidCall(`remote: '${door}' is not the name of a door`)
   const actor = [cluster, door, ...(key === undefined ? [] : [encodeKey(key)])].join('/')

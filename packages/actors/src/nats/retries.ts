@@ -32,7 +32,7 @@ export class FailureLog {
   }
 }
 
-/** Tracks the consecutive failures of one writer or feeder. */
+/** Tracks the backoff and the logging of consecutive JetStream failures, for one task that writes or reads events. */
 export class Retries {
   readonly #log: FailureLog
   readonly #graceMs: number

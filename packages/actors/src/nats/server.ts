@@ -22,7 +22,10 @@ const CONNECT_RETRY_DELAY_MS = 250
 const RECONNECT_DELAY_MS = 50
 /** How long a server may take to answer a new connection. */
 const CONNECT_TIMEOUT_MS = 3_000
-/** The interval between pings. Silence for more than twice this long is reported as a gap. */
+/**
+ * The interval between pings to the NATS server. After twice this long without contact, the node counts as cut off, and
+ * does not blame other nodes for their silence.
+ */
 const PING_INTERVAL_MS = 200
 /** The longest wait for the reply to a ping, after which the client reconnects. */
 const MAX_PING_TIMEOUT_MS = 5_000
@@ -157,7 +160,8 @@ export interface ServerEvents {
 /** Reports the state of a connection until it is closed. `isUrgent` shortens the time before a switch of servers. */
 export function watchServer(nc: NatsConnection, events: ServerEvents, isUrgent = false): void {
   let lastContactAt = performance.now()
-  // report a gap while it lasts, or the older of two nodes, which decides alone, would declare the other lost
+  // report lost contact with NATS while it lasts, or the older node of a two-node cluster, which decides alone, would
+  // declare the other dead
   const reportGap = (): void => {
     const gap = performance.now() - lastContactAt - 2 * PING_INTERVAL_MS
     if (gap <= 0) return

@@ -9,7 +9,10 @@ import { Cursor, type CursorOptions, type Delivery, Interrupted, type JetStreamE
 import { isUnfinished, type Part, readLabels } from './labels.ts'
 import type { StoredMessageWire, StreamName } from './streams.ts'
 
-/** The largest message that a reader gets. The reader may be on another node, and a link takes 64 MiB at once. */
+/**
+ * The largest message that is delivered to a subscribing actor. That actor may be on another node, and a connection
+ * between nodes carries at most 64 MiB at once.
+ */
 export const MAX_MESSAGE_BYTES = 60 * 2 ** 20
 /** The bytes that a pull request counts besides the body: headers and subjects. */
 const MAX_OVERHEAD_BYTES = 2_048
@@ -20,7 +23,7 @@ const MAX_OVERHEAD_BYTES = 2_048
 const MAX_LOSSES = 3
 const MIN_SUSPECT_BYTES = 40 * 1024
 
-/** The placeholder for a message whose events a reader cannot get. */
+/** Stands in for a JetStream message that is too large to be fetched, so that its events become dead letters. */
 export interface OmittedMessage {
   readonly seq: number
   readonly time: number
@@ -29,8 +32,8 @@ export interface OmittedMessage {
   readonly reason: string
 }
 /**
- * The sequence at which reading was last interrupted, and how often in a row. The feeder keeps it across restarts of
- * the reading, to detect a message that always breaks the link.
+ * The stream sequence at which reading from JetStream was last interrupted, and how often in a row. It outlives each
+ * attempt, to detect an oversized message that always breaks the NATS link.
  */
 export interface ReadInterruptions {
   seq: number
@@ -144,7 +147,7 @@ export class EventSource {
       }
     }
   }
-  /** Returns the large message at which the link has broken repeatedly, if there is one. */
+  /** Returns the oversized message, if any, whose download has repeatedly broken the link between NATS servers. */
   async #suspect({ seq, count }: ReadInterruptions): Promise<Delivery | undefined> {
     const next = this.#endpoint.isRemote && count >= MAX_LOSSES ? await this.#peek(seq) : undefined
     const isSuspect = next !== undefined && sizeOf(next) >= MIN_SUSPECT_BYTES && sizeOf(next) <= this.#maxBytes

@@ -55,7 +55,7 @@ export interface StreamName {
   /** For another cluster's stream: the JetStream domain in which to look if the stream is not found locally. */
   readonly domain?: string
 }
-/** Names the stream of a cluster's events of that name, or the stream of those that readers could not handle. */
+/** Names the JetStream stream that holds a cluster's `event` events, or with `unhandled` their dead-letter stream. */
 export function streamOf(cluster: string, event: string, unhandled = false): StreamName {
   const [clusterToken, name] = [token(cluster), `${token(event)}${unhandled ? '+unhandled' : ''}`]
   return { name: `troupe+${clusterToken}+${name}`, subject: `troupe.${clusterToken}.e.${name}` }
@@ -68,7 +68,7 @@ export const streamAt = (cluster: string, event: string, domain = token(cluster)
 /** Hashes any name into a sender id that is valid as the last token of a subject. */
 export const senderOf = (name: string): string => createHash('sha256').update(name).digest('base64url').slice(0, 22)
 
-/** A message of a stream. Feeders send it to readers on other nodes, so the names are fixed. */
+/** A message read from JetStream. It is forwarded to subscribing actors on other nodes, so the names are fixed. */
 export interface StoredMessageWire {
   readonly seq: number
   readonly bytes: Uint8Array
@@ -133,8 +133,8 @@ export class Streams {
     for (const cursor of this.#cursors) cursor.close(new Error('the NATS server was lost'))
   }
   /**
-   * Closes the cursor whose pull request was denied. A pull is a plain publish, so its denial arrives as a status
-   * event.
+   * Closes the stream cursor whose pull request the NATS server has denied for lack of permission. A pull is a plain
+   * publish, so its denial arrives as a connection status event.
    */
   #deny(error: Error & { readonly subject?: string }): void {
     for (const cursor of this.#cursors) if (cursor.pullSubject === error.subject) cursor.close(error)

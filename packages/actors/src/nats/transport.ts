@@ -18,11 +18,11 @@ import { nameOf, token } from './subjects.ts'
 
 const KiB = 1024
 /**
- * The bytes in flight to one node, from all others together. At 48 MiB a server slows senders down, and at 64 MiB it
- * disconnects the reader.
+ * The flow-control budget: the unacknowledged bytes that all other nodes together may send to one node. At 48 MiB a
+ * NATS server slows senders down, and at 64 MiB it disconnects the receiver.
  */
 const TOTAL_WINDOW_BYTES = 16 * KiB * KiB
-/** The smallest window of one connection, however many share the total. */
+/** The smallest flow-control window (unacknowledged bytes) of a connection, however many share the node's budget. */
 const MIN_WINDOW_BYTES = 256 * KiB
 /** The maximum size of a message, unless the server's limit is lower. Larger ones would delay other traffic. */
 const MAX_PACKET_BYTES = 128 * KiB
@@ -68,7 +68,7 @@ export class NatsTransport implements Carrier {
   /** The nodes that have answered or sent a hello. `#isFounded` is true if one of them is a cluster member. */
   readonly #found = new Set<string>()
   #isFounded = false
-  /** How often the server has answered a hello with "no responders". */
+  /** How many of this node's discovery broadcasts the NATS server has answered with "no responders". */
   #noResponders = 0
   readonly #timer: NodeJS.Timeout
 
@@ -139,7 +139,7 @@ export class NatsTransport implements Carrier {
 
   // ── discovery ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Broadcasts hellos until the set of answering nodes is stable, or the server has confirmed that there are none. */
+  /** Discovers other nodes: broadcasts until the set that answers is stable, or the server confirms there are none. */
   async find(): Promise<DiscoveredNodes> {
     this.#found.clear()
     this.#isFounded = false
@@ -170,7 +170,7 @@ export class NatsTransport implements Carrier {
     const reply = `${this.#cluster}.n.${this.#name}.${this.#name}.${this.#incarnation}.hello`
     this.#nc.publish(`${this.#cluster}.hello.all.${this.#name}.${this.#incarnation}`, undefined, { reply })
   }
-  /** Answers a hello, unless its sender is already connected to this node. */
+  /** Answers another node's discovery broadcast, unless that node is already connected to this one. */
   #answerHello({ subject }: Msg): void {
     if (this.#isWithdrawn) return
     const [, , , , from, incarnation] = subject.split('.')

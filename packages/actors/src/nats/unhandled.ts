@@ -11,7 +11,7 @@ import { unseal } from '../hosting/recorded.ts'
 import { eventsOf, LOAD, REMOVE, type UnhandledRow, UNHANDLED } from './event-store.ts'
 import { type UnhandledRecordWire, handlerOf, RETRY } from './feeder.ts'
 
-/** An event that a reader could not handle. */
+/** A dead letter: a durable event that its subscribing actor (the reader) could not handle. */
 export interface UnhandledEvent<Data> {
   /** The event's number in the stream: `17.1` is the first event of message 17. */
   readonly number: string
@@ -52,7 +52,7 @@ export async function* unhandled<Data>(system: Sends, event: EventKind<Data>): A
       const { number, error, event: sealed, reader, from: cluster, time, reference } = record
       const load = async (): Promise<Uint8Array> =>
         reference === undefined ? sealed : ((await store.askUnknown(LOAD, [cluster, number, reference])) as Uint8Array)
-      // fetching an omitted message may break the link again, so only a retry does that
+      // a message that delivery had to skip may break the NATS link again, so it is fetched only for a retry
       const data = tryUnseal(system, reference?.wasOmitted === true ? sealed : await load().catch(() => sealed)) as Data
       const tell = (event?: Uint8Array): Promise<unknown> =>
         (reader as unknown as ActorRef).askUnknown(RETRY, [record.handler, number, event])

@@ -31,7 +31,10 @@ const GRACE_MS = 2_000
 
 export interface WaitingTurn extends EmittingTurn {
   stored(): void
-  /** Fails the call that caused the turn. Undefined for a replicated actor, whose caller has its reply already. */
+  /**
+   * Fails the ask whose handler emitted these events, if they cannot be stored. Undefined for a replicated actor, whose
+   * caller has its reply already.
+   */
   readonly fail: ((why: Error) => void) | undefined
 }
 export interface WriterDeps {
@@ -139,7 +142,8 @@ export class Writer {
     const digest = createHash('sha256').update(body).digest('base64url').slice(0, 22)
     const resumed = isUnfinished(last) && last.part!.digest === digest ? last.part! : undefined
     let firstSeq = resumed === undefined ? 0 : resumed.firstSeq || last.seq
-    // the turn counts only with its last part; the headers have room for just one log time
+    // all parts but the last repeat the previous turn's number, so that a half-stored turn does not count as stored;
+    // the headers have room for just one timestamp
     const unchanged = { number: last.number, span: last.span && { ...last.span, times: last.span.times.slice(-1) } }
     for (let start = resumed?.end ?? 0; start < body.length;) {
       const end = Math.min(start + Math.min(streams.batchBytes, limit.bytes), body.length)

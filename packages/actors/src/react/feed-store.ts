@@ -40,7 +40,7 @@ export class FeedStore<Value> {
       if (this.isUnused) this.#stop?.()
     }
   }
-  /** Starts a refused feed again. */
+  /** Subscribes again if the server has refused this subscription, as it may accept it after a login. */
   retry(): void {
     if (this.snapshot.state === 'refused') this.#start()
   }

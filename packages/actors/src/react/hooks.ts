@@ -10,7 +10,7 @@ import type { FeedState, Remote } from '../client/door-types.ts'
 import { toJson } from '../client/value.ts'
 import { EMPTY, FeedStore, type Follow, type Snapshot } from './feed-store.ts'
 
-/** The status of a feed, which both hooks return. */
+/** The status of a live subscription to an actor, which `useLive` and `useEvents` both return. */
 export interface FeedResult {
   /** True until the feed has started or been refused. */
   readonly loading: boolean
@@ -102,7 +102,7 @@ export function useEvents<Calls, Reads extends keyof Calls, Events, N extends ke
 const NO_EVENTS = { events: [], missed: false }
 const isPending = (state: FeedResult['state']): boolean => state !== 'idle' && state !== 'refused'
 
-/** The stores that have subscribers: by client, then by actor path and feed key. */
+/** The React external stores of the subscriptions in use: by client, then by actor path and subscription key. */
 const stores = new WeakMap<object, Map<string, FeedStore<unknown>>>()
 
 /** Subscribes to a shared feed. `feedKey` must change whenever `follow` would follow something else of this actor. */

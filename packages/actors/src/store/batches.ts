@@ -37,7 +37,7 @@ export interface KeyReader {
   state(key: ActorKey): Omit<StoredState, 'epoch'> | null
   /** Returns the key's messages of that kind that are ready at `now`, ordered by `ready`, then by name. */
   readyMessages(key: ActorKey, kind: MessageKind, now: number): Iterable<StoredMessage>
-  /** Returns the key's unexpired receipts, ordered by name. */
+  /** Returns the actor's unexpired receipts (stored outcomes of idempotent calls), ordered by name. */
   receipts(key: ActorKey, now: number): Iterable<Receipt>
   receipt(key: ActorKey, name: string, now: number): JsonText | null
   row(key: ActorKey, name: string): JsonText | null
@@ -46,7 +46,10 @@ export interface KeyReader {
 export interface Tables extends KeyReader {
   writer(id: string): WriterRecord | undefined
   record(id: string, record: WriterRecord): void
-  /** Gives the key a new epoch, which fences its earlier owners. Returns that epoch, or 0 if the key is not stored. */
+  /**
+   * Takes ownership of a persistent actor: issues a new epoch (fencing token), so that commits of earlier owners fail.
+   * Returns that epoch, or 0 if the actor is not stored.
+   */
   claim(key: ActorKey, now: number): number
   /** Stores the commit and returns the key's epoch. Returns FENCED, and stores nothing, if its epoch is stale. */
   commit(commit: Commit, now: number): number

@@ -12,17 +12,26 @@
 /** A value as JSON text, written by `encode` (values.ts). A store returns the text unchanged. */
 export type JsonText = string
 
-/** After `sweep` has returned a key to be woken for a message, it waits this long before it does so again. */
+/**
+ * Once the store's poll for due messages (`sweep`) has named an actor to wake, it waits this long before it names that
+ * actor again for the same message.
+ */
 export const WAKE_AGAIN_MS = 5_000
-/** How long `sweep` ignores a new tell or event, because its sender is expected to wake the receiving actor sooner. */
+/**
+ * How long the poll for due messages (`sweep`) ignores a newly stored tell or event, because its sender is expected to
+ * wake the receiving actor sooner.
+ */
 export const WAKE_GRACE_MS = 2_000
-/** How long a key without state keeps its epoch after its last claim or commit, so that a stale owner stays fenced. */
+/**
+ * How long the store keeps the fencing token (epoch) of an actor without state, from its last activation or commit, so
+ * that a stale owner's commits still fail.
+ */
 export const EMPTY_KEY_RETENTION_MS = 86_400_000
 /** How long the store remembers a writer's last batch, in order to recognize a retry of it. */
 export const WRITER_RETENTION_MS: number = 7 * 86_400_000
 /** The maximum number of messages of each kind that one read of an inbox returns. */
 export const MAX_INBOX_MESSAGES = 100
-/** The maximum number of receipts (stored outcomes of idempotent calls) that are loaded when a key is claimed. */
+/** The maximum number of receipts (stored outcomes of idempotent calls) that are loaded when an actor is activated. */
 export const MAX_CLAIM_RECEIPTS = 64
 /** The approximate size limit of a page of messages, receipts or rows. The item that reaches it is the page's last. */
 export const MAX_PAGE_BYTES: number = 4 * 2 ** 20
@@ -39,8 +48,8 @@ export interface ActorKey {
 export type StoreOperation = Claim | Commit | ReadInbox | ReadValue
 
 /**
- * Makes the caller the key's owner, and loads the key. All earlier owners are fenced from then on. A claim of a key
- * that is not stored writes nothing and returns epoch 0: nobody owns that key, and the first commit wins.
+ * The operation that takes ownership of a persistent actor and loads it. Commits of earlier owners fail from then on.
+ * For an actor that is not stored it writes nothing and returns epoch (fencing token) 0, and the first commit wins.
  */
 export interface Claim extends ActorKey {
   readonly kind: 'claim'
@@ -51,7 +60,7 @@ export interface ReadInbox extends ActorKey {
   readonly kind: 'inbox'
 }
 
-/** Reads one row, or one receipt that has not expired. */
+/** Reads one of an actor's named rows, or one unexpired receipt (the stored outcome of an idempotent call). */
 export interface ReadValue extends ActorKey {
   readonly kind: 'row' | 'receipt'
   readonly name: string
@@ -66,7 +75,10 @@ export interface Commit extends ActorKey {
   readonly kind: 'commit'
   /** The owner's fencing token, from its claim or last commit. With 0 the key is created, if it is still not stored. */
   readonly epoch: number
-  /** Deletes the key's state, rows and reminders. Its receipts and events stay, and so do tells to it. */
+  /**
+   * Deletes the actor's state, rows and reminders. Its stored call outcomes, unpublished events and incoming tells
+   * stay.
+   */
   readonly forget?: boolean | undefined
   /**
    * Replaces the state, together with `version` and `status`. If absent, all three stay. `keys` lists only keys with
@@ -161,15 +173,17 @@ export interface Claimed {
   readonly version: number
   readonly status: string | null
   readonly inbox: Inbox
-  /** The key's unexpired receipts, ordered by name, up to the limits of one page. */
+  /** The actor's unexpired receipts (stored outcomes of idempotent calls), ordered by name, up to one page of them. */
   readonly receipts: readonly Receipt[]
-  /** True if the key may have more receipts. One that is not in `receipts` must then be looked up with `ReadValue`. */
+  /** True if the actor may have more stored call outcomes than `receipts` holds. Look those up with `ReadValue`. */
   readonly moreReceipts: boolean
 }
 
 export interface Committed {
   readonly kind: 'committed'
-  /** The epoch for the next commit: the one that this commit has named, or a new one if it has created the key. */
+  /**
+   * The fencing token for the next commit: the one that this commit carried, or a new one if it has created the actor.
+   */
   readonly epoch: number
 }
 
@@ -215,13 +229,15 @@ export interface Value {
  */
 export interface StoreBatch {
   /**
-   * The id of the batch's sender, a lane of a `GroupCommit`. It is unique among all writers that this store ever has.
+   * The id of the batch's sender, one queue of a `GroupCommit`. It is unique among all senders that this store ever
+   * has.
    */
   readonly writer: string
   /** The batch's sequence number, by which the store recognizes a retry. It starts at 1 for each writer. */
   readonly number: number
   /**
-   * The number of this writer's last `recorded` batch, or 0. A store that lacks that batch has lost confirmed commits.
+   * The number of the last batch that the store has confirmed as written for this sender, or 0. A store that lacks that
+   * batch has lost confirmed commits, as after a restore.
    */
   readonly after: number
   readonly now: number
@@ -356,7 +372,10 @@ export interface StateStore {
   /** Returns a page of a group's keys that have state, ordered by key. */
   keys(query: KeyQuery): Promise<Page<ListedKey>>
 
-  /** Reads a key's state without claiming it, so its owner is not fenced. Returns null if it has no state. */
+  /**
+   * Reads an actor's stored state without taking ownership, so a running activation is undisturbed. Null if it has
+   * none.
+   */
   peek(key: ActorKey): Promise<StoredState | null>
 
   /** Counts the keys that have state, by group and status (null first). It reads an index entry for each of them. */

@@ -26,8 +26,8 @@ export const MAX_BATCH_CHARS: number = 2 ** 20
 const FIRST_RETRY_DELAY_MS = 10
 const MAX_RETRY_DELAY_MS = 500
 /**
- * A lane that has been idle this long takes a new writer id, and a batch that is unanswered this long is given up. Both
- * periods together stay below the time for which the store remembers a writer.
+ * A batch queue that has been idle this long takes a new writer id, and a batch unanswered this long is given up. Both
+ * periods together stay below the time for which the store remembers a writer's last batch, to recognize retries.
  */
 const MAX_WRITER_IDLE_MS = WRITER_RETENTION_MS / 3
 
@@ -89,9 +89,12 @@ interface Entry {
 class Lane {
   writer = ''
   number = 0
-  /** The number of this lane's last batch that the store has recorded, or 0. */
+  /** The number of the last batch from this queue that the store has confirmed as written, or 0. */
   after = 0
-  /** When the lane's last recorded batch was built, or else its writer id was created. An idle lane takes a new id. */
+  /**
+   * When this queue's last stored batch was built, or else its writer id was created. After a long idle time it takes a
+   * new id, because the store forgets idle writers.
+   */
   activeAt = Number.NEGATIVE_INFINITY
   queue: Submitted[] = []
   underWay: readonly Entry[] = []
@@ -263,7 +266,8 @@ export class GroupCommit {
         lane.activeAt = Number.NEGATIVE_INFINITY
         this.counts.rewinds++
         this.#emit({ kind: 'rewound' })
-        // fail the other half of a split batch too, as its epochs also predate the loss
+        // the store has lost confirmed commits, so also fail the unsent half of a split batch: its fencing tokens are
+        // stale
         return this.#settleAll(lane.underWay, REWOUND)
       case 'rejected':
         return this.#rejected(lane, entries, result.reason)
@@ -272,7 +276,7 @@ export class GroupCommit {
 
   #nextBatch(lane: Lane, entries: readonly Entry[]): StoreBatch {
     const now = Math.floor(this.#platform.wall())
-    // the store deletes idle writers, and would then answer `rewound`, so an idle lane takes a new writer id
+    // the store forgets idle writer ids, and would then report lost commits, so a long-idle queue takes a new id
     if (now - lane.activeAt > MAX_WRITER_IDLE_MS) {
       Object.assign(lane, { writer: this.#platform.uniqueId(), number: 0, after: 0, activeAt: now })
     }

@@ -28,7 +28,7 @@ export interface MessageRecord extends StoredMessage {
 interface ActorRecord {
   readonly epoch: number
   readonly state: Omit<StoredState, 'epoch'> | null
-  /** When `expire` may delete this record. It applies only while `state` is null. */
+  /** When cleanup may delete this actor's record. It applies only while the actor has no stored state. */
   readonly expires: number
 }
 
@@ -44,7 +44,9 @@ export const byName = (a: { name: string }, b: { name: string }): number => comp
 export class MemoryTables implements Tables {
   readonly keys: Map<string, KeyRecords> = new Map()
   readonly writers: Map<string, WriterRecord> = new Map()
-  /** The counter from which epochs and the names of tells and events are drawn. It holds the last number used. */
+  /**
+   * The last number drawn from the store-wide counter of fencing tokens (epochs) and ids of stored tells and events.
+   */
   #counter = 0
 
   copy(): MemoryTables {

@@ -5,7 +5,9 @@
 import { InvalidCall } from '../core/errors.ts'
 import type { ActorKey } from './contract.ts'
 
-/** The longest key, and the longest name of a row, receipt or reminder, in bytes of UTF-8. */
+/**
+ * The longest actor key, and the longest name of an actor's row, stored call outcome or reminder, in bytes of UTF-8.
+ */
 export const MAX_NAME_BYTES = 1_000
 /**
  * The longest group name or status, in bytes. With a key and a name, it fits a PostgreSQL index entry (2,704 bytes).

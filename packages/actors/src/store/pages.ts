@@ -17,7 +17,7 @@ export function pageOf<T>(source: Iterable<T>, limit: number, bytesOf: (item: T)
   return { items, more: false }
 }
 
-/** Builds the result of `sweep` from the keys of each group's due messages, without duplicates. */
+/** Merges each group's list of actors that have due messages into one page of actors to wake, without duplicates. */
 export function sweptKeys(byGroup: readonly (readonly ActorKey[])[], limit: number): Page<ActorKey> {
   const unique = new Map(byGroup.flat().map(({ group, key }) => [idOf({ group, key }), { group, key }]))
   return { items: [...unique.values()], more: byGroup.some(keys => keys.length >= limit) }

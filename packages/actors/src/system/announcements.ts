@@ -23,7 +23,10 @@ interface Emitter {
 export class Announcements {
   readonly #emitter: Emitter
   readonly #printer = new Printer()
-  /** The events buffered since `hold`, or undefined if events are delivered at once. */
+  /**
+   * The system events that are buffered during startup, until the program can add listeners; undefined if events are
+   * delivered at once.
+   */
   #held: [event: string, data: unknown][] | undefined
   readonly #observers = new Set<(event: string, data: unknown) => void>()
 

@@ -79,7 +79,7 @@ export interface HubHandle {
   order(order: HubCommand): void
   close(): Promise<void>
 }
-/** Starts a hub, which reports its updates and its failure to `events`. */
+/** Starts the hub (the node's networking thread), which reports membership updates and its own failure to `events`. */
 export type StartHub = (events: { news(update: HubNotification): void; failed(error: Error): void }) => HubHandle
 
 export class Cluster {
@@ -87,8 +87,8 @@ export class Cluster {
   readonly #emit: (event: string, data: unknown) => void
   readonly #onExpelled: () => void
   /**
-   * Lets packages hand off data that only this node has (`whenExpelled`), before the program learns that the node was
-   * expelled. Returns undefined if no handoff is to run.
+   * Runs the `whenExpelled` hooks, which send other nodes the data that only this node has, after the cluster has
+   * declared it down and before the program learns of that. Returns undefined if no hook is to run.
    */
   readonly #lastHandoff: (others: readonly string[]) => Promise<void> | undefined
   readonly #members = new Map<string, MemberState>()
@@ -98,7 +98,7 @@ export class Cluster {
   /** True once this node has left or closed. Updates about other nodes and links are then ignored. */
   #isClosed = false
   #leaving = false
-  /** True once the cluster has expelled this node, or its hub has failed. */
+  /** True once the other nodes have declared this node down, or its hub (its networking thread) has failed. */
   #isExpelled = false
 
   constructor(
@@ -114,7 +114,8 @@ export class Cluster {
   }
 
   /**
-   * Starts the hub and joins the cluster. Resolves with false if this node was declared down before it became a member.
+   * Starts the hub (the node's networking thread) and joins the cluster. Resolves with false if this node was declared
+   * down before it became a member.
    */
   join(start: StartHub, timeoutMs: number, remainingMs: number): Promise<boolean> {
     this.#hub = start({

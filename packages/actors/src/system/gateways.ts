@@ -4,9 +4,9 @@
 // - Neither of those two entries loads the other.
 // - A gateway measures and reports nothing while there are no listeners.
 
-/** A request that a gateway has answered, or a feed that it has opened. */
+/** For metrics: an HTTP request that a gateway has answered, or an event subscription that it has opened. */
 export interface AnsweredRequest {
-  /** The name of the requested door, or empty if no such door exists. */
+  /** The name of the requested door (an actor's endpoint for external callers), or empty if no such door exists. */
   readonly door: string
   readonly ms: number
   /** The error code of the response, or undefined on success. */
@@ -17,7 +17,10 @@ export interface AnsweredRequest {
 export interface ObservedGateway {
   /** The number of calls that wait for their reply. */
   readonly waiting: number
-  /** One door name for each open event subscription (feed), so that metrics can count them by door. */
+  /**
+   * For each open event subscription of a client, the name of its door (exposed endpoint), so that metrics can count
+   * them.
+   */
   readonly followed: readonly string[]
   /** Counts the open connections of the servers that `serve` has started for this gateway. */
   connections(): Promise<number>
@@ -36,7 +39,9 @@ export class Gateways {
   readonly listeners = new Set<(answered: AnsweredRequest) => void>()
 }
 
-/** The key under which a system holds its `Gateways`. */
+/**
+ * The property key under which a system holds its registry of HTTP gateways and other endpoints for external callers.
+ */
 export const gateways: unique symbol = Symbol('gateways')
 /** Returns the gateway registry of a system that `createSystem` has made. */
 export const gatewaysOf = (system: object): Gateways => (system as { readonly [gateways]: Gateways })[gateways]

@@ -5,13 +5,13 @@
 import { MAJORITY_REPORT_TTL_MS, type MajorityReport } from '../hosting/group-majority.ts'
 
 /**
- * The most groups without a majority that `system.health()` lists. A node may have thousands, and a probe's answer
- * should stay small.
+ * The maximum number of replica groups without a quorum that `system.health()` lists. A node may have thousands, and a
+ * probe's answer should stay small.
  */
 const MAX_LISTED_GROUPS = 100
 
 export class GroupHealth {
-  /** The expiry time of each group's report, in ms. */
+  /** For each replica group that has reported a lost quorum: the time in ms at which that report expires. */
   readonly #expiries = new Map<string, number>()
 
   note({ group, hasMajority }: MajorityReport, now: number): void {

@@ -174,8 +174,8 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
 }
 
 /**
- * Returns the addresses on which this node's threads accept direct connections. If the node itself listens on the TCP
- * port, the operating system chooses the threads' ports.
+ * Returns the addresses on which this node's threads accept direct connections from threads of other nodes. If the node
+ * itself listens on the TCP port, the operating system chooses the threads' ports.
  */
 function reachOf(listen: readonly string[], advertise: readonly string[], isOver: boolean): Reach {
   const tcp = (list: readonly string[]) =>
@@ -188,7 +188,10 @@ function reachOf(listen: readonly string[], advertise: readonly string[], isOver
   }
 }
 
-/** The options that conflict with `over`, each with the job that the server does instead, for the error message. */
+/**
+ * The node options that cannot be combined with `over` (cluster traffic through a server such as NATS), each with the
+ * job that the server does instead, for the error message.
+ */
 const CONFLICTS_WITH_TRANSPORT = {
   join: 'finds the other nodes',
   secret: 'says who may come in',

@@ -74,7 +74,7 @@ export function aboveZero(call: string, name: string, value: unknown, fallback: 
 //
 // Invariant: 0 and Infinity both mean never; validation turns 0 into Infinity.
 export interface ThreadOptions {
-  /** Whether a new thread takes the place, and the number, of a host thread that is lost. @default `true` */
+  /** Whether a new worker thread replaces one that is lost, and takes over its thread number. @default `true` */
   replaceThreads?: boolean
   /**
    * After how many ms without a pause a thread counts as blocked, which is the event `threadBlocked`. 0 or Infinity:

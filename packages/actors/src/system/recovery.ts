@@ -28,8 +28,8 @@ export interface PreparedNode {
 }
 
 /**
- * Starts the recovery from one disk that the options request, unless it has run before. Returns the node's lineage,
- * which identifies the cluster's last recovery, so that disks from before it are refused. Throws InvalidCall.
+ * If `recover` is set and has not run before, starts to rebuild the cluster from one node's disk. Returns the node's
+ * lineage, which identifies the cluster's last recovery, so that disks from before it are refused. Throws InvalidCall.
  */
 export async function prepareNode({ name, recover }: NodeOptions, dataDir: string | undefined): Promise<PreparedNode> {
   if (recover !== undefined) checkRecover(recover)

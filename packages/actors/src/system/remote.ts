@@ -11,9 +11,9 @@ import type { Sends } from '../hosting/host.ts'
 /** A handle on another cluster that uses the same NATS server, as returned by `system.remote('eu')`. */
 export interface RemoteCluster {
   /**
-   * Finds the actor behind a door of that cluster, or the one with this `key` if the door leads to a group. The ref
-   * works in all of this cluster. Rejects with an error that says what is missing: its code is `unreachable` if nobody
-   * answers for the cluster, and `not-found` if it exposes no such door.
+   * Finds the actor that the other cluster exposes under the name `door`, or the one with this `key` if that names a
+   * group. The ref works in all of this cluster. Rejects with an error that says what is missing: its code is
+   * `unreachable` if nobody answers for the cluster, and `not-found` if it exposes no such door.
    */
   lookup<B extends AnyBehavior>(b: B, door: string, key?: string): Promise<Ref<B>>
 }

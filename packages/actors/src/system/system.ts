@@ -95,24 +95,32 @@ export interface System extends Omit<Scope, 'spawn'>, Clustered, AsyncDisposable
 /** Requires all members of `T`, with any types. */
 export type Methods<T> = { readonly [K in keyof T]: unknown }
 
-/** The logical threads of a system without host threads: none. */
+/**
+ * The empty table of worker threads and their replacements, for a system that runs all actors on the calling thread.
+ */
 const NO_LOGICAL_THREADS = { lines: [] } as unknown as LogicalThreads
 
 /** The default time limit for joining a cluster. */
 const JOIN_TIMEOUT_MS = 10_000
 /** The default time limit for moving all actors off this node. */
 const DRAIN_TIMEOUT_MS = 30_000
-/** The drain deadline of the temporary node as which an expelled process rejoins the cluster to hand off its data. */
+/**
+ * A process that was declared down rejoins the cluster as a temporary node, to hand off data that only it has. This is
+ * that node's time limit for moving its actors away when it leaves again.
+ */
 const HANDOFF_DRAIN_TIMEOUT_MS = 1_000
 /**
  * The events that are not printed for the temporary node as which an expelled process rejoins the cluster to hand off
  * its data.
  */
 const SUPPRESSED_EVENTS = ['nodeChanged', 'minority', 'expelled', 'linkFailed', 'deadLetter', 'log', 'fault'] as const
-/** How long host threads get to exit by themselves after their actors have stopped. */
+/**
+ * At shutdown: how long worker threads get to exit by themselves after their actors have stopped, before they are
+ * terminated.
+ */
 const THREAD_EXIT_TIMEOUT_MS = 1_000
 
-/** Implements `createSystem` on any thread that is not a host thread. */
+/** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
 export async function startSystem(options: SystemOptions): Promise<System> {
   const within = options.node?.within ?? JOIN_TIMEOUT_MS
   const until = performance.now() + within

@@ -20,7 +20,10 @@ export type MakeCore = (platform: ThreadPlatform, limits: SystemLimits) => Core
 
 const plain: MakeCore = (platform, limits) => new Core(platform, limits)
 
-/** Returns the factory of cores: the `makeCore` export of the module at this URL, or by default the plain one. */
+/**
+ * Returns the factory of each thread's actor runtime: the `makeCore` export of the tracing module at this URL, or by
+ * default the one without tracing.
+ */
 export async function coreMaker(module: string | undefined): Promise<MakeCore> {
   if (module === undefined) return plain
   const { makeCore } = (await import(module)) as { makeCore: MakeCore }

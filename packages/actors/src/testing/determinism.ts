@@ -58,7 +58,10 @@ export function assertDeterministic<I extends unknown[], S, H>(
 
 class Run {
   readonly #actor: RecordedActor
-  /** Selects which of the two sets of fake globals this run uses. */
+  /**
+   * Selects which of two sets of fake clocks and random generators this copy sees, so that a handler that uses them
+   * diverges.
+   */
   readonly #variant: 0 | 1
 
   constructor(behavior: BehaviorValue, variant: 0 | 1) {

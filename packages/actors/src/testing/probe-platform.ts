@@ -10,7 +10,9 @@ import { EPOCH } from './simulation/platform.ts'
 import { SimSymbols } from './simulation/symbols.ts'
 
 export const PROBE_THREAD = 0
-/** The imaginary thread of all actors other than the probed one. */
+/**
+ * The number of a thread that does not exist. All actors but the one under test are placed there, so they never run.
+ */
 export const OTHER_THREAD = 1
 
 export interface Fault {
@@ -18,7 +20,7 @@ export interface Fault {
   readonly error: unknown
 }
 
-/** The core that runs on a `ProbePlatform`. */
+/** The actor runtime (core) of a probe, which runs one actor in a test, as its `ProbePlatform` sees it. */
 interface ProbeCoreView extends Core {
   readonly faults: Fault[]
   runInPlace(): void
@@ -91,7 +93,8 @@ export class ProbePlatform implements ThreadPlatform {
     if (event === 'fault') this.core.faults.push(data as Fault)
   }
   readonly codec: FrameCodec = {
-    // Outgoing values have already been checked and copied, and their frames are never read.
+    // A probe needs no serialization: outgoing values are already checked and copied, and the encoded bytes are never
+    // read.
     writeFlat: () => -1,
     packInto: () => ({ bytes: new Uint8Array(0), start: 0, end: 0 }),
     findLoss: () => undefined,

@@ -27,7 +27,7 @@ export function stub<P>(answers: Answers<P>): Ref<P> {
   return new StubRef(answers, new StubAddress(), undefined) as unknown as Ref<P>
 }
 
-/** A core that records the messages that its actor sends to stubs. */
+/** A core (a thread's actor runtime) that records the messages that its actor sends to stubs. */
 export interface Recorder {
   record(to: ActorId, method: string, args: readonly unknown[]): void
 }
@@ -68,7 +68,9 @@ class StubRef extends ActorRef {
   override get ask(): object {
     return this.#asks
   }
-  /** Ignores the options: a stub replies as soon as its answer does, whatever the deadline. */
+  /**
+   * Ignores the options: a stub replies as soon as the test's function for the method returns, whatever the deadline.
+   */
   override with(): this {
     return this
   }
@@ -84,7 +86,8 @@ class StubRef extends ActorRef {
     watchers?.clear()
   }
   /**
-   * Runs the answer of a tell. Unlike an actor's fault, its error is thrown to the sender, so that the test sees it.
+   * Runs the stub's function for a tell. Unlike an actor's fault, its error is thrown to the sender, so that the test
+   * sees it.
    */
   #tell(method: string, args: unknown[]): void {
     void this.#call(method, args)

@@ -13,14 +13,14 @@ import { handleAnswer, startBallot, newProposer, type ProposerStep, type Propose
 import type { Quorums } from '../quorum.ts'
 
 /**
- * An action that the host of a `Decree` must carry out after a call: store, send, learn the decided value, or call
- * again later.
+ * An action that the code using a `Decree` (single-value Paxos) must carry out after a call: store, send, learn the
+ * decided value, or call again later.
  */
 export type Effect<Value> =
   | { readonly do: 'persist'; readonly state: AcceptorState<Value> }
   | { readonly do: 'send'; readonly to: string; readonly message: Message<Value> }
   | { readonly do: 'decided'; readonly value: Value }
-  /** Asks the host to call `hurry` after `ms`, unless a value is decided by then. */
+  /** Asks the caller to set a retry timer: call `hurry` after `ms`, unless a value is decided by then. */
   | { readonly do: 'wake'; readonly ms: number }
 
 /**

@@ -36,7 +36,9 @@ export class BackupFolder {
   }
   async finish(): Promise<void> {
     for (const store of await Promise.all(this.#stores.values())) {
-      await store.sync() // so that the store knows all its logs before it marks them as copies
+      // sync first, so that the store knows all its logs before it marks them as backup copies, which may be out of
+      // date
+      await store.sync()
       store.doubt()
       await store.sync()
     }

@@ -19,8 +19,8 @@ export interface ReplicaHost<Command, Reply> {
   /** Called when an effect may be carried out. Every effect but a `send` is delivered during `perform`. */
   deliver(effect: Other<Command, Reply>): void
   /**
-   * Called when the disk is `full` or has `failed`, which ends the incarnation. No send that waited for a sync has
-   * left.
+   * Called when the disk is `full` or has `failed`, which ends this run of the replica. Messages that waited for a disk
+   * sync have not been sent.
    */
   failed(error: StoreError): void
 }

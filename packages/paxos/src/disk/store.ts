@@ -44,7 +44,8 @@ export class Store extends LogStore {
    * the store keeps in memory, so reading it needs no disk access.
    */
   setNote(name: string, note: object): void {
-    if (this.outline(name) === undefined) this.forget(name) // a damaged note would otherwise stay lost
+    // delete a damaged entry first; otherwise it would still count as lost after it is rewritten
+    if (this.outline(name) === undefined) this.forget(name)
     super.write(name, [{ do: 'persist', record: { promised: note, decided: 0 } }])
   }
   /**

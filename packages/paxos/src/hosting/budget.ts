@@ -5,7 +5,7 @@
 export class Budget {
   readonly #perMs: number
   readonly #burst: number
-  /** The time in ms at which the balance is, or was, 0. */
+  /** The time in ms at which this token bucket's balance is, or was, 0. The current balance is derived from it. */
   #emptyAt = -Infinity
 
   /** The bucket gains `perMs` units each ms, and holds at most `burst` units. */

@@ -28,14 +28,20 @@ export interface PendingWrite extends WaitingCall {
    * did not run. Undefined if the call was never sent.
    */
   open?: number
-  /** True for a tell from another group. The proxy never abandons such a tell, and the group drops duplicates. */
+  /**
+   * True for a tell from another replicated actor. It is retried without a time limit, and the receiver drops
+   * duplicates by its sequence number.
+   */
   readonly isNumbered?: boolean
-  /** Set on the last tell of a `NumberedBatch`. Resolves when the group has applied that tell. */
+  /**
+   * Set on the last of a batch of tells from another replicated actor. Resolved when that tell has been applied, which
+   * acknowledges the batch to its sender.
+   */
   readonly arrived?: Later<void> | undefined
   /** The call's idempotency key. A caller may repeat such a call through any client. */
   readonly key?: CallKey | undefined
 }
-/** Tells from another group, with the reply that acknowledges all of them. */
+/** A batch of tells from another replicated actor, with the one reply that acknowledges all of them to their sender. */
 export interface NumberedBatch {
   readonly commands: readonly Sealed[]
   readonly arrived: Later<void>
@@ -63,11 +69,14 @@ export interface ProxyState {
   ballot: Ballot | undefined
   /** True if the proxy reaches the leader through another replica (relay.ts). */
   isRelayed: boolean
-  /** True if the presumed leader did not answer. The proxy accepts a relay until a leader answers directly. */
+  /**
+   * True if the presumed leader did not answer this client. Until a leader answers directly, the client accepts a
+   * follower's offer to forward its calls.
+   */
   isCutOff: boolean
   /** By replica id: until when the proxy ignores other replicas' claims that this replica leads. */
   readonly ruledOut: Map<string, number>
-  /** The incarnation of the leader that has answered; 0 before its first answer. */
+  /** Identifies the leader's current run, so that a change reveals a restart; 0 before the leader's first answer. */
   incarnation: number
   /** The session's id; 0 until one is open. `isOpening` keeps the proxy from requesting a second one. */
   session: number
@@ -86,7 +95,10 @@ export interface ProxyState {
   searchedAt: number
   searchDelayMs: number
   size: number
-  /** When the leader last answered, or was first sent a call, in ms by `clock`. */
+  /**
+   * When the leader last answered or, after an idle time, was first sent a call; in ms by `clock`. The timeout for a
+   * silent leader counts from here.
+   */
   lastContactAt: number
   /** When the proxy last asked all replicas who leads, in ms by `clock`. */
   inquiredAt: number

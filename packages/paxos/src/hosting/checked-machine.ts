@@ -17,7 +17,10 @@ import { ReportQueue } from './reports.ts'
 
 /** Why a replica's state differs from the group's. A snapshot must cover `slot` to repair it. */
 export type Divergence =
-  /** A hash differs, caused by one of `handlers`. `version` is that of the behavior that answered the calls. */
+  /**
+   * This replica's hash of the results or the state differs from the leader's, caused by one of `handlers`. `version`
+   * is that of the behavior that the leader ran.
+   */
   | { readonly kind: 'result' | 'state'; readonly slot: number; readonly handlers: string[]; readonly version: number }
   /**
    * Replaying the log reproduces the replies of an earlier `version` of the behavior, but the `upgrade` hook would
@@ -37,7 +40,7 @@ interface Turn {
 const SMALL_STATE_VALUES = 500
 /** The fraction of elapsed time that a leader may spend hashing a large state for checksums. */
 const HASHING_MS_PER_MS = 0.02
-/** The burst allowance: how many ms of hashing may be spent before HASHING_MS_PER_MS limits it. */
+/** The ms that a leader may spend hashing its state in one burst, before the rate limit HASHING_MS_PER_MS applies. */
 const HASHING_MS_BURST = 50
 /** The minimum hashing cost charged per value, because a simulated clock does not advance during hashing. */
 const MIN_MS_PER_VALUE = 0.000_05
@@ -54,7 +57,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   readonly #timed: Machine<Sealed, Sealed>
   readonly #now: () => number
   divergence: Divergence | undefined = undefined
-  /** The slot of the latest turn that may have changed the state. */
+  /** The log slot of the latest handler run that may have changed the state. */
   lastTurn = 0
   /**
    * True if this replica leads and has caught up. Its results then go to callers, and other replicas check theirs
@@ -80,10 +83,14 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** The last applied slot. `#restored` is the last slot that the latest restored snapshot covers. */
   #slot = 0
   #restored = 0
-  /** The turns that no checksum covers yet. The list is complete from slot `#from` on. */
+  /**
+   * The hashed handler results that no checksum of the leader covers yet. The list is complete from slot `#from` on.
+   */
   #turns: Turn[] = []
   #from = 1
-  /** Turns up to this slot match a checksum, or ran while this replica was the leader. */
+  /**
+   * Handler results up to this slot match the leader's checksum, or were produced while this replica was the leader.
+   */
   #trusted = 0
   /** Checksums of slots that are not applied yet, in slot order. */
   #expected: Checksum[] = []
@@ -94,8 +101,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   /** The handlers that have run since the last checksum of the state. */
   readonly #unhashed = new Set<string>()
   /**
-   * The handlers that have been followed by a hash of the state since the group was last idle. A turn of any other
-   * handler forces such a hash.
+   * The handlers after which the state has been hashed since the group was last idle. The first run of any other
+   * handler forces a hash, to detect diverging replicas early.
    */
   readonly #covered = new Set<string>()
   #hasNewHandler = false
@@ -108,8 +115,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     this.#timed = timed
     group.onTurn = (handler, hash) => this.#noteTurn(handler, hash)
     group.onReport = (report, isChecked) => {
-      // a follower queues the report only if a checksum will cover the turn; otherwise it could not tell whether a
-      // leader has already published it
+      // a follower queues a fault or dead letter only if the leader's checksum will cover the call; otherwise it could
+      // not tell whether a leader has already published it
       if (this.isAuthor || (isChecked && this.divergence === undefined)) this.reports.add(this.#slot, report)
     }
   }
@@ -150,7 +157,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       this.divergence = { kind: 'unreadable', slot, reason: error instanceof Error ? error.message : String(error) }
     }
   }
-  /** Accepts the replayed state as the group's state, which ends a divergence. */
+  /** Accepts the state from replaying the log as correct, although it did not match the recorded checksums. */
   acceptReplay(): void {
     this.#restart(this.#slot)
   }
@@ -251,7 +258,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
       this.#stateHash = hashed.hash
       return hashed
     } catch {
-      return { hash: 0, size: 0 } // the `snapshot` hook throws on every replica, and the next snapshot reports it
+      // a placeholder hash: the `snapshot` hook throws alike on every replica, and the next snapshot reports the error
+      return { hash: 0, size: 0 }
     }
   }
 
@@ -298,7 +306,8 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
     return { kind: 'unreadable', slot: to, reason, version }
   }
   #compareResults({ from, to, handlers, version }: Checksum): Divergence | undefined {
-    if (from < this.#from) return undefined // a snapshot or another checksum covers part of this range
+    // skip the comparison: the results of part of these slots are gone, as a snapshot or another checksum covers them
+    if (from < this.#from) return undefined
     const sums = this.#sums(from, to)
     const differing = handlers.filter(([name, sum]) => sums.get(name) !== sum && !this.#group.isReadonly(name))
     return differing.length === 0

@@ -9,7 +9,7 @@ import type { Answered } from '@troupe/actors/hosting'
 export type Command =
   /** Creates the behavior's state. Does nothing if the state exists. */
   | readonly ['begin', init: unknown]
-  /** Sets the key that handlers see as `ctx.key` from now on. */
+  /** Sets the entity key (the actor's id in a sharded set) that handlers see as `ctx.key` from now on. */
   | readonly ['key', key: string]
   | readonly [
       'call',
@@ -61,7 +61,9 @@ export interface Checksum {
   readonly state?: number
   /** The version of the leader's behavior. */
   readonly version: number
-  /** Why the leader cannot snapshot its state. Newer code quotes this when it refuses to open the group. */
+  /**
+   * Why the leader cannot snapshot its state. If newer code later cannot replay the log, its error message quotes this.
+   */
   readonly unstorable?: string
 }
 

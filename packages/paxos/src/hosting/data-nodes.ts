@@ -11,8 +11,8 @@ import { nodeOf, type ReplicaSpec } from './replica-spec.ts'
 export interface DataNodes {
   readonly nodes: readonly string[]
   /**
-   * The founding nodes of groups that were created before this list was introduced. They may or may not still have
-   * replicas.
+   * The nodes on which groups were first created, for groups older than the stored list of nodes with data. They may or
+   * may not still have replicas.
    */
   readonly founders: readonly string[]
   /**
@@ -52,7 +52,10 @@ export function isSameList(a: DataNodes, b: DataNodes): boolean {
   return JSON.stringify(unionOf([a])) === JSON.stringify(unionOf([b]))
 }
 
-/** Reads the list from the store. If the store has none, derives it from `specs`, the store's replica specs. */
+/**
+ * Reads the list of nodes that may have replicas on disk. If the store has none, derives it from `specs`, the
+ * configurations of the store's replicas.
+ */
 export function readDataNodes(store: Store, specs: () => readonly ReplicaSpec[]): DataNodes {
   const stored = store.note(DATA_NODES_NAME) as DataNodes | undefined
   if (stored !== undefined) return stored

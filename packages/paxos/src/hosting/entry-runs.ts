@@ -8,7 +8,10 @@ import type { Accept, Entry, LogMessage } from '../log/messages.ts'
 
 /** Consecutive commands of one session, numbered from `first`. */
 type Run = readonly [time: number, session: number, answered: number, first: number, commands: Sealed[]]
-/** An `accept` message with its entries in `runs`. An entry that is not a command is sent unchanged. */
+/**
+ * An `accept` message in compact form: consecutive commands of one session share a header (a run). An entry that is not
+ * a command is sent unchanged.
+ */
 interface AcceptRuns extends Accept<Sealed> {
   readonly runs: readonly (Run | Entry<Sealed>)[]
 }
@@ -31,7 +34,10 @@ export function encodeRuns(message: Accept<Sealed>): AcceptRuns {
   return { ...message, entries: [], runs }
 }
 
-/** Expands the runs of an `accept` message into plain entries. Returns other messages unchanged. */
+/**
+ * Expands a compact `accept` message, whose commands are grouped by session, into plain entries. Returns other messages
+ * unchanged.
+ */
 export function decodeRuns(message: LogMessage<Sealed>): LogMessage<Sealed> {
   if (message.kind !== 'accept' || !('runs' in message)) return message
   const { runs, ...rest } = message as AcceptRuns

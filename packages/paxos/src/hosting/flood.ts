@@ -8,24 +8,24 @@
 // - Calls that time out count as refused.
 // - A period without any answer, as during an election, does not start a flood.
 
-/** The length of a period in which refusals and answers are counted. */
+/** The length of a sampling period, in which refused and answered calls are counted to detect sustained overload. */
 const PERIOD_MS = 150
 /** This many consecutive overloaded periods start a flood (sustained overload), and as many without refusals end it. */
 const PERIODS_TO_SWITCH = 2
-/** A period is overloaded if it has more than this many refusals per answer. */
+/** A sampling period counts as overloaded if it has more than this many refused calls per answered call. */
 const OVERLOAD_REFUSAL_RATIO = 1 / 4
 
 export class Flood {
   /** How many calls were answered in the current period. */
   answered = 0
   #since = 0
-  /** The total of refusals at the start of the current period. */
+  /** The running total of refused calls at the start of the current sampling period. */
   #refused = 0
-  /** Consecutive periods with many refusals, up to PERIODS_TO_SWITCH. */
+  /** Consecutive sampling periods with many refused calls. At PERIODS_TO_SWITCH the overload counts as sustained. */
   #overloadedPeriods = 0
   /**
-   * Consecutive periods without refusals, counted to detect the end of a flood. One is not enough, as a stalled thread
-   * also refuses nothing.
+   * Consecutive sampling periods without refused calls, counted to detect the end of sustained overload. One is not
+   * enough, as a stalled thread also refuses nothing.
    */
   #quietPeriods = 0
 
@@ -33,8 +33,8 @@ export class Flood {
     return this.#overloadedPeriods === PERIODS_TO_SWITCH
   }
   /**
-   * Updates the detector. Call it regularly while calls wait or a flood lasts. `refusals` is the running total. Returns
-   * the number of answers in the period if one has just ended.
+   * Updates the overload detector. Call it regularly while calls wait or the overload lasts. `refusals` is the running
+   * total of refused calls. Returns the number of answers in the sampling period if one has just ended.
    */
   measure(refusals: number, now: number): number | undefined {
     if (now - this.#since < PERIOD_MS) return undefined

@@ -69,15 +69,15 @@ interface State {
    * How many consecutive checks lacked an answer from a node or replica that is up. Sets the backoff between checks.
    */
   unanswered?: number
-  /** True if a program has opened or called the group since this supervisor started. */
+  /** True if a program has spawned (opened) or called this replicated actor since this supervisor started. */
   isOpened?: true
   /** The `nodes` option of the latest `open` call. Restricts where a recovered group may add replicas. */
   allowedNodes?: readonly string[] | undefined
   /** Nodes on which a recovered group could not start a replica. */
   unfitNodes?: string[] | undefined
   /**
-   * How many checks have found all replicas of a keyed actor. Unless a program has opened it, the time between checks
-   * doubles with each.
+   * How many health checks have found all replicas of a sharded entity. Unless a program has spawned or called it, the
+   * time between checks doubles with each.
    */
   calmLooks?: number
   /** True if the error about two groups with this name has been logged. */
@@ -102,8 +102,8 @@ const DEGRADED_CHECK_INTERVAL_MS = 1_000
 /** The time between checks during a reconfiguration. */
 const BUSY_CHECK_INTERVAL_MS = 100
 /**
- * The time between checks of a healthy keyed actor's group. Longer than HEALTHY_CHECK_INTERVAL_MS, as there may be
- * thousands of such groups.
+ * The time between health checks of the replicas of a healthy sharded entity. Longer than HEALTHY_CHECK_INTERVAL_MS, as
+ * there may be thousands of entities.
  */
 const KEY_CHECK_INTERVAL_MS = 300_000
 /**
@@ -148,7 +148,10 @@ const groupSupervisor = composed<GroupSpec, GroupSupervisor>(import.meta, 'warde
         const { due, nodes } = ctx.state
         if (clock(ctx) >= due || nodes !== nodesOf(ctx).join()) return checkGroup(ctx, kind, spec.group)
       },
-      /** Receives whether a silent node has started its replica registry, and if so schedules a check. */
+      /**
+       * Receives the result of starting the replica registry on a node that did not answer. On success, schedules a
+       * health check of the group.
+       */
       heard(ctx, isThere) {
         if (isThere) scheduleCheck(ctx, retryDelay(ctx.state))
       },
@@ -173,7 +176,8 @@ async function open(ctx: SupervisorContext, kind: ReplicaKind, requested: GroupS
   const { group } = requested
   ctx.state.isOpened = true
   ctx.state.allowedNodes = requested.nodes
-  if (ctx.state.isCalm === true) return // most callers only want to find the group
+  // skip the health check if all replicas are known to run, as most callers only want to find the group
+  if (ctx.state.isCalm === true) return
   let status = await groupStatus(ctx, kind, group, true)
   if (status.members.length === 0 && status.silent.length > 0)
     status = await groupStatus(ctx, kind, group, true, FOUNDING_DEADLINE_MS)
@@ -296,8 +300,8 @@ function keyCheckDelay(state: State): number {
     : Math.min(DEGRADED_CHECK_INTERVAL_MS * 2 ** (state.calmLooks - 1), KEY_CHECK_INTERVAL_MS)
 }
 /**
- * True if a keyed actor that no program has opened is idle on all replicas. False while any node runs release 8, which
- * would fail to open a key whose supervisor stops meanwhile.
+ * True if a sharded entity that no program has spawned or called is idle on all replicas. False while any node runs
+ * release 8, which would fail to reach an entity whose supervisor stops meanwhile.
  */
 function canPassivate(ctx: SupervisorContext, { report: { replicas, decided } }: GroupStatus): boolean {
   if (ctx.state.isOpened === true || nodesWithQueries(ctx).length < sites(ctx).length) return false

@@ -10,7 +10,7 @@ import { Refusal } from '@troupe/actors'
 import { RecentKeys, type Sealed, type StoredRecentKeys } from '@troupe/actors/hosting'
 import { GroupRefused } from './group-errors.ts'
 
-/** How long an idempotency key is remembered, in log time. */
+/** How long an idempotency key is remembered after its call was applied, measured by the timestamps of log entries. */
 const KEY_RETENTION_MS = 300_000
 /** The most answers kept for repeats of calls with an idempotency key. The oldest is evicted first. */
 const MAX_ANSWERS = 10_000
@@ -31,7 +31,10 @@ interface KeyedAnswerWire {
   /** A hash of the call's arguments, to detect an idempotency key that is reused for other arguments. */
   readonly digest?: string
 }
-/** The table as plain data in a snapshot, so the names are fixed. `lost` is the log time of the last evicted answer. */
+/**
+ * The answers to calls with idempotency keys, as plain data in a snapshot, so the names are fixed. `lost` is the log
+ * timestamp of the last evicted answer.
+ */
 export interface StoredAnswers {
   readonly lost: number | undefined
   readonly known: readonly (readonly [key: string, known: KeyedAnswerWire])[]
@@ -45,7 +48,9 @@ export class KeyedAnswers {
   /** The idempotency keys whose answers were evicted. A repeat with such a key is refused instead of running again. */
   readonly #dropped = new RecentKeys(KEY_RETENTION_MS)
   #bytes = 0
-  /** The log time of the last evicted answer. */
+  /**
+   * The log timestamp of the last answer evicted for lack of room. Repeats of calls up to that time may find no answer.
+   */
   #evictedUpTo: number | undefined = undefined
 
   get(key: string): Sealed | undefined {

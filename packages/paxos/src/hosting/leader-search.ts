@@ -29,7 +29,7 @@ const RULED_OUT_MS = 250
 export function idOf(ref: Ref<ReplicaEndpoint> | undefined): string | undefined {
   return (ref as AnyRef | undefined)?.id
 }
-/** Asks all known replicas who leads. If this client is cut off from the leader, also asks them for a relay. */
+/** Asks all known replicas who leads. If this client cannot reach the leader, also asks them to forward its calls. */
 export function askForLeader({ state }: ProxyContext, now: number): void {
   state.inquiredAt = now
   const needsRelay = state.isCutOff && state.leader === undefined
@@ -49,7 +49,7 @@ export function isBetterLeader(
   // a follower may reach a leader that this client cannot, or may have older information than this thread
   if (!isItself && (state.isCutOff || isPlaceGone(ctx, leader) || isRuledOut(ctx, leader))) return false
   if (state.leader === undefined) return true
-  // ignore an offered relay, as the proxy already has a leader
+  // ignore a follower's offer to forward calls, as the proxy already has a leader
   if (isRelayed) return false
   if (state.isRelayed || ballot === undefined) return isItself
   // a replica that was stalled may still believe that it leads

@@ -156,7 +156,7 @@ export const nodeReplicas = behavior(import.meta, {
     },
     lives,
     gone(ctx, member: string, ...rest: unknown[]): void {
-      // a watch that has moved here from release 8 carries no group
+      // search all groups if the group is not given: a watch set up by release 8, before this actor moved, lacks it
       remove(ctx.state.running, member, typeof rest[0] === 'string' ? rest[0] : undefined)
     },
     /** Writes a replica's records, and replies when they are on disk. */
@@ -188,7 +188,7 @@ export const nodeReplicas = behavior(import.meta, {
       await spawnRoot(ctx, await behaviorNamed(ctx, STARTER_NAME), undefined, { pinned: true }).catch(() => {})
     },
   },
-  // `begins` waits for the disk, and must delay neither other starts nor writes
+  // these handlers interleave: `begins` waits for the disk, and must delay neither other replicas' starts nor writes
   options: Object.fromEntries(
     ['running', 'seats', 'thread', 'begins', 'lives', 'gone', 'write', 'forget'].map(name => [
       name,
@@ -205,7 +205,8 @@ export function stateOf(store: Store | undefined, folder = ''): State {
   const seats: ByGroup<ReplicaSpec> = new Map()
   for (const spec of store === undefined ? [] : storedSpecs(store)) {
     put(seats, spec, spec)
-    store!.trust(specName(spec.member)) // a spec never changes, so a restored backup of it is valid
+    // a replica's configuration (spec) never changes, so even a copy from a restored backup is up to date
+    store!.trust(specName(spec.member))
   }
   return { running: new Map(), seats, store, folder, isCopyTold: false }
 }
@@ -279,7 +280,8 @@ function reportDataLoss(ctx: ReplicasContext, { group, member, founders }: Repli
   )
 }
 function forget({ state: { store, seats } }: ReplicasContext, member: string): void {
-  store?.forget(specName(member)) // first, as a spec without its log cannot be started
+  // delete the replica's configuration (spec) first, as a spec left without its log could not be started
+  store?.forget(specName(member))
   store?.forget(member)
   store?.forget(wakeName(member))
   remove(seats, member)

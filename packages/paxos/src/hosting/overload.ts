@@ -44,7 +44,7 @@ function fits({ flood, window, writeSpeed, readSpeed }: ProxyState, kind: Kind, 
 export function reviewLoad(ctx: ProxyContext, now: number): void {
   const { state } = ctx
   const { flood, window } = state
-  // a flood counts as saturation, although shedding keeps the queues short
+  // under sustained overload the group counts as saturated, although load shedding keeps the queues short
   state.writeSpeed.measure(flood.isOn || state.pending.size > window.writes, now, window.writes)
   state.readSpeed.measure(flood.isOn || state.reading.size > window.reads, now, window.reads)
   state.refusal = undefined
@@ -59,7 +59,8 @@ export function reviewLoad(ctx: ProxyContext, now: number): void {
 function shedWrites(state: ProxyState): void {
   const { pending, reading } = state
   const all = [...pending]
-  // calls that a replica may have seen must keep their numbers
+  // shed only calls after the last one ever sent, as calls that a replica may have seen must keep their sequence
+  // numbers
   const unsent = all.slice(all.findLastIndex(([, { open }]) => open !== undefined) + 1)
   if (unsent.length === 0) return
   for (const [number] of unsent) pending.delete(number)

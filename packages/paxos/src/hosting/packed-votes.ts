@@ -13,7 +13,10 @@ import type { StoreEffect } from '../log/storage.ts'
 
 type Votes = readonly Vote<Entry<Sealed>>[]
 type Record = Extract<StoreEffect<Sealed>, { do: 'persist' }>['record']
-/** A `StoreEffect` whose votes are already encoded. They are sealed, so they reach the store without being copied. */
+/**
+ * A disk write whose votes are already encoded. The bytes are wrapped as `Sealed` (immutable, serialized), so they
+ * reach the store without being copied.
+ */
 export type PackedEffect =
   | Extract<StoreEffect<Sealed>, { do: 'snapshot' }>
   | {
@@ -53,7 +56,10 @@ function templateOf(ballot: Ballot): Uint8Array {
   }
   return template.bytes
 }
-/** This and the next four constants are the offsets of the template's numbers, in bytes back from its end. */
+/**
+ * This and the next four constants locate the numeric fields in a vote's cached encoding (the template), in bytes back
+ * from its end.
+ */
 const LENGTH_OFFSET = LENGTH_BYTES - 1
 const NUMBER_OFFSET = packStored('command').length + 1 + packStored('bytes').length + LENGTH_BYTES + FLOAT_BYTES - 1
 const ANSWERED_OFFSET = NUMBER_OFFSET + packStored('number').length + FLOAT_BYTES

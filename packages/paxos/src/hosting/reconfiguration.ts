@@ -45,9 +45,9 @@ export function spreadOverZones(nodes: readonly string[], zoneOf: (node: string)
 }
 
 /**
- * Returns the founders to start after an interrupted founding, in which too few started to decide anything. `members`
- * are those that exist, and `decided` has the last decided slot of each that answered. Returns none if a member did not
- * answer, as it may know of a decision.
+ * Returns the initial replicas still to start after a group's creation was interrupted, with too few started to decide
+ * anything. `members` are those that exist, and `decided` has the last decided slot of each that answered. Returns none
+ * if a member did not answer, as it may know of a decision.
  */
 export function unstartedFounders(
   founders: readonly string[],

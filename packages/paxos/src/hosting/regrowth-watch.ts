@@ -15,7 +15,7 @@ import type { ReplicaBehavior } from './replica-actor.ts'
 import { askStore } from './store-queries.ts'
 
 interface State {
-  /** The groups that may still lack a replica; undefined before the first check. */
+  /** The groups, rebuilt from one surviving disk, that may still lack a replica; undefined before the first check. */
   groups: string[] | undefined
   /** The running nodes that have been notified that all recovered groups have their replicas again. */
   told: string[]
@@ -59,8 +59,9 @@ async function groupsToWatch(ctx: WatchContext): Promise<string[]> {
   return (await askStore(onNode, { for: 'schedule' })).map(({ spec }) => spec.group)
 }
 /**
- * True if a recovered group may still lack replicas. Such a group's replica is always scheduled to start at once
- * (wake-notes.ts), so a replica scheduled that way counts as growing unless its status shows otherwise.
+ * True if a group that was rebuilt from one surviving disk may still lack replicas. Its replica is always marked on
+ * disk to start at once (wake-notes.ts), so a replica with that mark counts as growing unless its status shows
+ * otherwise.
  */
 async function isGrowing(ctx: WatchContext, group: string): Promise<boolean> {
   const onNode = await nodeReplicasOf(ctx, environmentOf(ctx).node)

@@ -61,7 +61,7 @@ const relay = behavior(import.meta, {
   options: { answers: { interleave: true }, settled: { interleave: true } },
   supervision: { onFault: 'resume' },
 })
-// these messages may be dropped: the client retries over whichever route exists then
+// these messages may be dropped without a dead letter: the client retries, directly or through another replica
 expendable('detour to a leader', ['open', 'submit', 'read', 'waits', 'leads', 'answers', 'settled'])
 
 /**
@@ -77,7 +77,7 @@ interface RelayRequest {
   readonly relay: Ref<typeof relay> | undefined
 }
 
-/** The relays that one replica runs for its clients. */
+/** The forwarding actors (relays) that one follower runs for clients that cannot reach the leader directly. */
 export class Relays {
   readonly #ctx: Context
   /** Returns the leader that this replica follows. Undefined if it knows none, or leads itself. */

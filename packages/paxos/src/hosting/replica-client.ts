@@ -55,13 +55,17 @@ import { enqueueNumbered, takeProbe } from './numbered-tells.ts'
 import { admit, reviewLoad } from './overload.ts'
 import type { ReplicaEndpoint, NumberedKey, ReplicaResponse } from './replica-driver.ts'
 
-/** The proxy's routing key for ordinary calls. */
+/** The tag, passed in place of an entity key, that marks a message to a replicated actor as an ordinary call. */
 export const CALL = ''
-/** The proxy's routing key for reads that any replica may answer. */
+/** The tag, passed in place of an entity key, that marks a message as a read that any replica may answer. */
 export const STALE = 'stale'
-/** The proxy's routing key for creating the group's state. */
+/**
+ * The tag, passed in place of an entity key, that marks a message as the request to create a replicated actor's state.
+ */
 export const BEGIN = 'begin'
-/** The proxy's routing key for calls to the group's supervisor. */
+/**
+ * The tag, passed in place of an entity key, that marks a message as a call to inspect or change the set of replicas.
+ */
 export const MEMBERS = 'members'
 
 interface Supervised {
@@ -110,7 +114,7 @@ export const groupProxy = behavior(import.meta, {
       if (isRead) admit(state, key === STALE ? 'stale' : 'read', ms)
       else admit(state, 'write', asked ? Math.min(ms, TELL_TIMEOUT_MS) : Infinity)
       if (isIdle(state)) state.lastContactAt = clock(ctx)
-      // the key is set first, as the initial state may depend on it
+      // log the entity key before the command that creates the state, as the initial state may depend on it
       if (key === BEGIN && args[1] !== undefined)
         enqueue(ctx, seal(ctx, ['key', args[1] as string] satisfies Command), undefined, TELL_TIMEOUT_MS)
       const call = ['call', method, args, ctx.sender, asked && once?.isTell !== true] as const
@@ -221,7 +225,8 @@ export const groupProxy = behavior(import.meta, {
       }
       const now = clock(ctx)
       reviewLoad(ctx, now)
-      if (state.flood.isOn) scheduleTick(ctx) // keep ticking without waiting calls, to detect the end of the flood
+      // keep ticking even without waiting calls, to detect the end of sustained overload
+      if (state.flood.isOn) scheduleTick(ctx)
       if (isIdle(state)) return
       const silence = now - state.lastContactAt
       retryStaleReads(state, now)
@@ -231,7 +236,7 @@ export const groupProxy = behavior(import.meta, {
         followLeader(ctx, undefined)
       } else if (state.isRelayed && now - state.inquiredAt > DIRECT_RETRY_INTERVAL_MS) askForLeader(ctx, now)
       else if (silence > LEADER_INQUIRY_MS && state.pending.size + state.reading.size > 0) {
-        // back off: replicas remember the subscription, and may be silent because they are busy
+        // ask who leads less often as the silence grows: replicas announce a new leader anyway, and may only be busy
         if (now - state.inquiredAt > silence / 2) askForLeader(ctx, now)
       } else if (silence > LEADER_TIMEOUT_MS / 2 && state.deferred.size > 0)
         state.leader?.tell.waits([...state.deferred.keys()])
@@ -347,8 +352,8 @@ function sendReads({ state }: ProxyContext, leader: Ref<ReplicaEndpoint>, held: 
   return false
 }
 /**
- * Sends the unsent writes that fit the window, in runs of consecutive numbers. Returns the first number that is held
- * back, or Infinity.
+ * Sends the unsent writes that fit the limit of calls in flight, one message per range of consecutive sequence numbers.
+ * Returns the first number that is held back, or Infinity.
  */
 function sendWrites(ctx: ProxyContext, leader: Ref<ReplicaEndpoint>): number {
   const { session, pending, next, window } = ctx.state
@@ -406,7 +411,7 @@ const NOT_APPLIED = new Set<Outcome<Sealed>['kind']>(['not-leader', 'full', 'ear
 /** Handles one response from a replica. Returns true if it shows that the replica does not lead. */
 export function handleResponse(ctx: ProxyContext, [what, number, outcome, session]: ReplicaResponse): boolean {
   const { state } = ctx
-  // numbers restart with each session
+  // ignore a response from an earlier session, as call numbers restart with each session
   const call = what === 'call' && session === state.session ? state.pending.get(number) : undefined
   if (call !== undefined && NOT_APPLIED.has(outcome.kind)) call.open!--
   if (outcome.kind === 'not-leader' || outcome.kind === 'unknown') return true

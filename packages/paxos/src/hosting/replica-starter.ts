@@ -29,9 +29,13 @@ type StarterContext = Context<State, 'look'>
 const FIRST_RETRY_DELAY_MS = 100
 /** The delay between retries doubles up to this limit. */
 const MAX_RETRY_DELAY_MS = 30_000
-/** The starter wakes at least this often, because the wall clock may jump while it sleeps. */
+/**
+ * The actor that starts stored replicas on schedule wakes at least this often, as the wall clock may jump meanwhile.
+ */
 const MAX_SLEEP_MS = 30_000
-/** A replica starts this long before its timer is due, so that the group has a leader by then. */
+/**
+ * A stopped replica is started this long before its actor's next timer is due, so that the group has a leader by then.
+ */
 const WAKE_AHEAD_MS = 1_000
 /** Limits concurrent starts, so that a group that is opened now does not wait behind thousands of others. */
 const MAX_CONCURRENT_STARTS = 8

@@ -29,7 +29,7 @@ export class ReportQueue {
   constructor(isAuthor: () => boolean) {
     this.#isAuthor = isAuthor
   }
-  /** Queues a report. `slot` is that of the entry that caused it. */
+  /** Queues a fault or dead letter for publication. `slot` is that of the log entry that caused it. */
   add(slot: number, report: ActorReport): void {
     if (this.#isAuthor() || (!this.wasReported(slot) && this.#queued.length < MAX_KEPT_REPORTS))
       this.#queued.push({ slot, report })
@@ -37,23 +37,28 @@ export class ReportQueue {
   wasReported(slot: number): boolean {
     return slot <= this.#reportedUpTo
   }
-  /** Drops the reports up to a slot, because a checksum shows that a leader has published them. */
+  /**
+   * Drops the queued faults and dead letters up to a slot, because a checksum shows that a leader has published them.
+   */
   markReported(upTo: number): void {
     this.#reportedUpTo = Math.max(this.#reportedUpTo, upTo)
     if (this.#queued.length > 0) this.#queued = this.#queued.filter(({ slot }) => slot > upTo)
   }
-  /** Drops all queued reports, because another replica leads and publishes them itself. */
+  /** Drops all queued faults and dead letters, because another replica leads and publishes them itself. */
   clear(): void {
     if (this.#queued.length > 0) this.#queued = []
   }
-  /** Removes and returns the reports that this replica has to publish. */
+  /** Removes and returns the faults and dead letters that this replica has to publish as system events. */
   take(): readonly ActorReport[] {
     if (this.#queued.length === 0 || !this.#isAuthor()) return NO_REPORTS
     return this.#queued.splice(0).map(({ report }) => report)
   }
 }
 
-/** Publishes reports as events of this node's system. `key` is empty unless the group is the actor of a key. */
+/**
+ * Publishes a replicated actor's faults and dead letters as events of this node's system. `key` is its entity key, or
+ * empty if it is not sharded.
+ */
 export function publish(
   ctx: Pick<Context, 'lookup'>,
   group: string,

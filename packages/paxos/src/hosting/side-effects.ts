@@ -18,7 +18,10 @@ export class SideEffects {
   readonly #self: AnyRef
   readonly #ctx: Context
   readonly #machine: GroupMachine
-  /** Returns the log time, which timers are set by. It may differ greatly from this node's clock. */
+  /**
+   * Returns the time by the timestamps of log entries, which timers are set by. It may differ greatly from this node's
+   * clock.
+   */
   readonly #now: () => number
   readonly #propose: (command: Command) => void
   #isLeading = false
@@ -35,14 +38,17 @@ export class SideEffects {
   /** Sends and retries the group's tells during this term as leader. Created with the term's first tell. */
   #sender: TellSender | undefined = undefined
   readonly #watched = new Map<string, AnyRef>()
-  /** The machine's `watchVersion` when the watches were last updated. */
+  /**
+   * The state machine's count of changes to its watched actors, as of the last time that the leader updated its real
+   * watches to match.
+   */
   #watchVersion = -1
   /** The client that waits for each deferred reply, by the reply's number. */
   readonly #waiting = new Map<number, Ref<ReplicaClient>>()
   #timer: Timer | undefined = undefined
   #timerDue = Infinity
 
-  /** `group` must be unique over time, because receivers deduplicate tells by it. */
+  /** `group` is the sender name by which receivers deduplicate this actor's tells, so no later group may reuse it. */
   constructor(
     group: string,
     self: AnyRef,

@@ -18,9 +18,9 @@ const IDLE_AFTER_MS = 250
 const STALL_MS = 50
 /** The fraction of elapsed time that a replica may spend on snapshots other than those for log compaction. */
 const SNAPSHOT_MS_PER_MS = 0.05
-/** The burst allowance: how many ms of snapshots may be spent before SNAPSHOT_MS_PER_MS limits them. */
+/** The ms that a replica may spend on snapshots in one burst, before the rate limit SNAPSHOT_MS_PER_MS applies. */
 const SNAPSHOT_MS_BURST = 1_000
-/** The minimum cost charged per byte of a snapshot, which limits the load on the disk. */
+/** The minimum ms charged to the snapshot time budget per byte of a snapshot, which limits the load on the disk. */
 const MIN_MS_PER_BYTE = 0.000_01
 
 export class Snapshots {
@@ -48,8 +48,8 @@ export class Snapshots {
     return !this.#hasStalled
   }
   /**
-   * Updates the idle deadline after each step. An entry that runs no handler needs a snapshot too, but does not
-   * postpone one.
+   * Updates, after each step, when the group will count as idle and take a snapshot. An entry that runs no handler
+   * needs a snapshot too, but does not postpone one.
    */
   noteProgress(lastTurn: number, now: number): void {
     const { decided } = this.#replica

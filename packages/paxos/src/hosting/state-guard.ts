@@ -24,7 +24,10 @@ import { StateRepair } from './state-repair.ts'
  * replies leave at once.
  */
 const WAITING_MS_PER_MS = 0.03
-/** The burst allowance: how many ms replies may wait for checksums before WAITING_MS_PER_MS limits it. */
+/**
+ * The ms for which a leader may delay replies for checksums in one burst, before the rate limit WAITING_MS_PER_MS
+ * applies.
+ */
 const WAITING_MS_BURST = 200
 /** How long a leader delays a pending checksum, so that it can share a proposal with the next calls. */
 const CHECKSUM_DELAY_MS = 2
@@ -44,7 +47,10 @@ interface Deps {
   readonly now: () => number
 }
 
-/** Passes the checksums among these log entries to the checked machine. */
+/**
+ * Finds the leader's checksums among these log entries, and passes them to `checked`, which compares them with this
+ * replica's own results.
+ */
 export function readChecksums(entries: readonly Entry<Sealed>[], machine: GroupMachine, checked: CheckedMachine): void {
   for (const entry of entries) {
     if (entry.kind !== 'command' || entry.session !== NO_SESSION) continue
@@ -58,9 +64,13 @@ export class StateGuard {
   readonly #snapshots: Snapshots
   readonly repair: StateRepair
   readonly #waiting = new Budget(WAITING_MS_PER_MS, WAITING_MS_BURST)
-  /** How many undecided checksums the replies wait for. */
+  /**
+   * How many checksums of its results the leader has proposed and still waits for. Replies are held back until it is 0.
+   */
   #awaited = 0
-  /** When a pending checksum is proposed by itself, unless a batch of calls takes it first. */
+  /**
+   * When the leader proposes its pending checksum as an entry of its own, unless it can go with a batch of calls first.
+   */
   #recordAt = Infinity
   /**
    * On the leader of a non-durable group: the latest checksum, which is attached to each outgoing `accept` instead of
@@ -80,7 +90,9 @@ export class StateGuard {
   get deadline(): number {
     return Math.min(this.#recordAt, this.#snapshots.deadline, this.repair.deadline)
   }
-  /** Whether replies and side effects wait for a checksum. */
+  /**
+   * Whether the leader holds back replies and side effects until the checksum of their results is decided in the log.
+   */
   get isHolding(): boolean {
     return this.#awaited > 0
   }
@@ -100,7 +112,8 @@ export class StateGuard {
   inspect(message: LogMessage<Sealed>): void {
     const { machine, checked } = this.#deps
     if (message.kind === 'accept') {
-      checked.isAuthor = false // another replica may lead from this step on
+      // an `accept` means that another replica may now lead, so this one's results no longer count as authoritative
+      checked.isAuthor = false
       checked.reports.clear()
       readChecksums(message.entries, machine, checked)
       const { checksum } = message as CheckedAccept
@@ -167,7 +180,8 @@ export class StateGuard {
     }
     this.#snapshots.postpone(Infinity)
     checked.forgetHandlers()
-    // budget two hashes of the state: the final checksum's, and the one that the next call will force
+    // charge the snapshot time budget for two hashes of the state: the last checksum's, and the one that the next call
+    // will force
     this.#snapshots.charge(2 * checked.hashingMs)
     return spec.isDurable ? this.#snapshots.take() : []
   }

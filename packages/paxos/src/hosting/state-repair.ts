@@ -14,12 +14,18 @@ import { acceptedText, refusalText, repairText } from './divergence-text.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 import type { Snapshots } from './snapshots.ts'
 
-/** The messages of a repair. `version` is that of the sender's behavior. */
+/**
+ * The messages by which a replica whose state has diverged gets a correct snapshot. `version` is that of the sender's
+ * behavior.
+ */
 type RepairMessage =
   /** The sender has diverged, and needs a snapshot that covers `slot`. */
   | (Fetch & { readonly repair: 'request'; readonly slot: number; readonly version: number })
   | (Install & { readonly repair: 'state'; readonly version: number })
-  /** Makes the replica accept its replayed state. Sent by a spawn with the option `acceptReplay`. */
+  /**
+   * Lets the replica keep the state from replaying its log, although it fails the checksums. Sent by a spawn with the
+   * option `acceptReplay`.
+   */
   | (Fetch & { readonly repair: 'accept' })
 type Effects = ReplicaEffect<Sealed, Sealed>[]
 

@@ -45,7 +45,9 @@ interface Answers {
   /** The ms for which backups still pause the node's tells between groups. */
   'remaining pause': number
 }
-/** The part of the replica registry's state that queries use. `seats` has the stored specs. */
+/**
+ * The part of the state of a node's replica registry that queries use. `seats` has the stored replicas' configurations.
+ */
 interface RegistryState {
   readonly store: Store | undefined
   readonly seats: ReadonlyMap<string, ReadonlyMap<string, ReplicaSpec>>

@@ -34,7 +34,7 @@ export function specRecord(spec: ReplicaSpec): StoreEffect<never> {
 export function storedSpecs(store: Store): ReplicaSpec[] {
   const names = store.replicas.filter(name => name.startsWith(SPEC_PREFIX))
   return names.flatMap(name => {
-    // a spec is never rewritten, so it is valid whatever the disk has lost since
+    // a replica's configuration (spec) is never rewritten, so it is valid even if the disk has lost later writes
     const spec = store.snapshot(name)?.state as ReplicaSpec | undefined
     return spec === undefined ? [] : [spec]
   })
@@ -42,7 +42,8 @@ export function storedSpecs(store: Store): ReplicaSpec[] {
 
 type Votes = readonly Vote<Entry<Sealed>>[]
 function resealed(plain: unknown): Sealed {
-  const { buffer, byteOffset, length } = (plain as Sealed).bytes // a Buffer, which would be serialized differently
+  // view the bytes as a plain Uint8Array: the store returns a Buffer, which would be serialized differently
+  const { buffer, byteOffset, length } = (plain as Sealed).bytes
   return sealedFrom(new Uint8Array(buffer as ArrayBuffer, byteOffset, length))
 }
 

@@ -32,7 +32,10 @@ export interface ReplicaPause {
 /** By backup id: until when that backup has paused this node's tells between groups, in ms by `clock`. */
 export type Pauses = Map<string, number>
 
-/** A backup's pause of tells expires after this long unless renewed, in case the backup was killed. */
+/**
+ * A backup pauses the tells between replicated actors. The pause expires this long after its last renewal, in case the
+ * backup was killed.
+ */
 const PAUSE_LEASE_MS = 30_000
 /** How often a running backup renews its pause of the tells between groups. */
 const RENEW_EVERY_MS = 10_000
@@ -44,7 +47,10 @@ export function remainingPauseMs(by: By, pauses: Pauses): number {
   for (const [backup, until] of pauses) if (until <= now) pauses.delete(backup)
   return Math.max(now, ...pauses.values()) - now
 }
-/** Forwards a pause request to the node's durable replicas. Returns true if all have been paused without a gap. */
+/**
+ * Forwards a backup's request to pause outgoing tells to the node's durable replicas. Returns true if all have been
+ * paused without interruption.
+ */
 export async function applyPause(
   by: By,
   pauses: Pauses,
@@ -71,8 +77,8 @@ async function pauseReplica(replica: object, request: ReplicaPause): Promise<boo
 // ── for the backup ──────────────────────────────────────────────────────────────────────────────────────────────
 
 /**
- * Runs `save` while `nodes` are paused, and returns the nodes that did not confirm the pause. `send` returns a node's
- * confirmation, and must not reject.
+ * Runs `save` while `nodes` hold back the tells between replicated actors, and returns the nodes that did not confirm
+ * this pause. `send` returns a node's confirmation, and must not reject.
  */
 export async function whilePaused(
   nodes: readonly string[],

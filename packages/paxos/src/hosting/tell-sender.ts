@@ -31,9 +31,9 @@ interface Batch {
   readonly tells: Addressed[]
 }
 interface Queue {
-  /** The last batch, while it is unsent and can take more tells. */
+  /** The last batch of tells in this queue, while it is unsent and can take more tells. */
   open: Batch | undefined
-  /** Resolves when the last batch has arrived. */
+  /** Resolves when the last batch of tells in this queue has been delivered. */
   done: Promise<void>
 }
 
@@ -53,7 +53,9 @@ export class TellSender {
   readonly #unconfirmed = new Map<string, Addressed>()
   #isStopped = false
 
-  /** `from` is the sender name under which receivers track this group's tell numbers. */
+  /**
+   * `from` is the replicated actor's sender name, under which receivers track sequence numbers to drop duplicate tells.
+   */
   constructor(from: string, ctx: Context) {
     this.#from = from
     this.#ctx = ctx
@@ -70,7 +72,7 @@ export class TellSender {
     if (open?.route === route && open.tells.length < MAX_BATCH_TELLS) open.tells.push({ to, tell })
     else this.#append(name, { route, tells: [{ to, tell }] })
   }
-  /** Resolves with true when all tells so far have arrived, and with false if the term has ended first. */
+  /** Resolves with true when all tells so far are delivered, and with false if this replica stops leading first. */
   async arrived(): Promise<boolean> {
     await Promise.all([...this.#queues.values()].map(({ done }) => done))
     await this.#confirm([...this.#unconfirmed.values()])
@@ -132,7 +134,8 @@ export class TellSender {
       const error = result.reason as Error
       const item = tells[at]!
       if (!(error instanceof NodeLost || error instanceof ThreadLost)) return [{ one: item, error }]
-      // the key's lost actor may have handled the tell, and its replacement cannot detect a duplicate
+      // the target actor was lost and may have handled the tell; its replacement cannot detect a duplicate, so do not
+      // resend
       const detail = `${item.to.id}: its thread or node is lost; it is not known whether the call was applied`
       if (!this.#signal.aborted) deadLetter(this.#ctx, item.to.id, item.tell[1], 'lost', { detail, ran: 'unknown' })
       return []

@@ -7,10 +7,13 @@ import type { Store } from '../disk/store.ts'
 import type { GroupMachine } from './machine.ts'
 import type { ReplicaSpec } from './replica-spec.ts'
 
-/** When a replica must start, given its state after `slot`. Stored and sent to other nodes, so the names are fixed. */
+/**
+ * When a stopped replica must be started even without a call, as for a timer. Valid only while its log ends at `slot`.
+ * Stored and sent to other nodes, so the names are fixed.
+ */
 export interface WakeNote {
   readonly slot: number
-  /** The start time in ms since 1970. 0 means at once, and Infinity means only when called. */
+  /** When to start the stopped replica, in ms since 1970. 0 means at once, and Infinity means only when called. */
   readonly at: number
 }
 interface Progress {

@@ -14,7 +14,7 @@ import type { Machine } from '../log/state-machine.ts'
 export const MIN_WINDOW_CALLS = 8
 /** The upper bound of the window, which is the number of calls that a client may have in flight to the leader. */
 export const MAX_WINDOW_CALLS = 1_024
-/** How long the leader may take to apply one window of calls. */
+/** The target time for the leader to apply one client's in-flight calls. The limit on such calls is sized to fit it. */
 const BATCH_TARGET_MS = 50
 /**
  * The target time for applying a batch of calls grows by this many round trips, to amortize the round trip that the
@@ -37,7 +37,10 @@ class Cost {
     const decay = Math.exp(-calls / DECAY_CALLS)
     this.#ms = decay * this.#ms + ((1 - decay) * ms) / calls
   }
-  /** The average ms per call. Undefined if that is too low to narrow the window, and so need not be reported. */
+  /**
+   * The average handler time per call, in ms. Undefined if it is too low to reduce the number of calls that clients may
+   * have in flight, and so need not be reported to them.
+   */
   get ms(): number | undefined {
     return this.#ms * MAX_WINDOW_CALLS > BATCH_TARGET_MS ? this.#ms : undefined
   }

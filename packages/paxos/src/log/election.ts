@@ -36,7 +36,7 @@ export class Election {
   readonly #firstRound: number
   #round: number
   #ballot: Ballot
-  /** The latest ballot that any replica is known to have stood with. */
+  /** The highest ballot with which any replica is known to have been a candidate for leader. */
   #known: Ballot | undefined
   #reaches = false
   #follows: Ballot | undefined = undefined
@@ -44,8 +44,8 @@ export class Election {
   /** The name of the leader that this replica followed, if that leader was reported stopped during this round. */
   #ended: string | undefined = undefined
   /**
-   * True if the leader continues despite missing answers in this round: a quorum has just promised, or a new epoch has
-   * begun that the others may not know yet.
+   * True if this replica stays leader even if heartbeat answers are missing in this round: it has just won a quorum's
+   * promises, or the voters have just changed and the others may not know yet.
    */
   #leadsOn = false
 
@@ -97,13 +97,13 @@ export class Election {
     return this.#round - alive.round
   }
   /**
-   * Records that a quorum has promised, so this new leader survives the current round even if heartbeat answers are
-   * late, as they may be behind large promises.
+   * Records that this replica has won a quorum's promises. It then stays leader for the current heartbeat round even if
+   * heartbeat answers are late, as they may be queued behind large promise messages.
    */
   won(): void {
     this.#leadsOn = true
   }
-  /** True if this round needs no more answers: a quorum has answered, and so has the followed leader. */
+  /** True if this heartbeat round needs no more answers: a quorum has answered, and so has the current leader. */
   isSettled({ members, leads }: ElectionView): boolean {
     if (!isVoter(members, this.#member)) return true
     const { prepare, accept } = members.quorums
@@ -123,7 +123,7 @@ export class Election {
    */
   gone(member: string, hasLed: boolean): boolean {
     this.#answers.delete(member)
-    // other replicas' reports about the member are older than this hint
+    // the member has stopped, so discard other replicas' earlier answers that name it as their leader
     for (const [from, alive] of this.#answers)
       if (alive.follows?.node === member) this.#answers.set(from, { ...alive, follows: undefined })
     if (this.#follows?.node !== member && !hasLed) return false
@@ -139,7 +139,7 @@ export class Election {
     const [ended, leadsOn] = [this.#ended, this.#leadsOn]
     this.#ended = undefined
     this.#leadsOn = false
-    // no more answers will mention the stopped leader's ballot
+    // remember the stopped leader's ballot, which the next must exceed, as no heartbeat answer will report it again
     if (ended !== undefined && view.promised?.node === ended) this.#known = laterBallot(this.#known, view.promised)
     const answers = [...this.#answers].filter(([from, { epoch }]) => epoch === members.epoch && isVoter(members, from))
     const promising = answers.filter(([, { isWhole }]) => isWhole)
@@ -188,8 +188,8 @@ export class Election {
     return { kind: 'none' }
   }
   /**
-   * True if this replica may stand with its ballot. Round 0 means no ballot, and an earlier incarnation may have led
-   * with a ballot that is already promised.
+   * True if this replica may be a candidate for leader with its ballot. Round 0 means no ballot. A ballot that is
+   * already promised is not reused, as the replica may have led with it before a restart.
    */
   #mayStand({ promised, leads, members, isWhole, abstains }: ElectionView): boolean {
     if (!isWhole || abstains === true || this.#ballot.round === 0 || (this.#ballot.epoch ?? 0) !== members.epoch)

@@ -209,7 +209,10 @@ export class Leadership<Command, Reply> {
     for (const other of proposer.others)
       this.#deps.outbox.send(other, proposer.probeMessage(other, this.#decided), true)
   }
-  /** Acts on the latest probe that a quorum has answered: extends the lease, and answers the confirmed reads. */
+  /**
+   * Acts on the latest leadership check (probe) that a quorum has answered: extends the leader's lease, and answers the
+   * reads that waited for that check.
+   */
   #confirm(proposer: LogProposer<Command>, now: number): void {
     const { probe, askedAt } = proposer.confirmed()
     if (askedAt !== undefined) {

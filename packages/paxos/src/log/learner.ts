@@ -58,7 +58,7 @@ export class Learner<Command, Reply> {
     return { ...(promised && { promised }), ...(snapshot && { snapshot }), first, votes, decided: log.decided }
   }
   /**
-   * Returns the log time for a new entry: the last entry's time plus the local time elapsed since, whatever the
+   * Returns the timestamp for a new log entry: the last entry's plus the local time elapsed since, whatever the
    * leaders' clocks show. It slews towards the wall clock by at most 0.1 %. A replica that did not see the last entry
    * arrive uses its own clock.
    */
@@ -68,7 +68,9 @@ export class Learner<Command, Reply> {
     const time = this.state.time + passed
     return time + Math.max(-passed / 1_000, Math.min(passed / 1_000, now - time))
   }
-  /** True if log time continues from an entry that this replica saw arrive, and not from its own clock. */
+  /**
+   * True if new entries' timestamps continue from an entry that this replica saw arrive, and not from its own clock.
+   */
   get followsLogTime(): boolean {
     return this.#seenAt !== undefined
   }

@@ -14,7 +14,9 @@ export interface Damage<Value> {
   readonly upTo: number
   /** The votes after slot `upTo`. */
   readonly rest: readonly Vote<Value>[]
-  /** The last slot known to be decided. It takes effect once the gap is filled. */
+  /**
+   * The last slot that the damaged disk had recorded as decided. It counts only once the lost votes are fetched again.
+   */
   readonly decided: number
 }
 

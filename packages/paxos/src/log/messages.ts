@@ -57,7 +57,7 @@ export interface Accept<Command> {
   readonly from: number
   readonly entries: readonly Entry<Command>[]
   readonly decided: number
-  /** The number of the leader's latest probe. The answer repeats it. */
+  /** The number of the leader's latest check that it still leads (a probe). The voter's answer echoes it. */
   readonly probe: number
 }
 export interface Accepted {
@@ -73,7 +73,10 @@ export interface Heartbeat {
   readonly kind: 'heartbeat'
   readonly round: number
   readonly decided: number
-  /** Set when an idle log gets a request. The receiver then also starts a round at once. */
+  /**
+   * Set when a log with slowed heartbeats (an idle log) gets a request. The receiver then also starts a heartbeat round
+   * at once.
+   */
   readonly stirs?: true
 }
 export interface Alive {
@@ -86,7 +89,9 @@ export interface Alive {
   /** True if the sender would answer a `prepare`: its disk has lost nothing that it has not learned again. */
   readonly isWhole: boolean
   readonly promised: Ballot | undefined
-  /** The ballot of the leader that the sender reached directly in its last round. */
+  /**
+   * The ballot of the leader that the sender follows, if it reached that leader directly in its last heartbeat round.
+   */
   readonly follows: Ballot | undefined
   readonly decided: number
   /** The sender's last accepted slot. Older releases leave out this and the following fields. */

@@ -13,11 +13,11 @@ import type { Vote } from '../decree/messages.ts'
 import type { Quorums } from '../quorum.ts'
 
 interface Follower {
-  /** The next slot to be sent. */
+  /** The next log slot that the leader will send to this follower. */
   next: number
   /** The follower has acknowledged all slots up to this one. */
   acked: number
-  /** The latest probe that the follower has answered. */
+  /** The number of the latest leadership check (probe) that the follower has answered. */
   probe: number
   /**
    * The slot after which entries were last resent to the follower, so that one gap causes one resend. Each probe resets
@@ -43,7 +43,7 @@ export class LogProposer<Command> {
   readonly #followers = new Map<string, Follower>()
   #isLeading = false
   #last = 0
-  /** The last slot that may have been decided before this ballot. */
+  /** The last slot that an earlier leader may have decided before this one took over. */
   #recovered = 0
   #isClosed = false
   #probe = 0
@@ -203,8 +203,8 @@ export class LogProposer<Command> {
 }
 
 /**
- * True if the entry ends the ballot's epoch. An undecided change from an earlier epoch may remain in a log, and has no
- * effect.
+ * True if the entry changes the voters, and so ends the membership (epoch) that the ballot belongs to. An undecided
+ * change from an earlier epoch may remain in a log, and has no effect.
  */
 function endsEpoch<Command>(entry: Entry<Command>, { epoch = 0 }: Ballot): boolean {
   return entry.kind === 'members' && entry.members.epoch === epoch + 1

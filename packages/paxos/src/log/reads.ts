@@ -31,7 +31,10 @@ export class Reads<Command> {
   add(read: Read<Command>): void {
     this.#waiting.push(read)
   }
-  /** Removes and returns the reads whose probe is confirmed and whose slot is applied. */
+  /**
+   * Removes and returns the reads that may be answered: a quorum has confirmed the leadership (up to check number
+   * `probe`) since they arrived, and their slot is applied.
+   */
   take(probe: number, applied: number): Read<Command>[] {
     const end = this.#waiting.findIndex(read => read.probe > probe || read.slot > applied)
     return this.#waiting.splice(0, end === -1 ? this.#waiting.length : end)
@@ -75,7 +78,9 @@ export class Lease {
     this.#until = -Infinity
   }
 
-  /** Extends the leader's lease, because a quorum has answered the probe sent at `askedAt`. */
+  /**
+   * Extends the leader's lease, counted from `askedAt`, when it sent the leadership check that a quorum has answered.
+   */
   extend(askedAt: number): void {
     if (this.#mode === 'quorum') return
     const { lease, drift } = this.#mode
@@ -93,7 +98,7 @@ export class Lease {
 /** Bounds the staleness of a replica's state, in ms by its own clock. */
 export class Freshness {
   #at = -Infinity
-  /** A decided slot that the leader reported as of time `at`, and that this replica has yet to apply. */
+  /** The leader's last decided slot at time `at`. Once this replica has applied it, its state is as fresh as `at`. */
   #next: { readonly decided: number; readonly at: number } | undefined = undefined
 
   reported(decided: number, askedAt: number, applied: number): void {

@@ -12,7 +12,7 @@ import type { Machine } from './state-machine.ts'
 import type { SessionLimits } from './sessions.ts'
 import type { Stored, StoreEffect } from './storage.ts'
 
-/** The id of a request. The host chooses it, to match replies with requests. */
+/** The id of a request. The caller of `step` chooses it, to match replies with requests. */
 export type RequestId = string | number
 
 /** A command, with the session and number that let it be applied only once. */
@@ -27,7 +27,7 @@ export interface Call<Command> {
   readonly number: number
   /** The client has received the replies to all numbers below this one. */
   readonly answered: number
-  /** Leave the command out to abandon its number, so that later commands need not wait for it. */
+  /** Leave the command out to give up on its sequence number, so that later commands need not wait for it. */
   readonly command?: Command | undefined
 }
 /** The input of `replica.step`: a message, a request, or a clock tick. */
@@ -35,8 +35,8 @@ export type ReplicaEvent<Command> =
   /** Runs timeouts. Send it at `deadline`, or at regular intervals. */
   | { readonly on: 'tick' }
   /**
-   * Reports that a client is looking for the leader. It wakes an idle log, so that a leader lost meanwhile is replaced
-   * soon.
+   * Reports that a client is looking for the leader. An idle log then resumes its normal heartbeats, so that a leader
+   * lost meanwhile is replaced soon.
    */
   | { readonly on: 'wanted' }
   /**
@@ -59,7 +59,7 @@ export type ReplicaEvent<Command> =
 /** The answer to a request. */
 export type Outcome<Reply> =
   | { readonly kind: 'done'; readonly reply: Reply }
-  /** The number was abandoned: its command was not applied, and never will be. */
+  /** The client gave up on the command with this sequence number: it was not applied, and never will be. */
   | { readonly kind: 'skipped' }
   /** Not applied, because earlier commands are missing. Send all commands again, in order, from number `next` on. */
   | { readonly kind: 'early'; readonly next: number }
@@ -85,7 +85,7 @@ export type Outcome<Reply> =
   | { readonly kind: 'lagging'; readonly replica: string }
   | { readonly kind: 'refused'; readonly error: PaxosError }
 
-/** An action that the host must carry out after a step, such as to store, send or reply. */
+/** An action that the caller of `replica.step` must carry out, such as to store, send or reply. */
 export type ReplicaEffect<Command, Reply> =
   | StoreEffect<Command>
   | { readonly do: 'send'; readonly to: string; readonly message: LogMessage<Command>; readonly ahead: boolean }
@@ -158,7 +158,10 @@ export interface ReplicaStatus {
   readonly promised: Ballot | undefined
   readonly epoch: number
   readonly voters: readonly string[]
-  /** After a recovery from a single disk: the number of voters that the group must grow back to. */
+  /**
+   * After a group has lost its majority and was rebuilt from one replica's disk: the number of voters that it must grow
+   * back to.
+   */
   readonly growsTo?: number
   readonly decided: number
   /** The first slot in the log; `last` is the last. Earlier slots are only in the snapshot. */

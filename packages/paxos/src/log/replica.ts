@@ -46,7 +46,7 @@ export class Replica<Command, Reply> {
   readonly #rounds: Rounds
   readonly #rollback: RollbackCheck
   readonly #progress = new PeerProgress()
-  /** If the replica started from a copied disk, the last decided slot on that disk. */
+  /** If the replica started from a copied disk or a restored backup, the last decided slot on that disk. */
   readonly #copied: number | undefined
   /**
    * The last decided slot at the start of this heartbeat round and (next field) of the previous one, to detect that
@@ -54,16 +54,19 @@ export class Replica<Command, Reply> {
    */
   #decidedAtRound = -1
   #decidedAtLastRound = -1
-  /** True if the last round was the first in which the leader did not answer. */
+  /** True if the last heartbeat round found no leader, although the round before it did. */
   #isMissed = false
-  /** True if another leader has sent an `accept` in this round. `#wasLed` is the same for the last round. */
+  /**
+   * True if another replica, as leader, has sent this one an `accept` in the current heartbeat round. `#wasLed` is the
+   * same for the previous round.
+   */
   #isLed = false
   #wasLed = false
-  /** True if the next heartbeats must tell the other replicas that the log is no longer idle. */
+  /** True if the next heartbeats must make the other replicas leave idle mode, in which heartbeats are rare. */
   #wakesOthers = false
   /** The last decided slot when this replica last sent a `fetch` in this round, or -1. Prevents duplicate fetches. */
   #fetched = -1
-  /** While the host sets this, the replica votes, but leaves the leadership to others. */
+  /** While true, the replica votes but is no candidate for leader. The code that drives the replica sets it. */
   abstains = false
 
   /** Starts from `options.stored`. Throws `bad-members` and `bad-quorum`. */
@@ -113,7 +116,7 @@ export class Replica<Command, Reply> {
   get leader(): string | undefined {
     return this.#outbox.leader
   }
-  /** The log time that an entry would get if it were proposed now. */
+  /** The timestamp that a log entry would get if it were proposed now. Replicas use it in place of their own clocks. */
   logTime(now: number): number {
     return this.#learner.timeAt(now)
   }
@@ -285,8 +288,8 @@ export class Replica<Command, Reply> {
     const upTo = Math.max(to, this.#learner.log.found)
     while (this.#decided < upTo) {
       const epoch = this.#epoch
-      // after a restart of all replicas, the entries that a new leader adopts may be old, so log time must not continue
-      // from them
+      // after a restart of all replicas, the entries that a new leader takes over may be hours old, so the timestamps
+      // of new entries must not continue from theirs
       const isOld = isLate || (this.#leadership.isCatchingUp && !this.#learner.followsLogTime)
       this.#leadership.requests.applied(this.#decided + 1, this.#learner.decideNext(isOld ? undefined : now))
       if (this.#epoch !== epoch) this.#enterEpoch(now)
@@ -334,7 +337,8 @@ export class Replica<Command, Reply> {
 
   // ── rounds of heartbeats ──────────────────────────────────────────────────────────────────────────────────────
   #tick(now: number): void {
-    if (this.#rollback.asks) this.#rounds.wake(now) // the rollback check needs all answers soon
+    // the check whether this replica's disk is an old copy needs every voter's heartbeat answer, so leave idle mode
+    if (this.#rollback.asks) this.#rounds.wake(now)
     if (!this.#rounds.isOver(now, this.#election.isSettled(this.#view))) return
     this.#endRound(now)
     this.#wasLed = this.#isLed
@@ -348,7 +352,7 @@ export class Replica<Command, Reply> {
     others.delete(this.#member)
     for (const other of others) this.#outbox.send(other, heartbeat, true)
   }
-  /** Wakes an idle log by starting a heartbeat round at once. */
+  /** Leaves idle mode, in which heartbeats are rare for lack of requests, by starting a heartbeat round at once. */
   #wake(now: number): void {
     if (!this.#rounds.wake(now)) return
     this.#wakesOthers = true
@@ -367,7 +371,7 @@ export class Replica<Command, Reply> {
     if (ballot !== undefined && !goesOn) this.#leadership.stepDown()
     const isMissedAgain = this.#isMissed && verdict.kind === 'none'
     this.#isMissed = isFollowing && verdict.kind === 'none'
-    // a leader may be busy for one round; after two, all survivors know that it must be replaced
+    // a leader that misses one heartbeat round may only be busy; after two, hurry the election of the next
     if (isMissedAgain) return this.#rounds.hurry(now)
     if (verdict.kind === 'none') return void this.#rounds.wake(now)
     this.#rounds.endShortRounds()
@@ -410,7 +414,10 @@ export class Replica<Command, Reply> {
     }
     if (this.#election.isOfThisIncarnation(alive)) this.#rollback.recordAnswer(from, alive)
   }
-  /** Re-evaluates the rollback check after a step, as a new promise or vote may have supplied what was missing. */
+  /**
+   * Re-evaluates whether this replica still lacks promises or votes that its disk lost, as by a restored backup. Runs
+   * after each step, which may have supplied them.
+   */
   #checkRollback(): void {
     const { log, state } = this.#learner
     const { promised } = this.#acceptor

@@ -11,7 +11,7 @@ import { type Ballot, compareBallots, laterBallot } from '../ballot.ts'
 import type { Alive, Heard } from './messages.ts'
 import type { Members } from '../membership.ts'
 
-/** The local replica's state, which the check compares with the other voters' answers. */
+/** The local replica's state, which is compared with the other voters' answers to detect a rolled-back disk. */
 interface LocalProgress {
   readonly member: string
   readonly members: Members
@@ -50,7 +50,10 @@ export class RollbackCheck {
   recordAnswer(from: string, alive: Alive): void {
     if (this.asks) this.#answers.set(from, alive)
   }
-  /** Advances the check, and returns the latest ballot that this replica may have promised, as far as is known. */
+  /**
+   * Advances the check of whether this replica's disk was rolled back, as by a restored backup. Returns the latest
+   * ballot that the replica may have promised, as far as is known.
+   */
   judge({ member, members, promised, end, upTo }: LocalProgress): Ballot | undefined {
     if (this.#state === 'lacks' && upTo >= this.#upTo) this.#state = 'sure'
     if (!this.asks) return promised

@@ -8,18 +8,18 @@
 // Invariant: a round with missing answers lasts at least the normal length, as answers in flight would always miss a
 // shorter one, and at most MAX_SLOW_FACTOR times that.
 
-/** How many normal rounds make one election timeout. */
+/** How many heartbeat rounds of normal length make one election timeout. */
 const ROUNDS_PER_TIMEOUT = 2
-/** A round that waits for slow answers lasts at most this many normal rounds. */
+/** A heartbeat round is extended to wait for slow answers, up to this many times its normal length. */
 const MAX_SLOW_FACTOR = 8
 /**
  * How many short heartbeat rounds (used to elect a leader quickly) fit into a normal one; also the maximum number of
  * short rounds in a row.
  */
 const SHORT_ROUNDS = 25
-/** A log is idle after this many rounds without a request. */
+/** After this many heartbeat rounds without a client request, a log counts as idle and its heartbeats slow down. */
 const IDLE_AFTER_ROUNDS = 20
-/** A round of an idle log lasts at most this many normal rounds. */
+/** While a log gets no requests, its heartbeat interval doubles, up to this many times the normal interval. */
 const MAX_IDLE_FACTOR = 64
 /** How many recent heartbeat rounds keep their start time, so that the latency of a late answer can be measured. */
 const TRACKED_ROUNDS = 8
@@ -27,7 +27,7 @@ const TRACKED_ROUNDS = 8
 export class Rounds {
   /** The length of a normal heartbeat round: half the election timeout. */
   readonly #normalMs: number
-  /** The start times of recent rounds, the latest first. */
+  /** The start times of recent heartbeat rounds, the latest first, to measure the latency of answers. */
   #startTimes: readonly number[] = []
   #next: number
   /**
@@ -54,28 +54,31 @@ export class Rounds {
     this.#next = now
     if (hurries) this.hurry(now)
   }
-  /** Lets the current round end now, and makes the next rounds short. */
+  /** Lets the current heartbeat round end now, and makes the next rounds short, to elect a leader quickly. */
   hurry(now: number): void {
     this.#quietRounds = 0
     this.#next = Math.min(this.#next, now)
     this.#short = SHORT_ROUNDS
   }
-  /** Records a request. Returns true if the log was idle, in which case the current round may end now. */
+  /**
+   * Records a client request. Returns true if the log was idle, with slowed heartbeats; the current heartbeat round may
+   * then end now.
+   */
   wake(now: number): boolean {
     const isIdle = this.#quietRounds > IDLE_AFTER_ROUNDS
     this.#quietRounds = 0
     if (isIdle) this.#next = Math.min(this.#next, now)
     return isIdle
   }
-  /** Returns to normal rounds, because a leader has been found. */
+  /** Returns from the fast heartbeats of an election to the normal interval, because a leader has been found. */
   endShortRounds(): void {
     this.#short = 0
   }
-  /** When the current round began. */
+  /** When the current heartbeat round began. */
   get at(): number {
     return this.#startTimes[0] ?? -Infinity
   }
-  /** The earliest time at which the current round may end. */
+  /** The earliest time at which the current heartbeat round may end. */
   get next(): number {
     return this.#next
   }

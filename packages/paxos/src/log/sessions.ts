@@ -15,7 +15,9 @@
 export interface SessionLimits {
   /** The maximum number of sessions; 10,000 by default. */
   readonly most?: number
-  /** A session expires after this many ms of log time without a command; an hour by default. */
+  /**
+   * A session expires after this many ms without a command, measured by log entries' timestamps; an hour by default.
+   */
   readonly idle?: number
 }
 /** A client session in a snapshot. */
@@ -24,7 +26,10 @@ export interface StoredSession {
   readonly used: number
   readonly answered: number
   readonly next: number
-  /** The replies to the numbers from `answered` up to `next`. A missing number was abandoned. */
+  /**
+   * The replies kept for retries, by command number, from `answered` (the first that the client has not acknowledged)
+   * up to `next`. A missing number was abandoned by the client.
+   */
   readonly replies: readonly (readonly [number: number, reply: unknown])[]
 }
 interface Session<Reply> {
@@ -39,7 +44,7 @@ interface Session<Reply> {
 }
 export type Recorded<Reply> =
   | { readonly kind: 'done'; readonly reply: Reply }
-  /** The number was abandoned, so its command will never be applied. */
+  /** The client gave up on the command with this sequence number, so the command will never be applied. */
   | { readonly kind: 'skipped' }
   /** Not applied, because earlier commands are missing. The client must resend from number `next` on. */
   | { readonly kind: 'early'; readonly next: number }

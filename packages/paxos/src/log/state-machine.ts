@@ -88,7 +88,7 @@ export class StateMachine<Command, Reply> {
       case 'skip':
         return this.#sessions.apply(entry.session, entry.number, entry.answered, time, undefined)
       case 'members':
-        // a change from a past epoch was never decided in that epoch, and has no effect
+        // ignore a change of voters that is left over from an earlier membership (epoch), in which it was never decided
         if (entry.members.epoch === this.#members.epoch + 1) this.#members = entry.members
         return { kind: 'changed', members: this.#members }
       default:

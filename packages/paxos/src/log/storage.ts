@@ -81,7 +81,7 @@ export interface Remains<Command> {
 export function salvaged<Command>({ promised, snapshot, first, votes, decided }: Remains<Command>): Stored<Command> {
   const known = { ...(promised === undefined ? {} : { promised }), ...(snapshot === undefined ? {} : { snapshot }) }
   const upTo = lastLost(votes) + first
-  // the snapshot covers votes lost before its slot; without a snapshot, all votes from slot 1 are needed
+  // the usable log begins after the last lost vote that the snapshot covers; without a snapshot it must begin at slot 1
   const begin = snapshot === undefined ? 1 : lastLost(votes.slice(0, snapshot.slot + 1 - first)) + first + 1
   const there = begin < first ? [] : (votes.slice(begin - first) as Vote<Entry<Command>>[])
   if (upTo < begin) return { ...known, first: begin, votes: there, decided }

@@ -14,7 +14,9 @@ export interface AnswerLink {
   /** Resolves when the other host has handled the message. */
   send(shard: number, message: Message): Promise<unknown>
   readonly sizeOf: SizeOf
-  /** Called when an answer is abandoned. The other node requests it again, if it still runs. */
+  /**
+   * Called when sending a catch-up answer is abandoned. The other node requests the changes again, if it still runs.
+   */
   failed(shard: number, error: unknown): void
 }
 interface QueuedAnswer {
@@ -37,9 +39,12 @@ const RETRY_DELAY_MS = 100
 
 export class AnswerStream {
   readonly #link: AnswerLink
-  /** The current answer of each shard, until its last part is acknowledged. */
+  /**
+   * The catch-up answer (changes that the other node lacks) being sent for each shard, until its last part is
+   * acknowledged.
+   */
   readonly #answers = new Map<number, QueuedAnswer>()
-  /** The answers that have parts left to send. */
+  /** The catch-up answers (changes that the other node lacks) that have parts left to send. */
   #queue: QueuedAnswer[] = []
   #bytesInFlight = 0
   #isClosed = false

@@ -17,9 +17,12 @@ interface State {
 }
 type Ctx = Context<State>
 
-/** How long to look for a replica host. Longer than it takes to restart a host whose thread was lost. */
+/**
+ * How long a proxy looks for the actor that holds a node's replicas. Longer than it takes to restart that actor after
+ * its thread was lost.
+ */
 const LOOKUP_TIMEOUT_MS = 10_000
-/** The delay between two lookups of a replica host. */
+/** The delay between two lookups of the actor that holds a node's replicas. */
 const RETRY_DELAY_MS = 20
 
 const NAME = 'way to copies'
@@ -49,7 +52,7 @@ async function findHost(ctx: Ctx): Promise<void> {
   for (let waited = 0; waited < LOOKUP_TIMEOUT_MS; waited += RETRY_DELAY_MS) {
     for (const { id, state: nodeState } of sites(ctx)) {
       if (nodeState === 'suspect') continue
-      // looks the behavior up by name: the host's module imports this one, to make the refs of its actors
+      // looks the behavior up by name to avoid an import cycle: its module (replica-host.ts) imports this one
       const found = await ctx.lookup({ name: HOST } as never, hostName(id, state.group)).catch(() => undefined)
       if (found === undefined || isGone(ctx, found)) continue
       state.host = found

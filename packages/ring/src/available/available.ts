@@ -181,7 +181,10 @@ export function openAvailableGroup(
   return open(system, spec, { ...placement, group: group ?? spec.name })
 }
 
-/** How long a node that was declared down waits for its turns to end, and again for the handoff to the other nodes. */
+/**
+ * How long a node that was declared down waits for running handlers to end, and then again to hand its unreplicated
+ * changes to the other nodes.
+ */
 const LEAVE_TIMEOUT_MS = 5_000
 
 async function open(

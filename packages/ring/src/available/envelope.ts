@@ -7,7 +7,10 @@
 //
 // Invariant: an envelope never leaves its thread. Its mark is random, so no user argument is mistaken for one.
 
-/** The pseudo-method for `stated` calls. Its arguments are the real method and that method's arguments. */
+/**
+ * The reserved method name for calls made through `stated(ref)`, whose replies also report staleness and durability.
+ * Its arguments are the real method and that method's arguments.
+ */
 export const STATED = '~stated'
 /** The pseudo-method for session calls. Its arguments are the token, the real method and that method's arguments. */
 export const SESSION = '~session'
@@ -45,7 +48,8 @@ export class Envelopes {
     return [method.slice(0, -called.length) + String(handler), [...caller, this.#mark, called, token, ...handlerArgs]]
   }
   /**
-   * Undoes `wrap`: returns the original `stated` or session call, or undefined if `args` are those of an ordinary call.
+   * Undoes `wrap`: returns the original call through `stated(ref)` or `session(ref)`, or undefined if `args` are those
+   * of an ordinary call.
    */
   unwrap(handler: string, args: readonly unknown[]): Invocation | undefined {
     if (args[0] !== this.#mark) return undefined

@@ -19,7 +19,7 @@ export interface ShardHandoffWire {
   readonly owners: readonly string[]
   readonly left: HandoffWire
 }
-/** The call by which a replica host receives the changes that a stopping node hands off. */
+/** The call by which a node receives the unreplicated changes that a stopping node hands off. */
 export interface HandoffReceiver {
   /**
    * Merges one part of the handoff data, and replies with the version vector of what is then on the receiver's disk.

@@ -21,7 +21,9 @@ interface KeyActor {
   held: Delivery[] | undefined
 }
 
-/** How many messages may wait for the next actor of one key. The stopping actor refuses any more. */
+/**
+ * How many messages may be held for a key while its actor stops, for delivery to its successor. Any more are refused.
+ */
 const MAX_HELD = 65_536
 
 export class KeyActors {

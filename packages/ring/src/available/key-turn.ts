@@ -11,7 +11,10 @@ import type { Replica } from './protocol/replica.ts'
 import { Turn } from './protocol/replicator.ts'
 import type { LayeredState } from './layered-state.ts'
 
-/** The parts of the replica host that a turn uses: the option `least`, the layered states, and the key's replica. */
+/**
+ * What a handler's run needs from its node: the minimum replica count (`least`), the states of the behavior and its
+ * wrappers, and the key's replica.
+ */
 export interface TurnHost {
   readonly least: number
   readonly states: LayeredState
@@ -21,8 +24,8 @@ export interface TurnHost {
 export type ReplyFormat = (value: unknown, copies: number, copy: Replica<object>) => unknown
 
 /**
- * The refusal of a change when fewer nodes are reachable than `least` requires. `ran` is `'no'`, unless the nodes were
- * lost during the call.
+ * The error for a change when fewer nodes are reachable than the option `least` requires. Its `ran` (whether the
+ * handler ran) is `'no'`, unless the nodes were lost during the call.
  */
 export const TooFewCopies = refusal<{ copies: number; least: number }>('too-few-copies')
 

@@ -13,12 +13,15 @@ import { isMergeable, isReplicated, combineStates } from '../mergeable/mergeable
 export class LayeredState {
   readonly #behavior: AnyBehavior
   readonly #init: unknown
-  /** For each combined state: the states of its layers. */
+  /** For each combined, replicated state: the separate states of the behavior and its wrappers that it consists of. */
   readonly #parts = new WeakMap<object, readonly unknown[]>()
   /** For each state that handlers work on: the combined state that is replicated. */
   readonly #merged = new WeakMap<object, object | undefined>()
 
-  /** Throws InvalidCall if a layer's state is not mergeable. */
+  /**
+   * Throws InvalidCall if the behavior, or a wrapper around it, has a state that must be replicated but is not
+   * mergeable.
+   */
   constructor(group: string, behavior: AnyBehavior, init: unknown) {
     this.#behavior = behavior
     this.#init = init
@@ -33,7 +36,10 @@ export class LayeredState {
       `available '${group}': copies of ${isWrapper ? 'the wrapper ' : ''}'${wrong.name}' cannot merge: make its state with mergeable({ … }), from @troupe/ring/mergeable${isWrapper ? '. If each copy may have a state of its own, as a cache may, declare the wrapper with perCopy: true' : ''}`,
     )
   }
-  /** Creates the combined state for a key that is new on this node. */
+  /**
+   * Creates the state for a key that is new on this node: the states of the behavior and its wrappers, combined into
+   * one.
+   */
   make(): object {
     const state = this.#behavior.state(this.#init) as object
     const layers = layersOf(this.#behavior, state)
@@ -77,7 +83,8 @@ export class LayeredState {
     if (now !== before || parts === undefined) return now !== before
     const layers = layersOf(this.#behavior, now)
     const isWrong = layers.some((layer, at) => !isLocalLayer(layer) && layer.state !== parts[at])
-    if (isWrong) this.#merged.set(now as object, undefined) // the next turn gets the mergeable state back
+    // the handler replaced a replicated state: forget the association, so that the next turn gets the original back
+    if (isWrong) this.#merged.set(now as object, undefined)
     return isWrong
   }
 }
@@ -92,7 +99,10 @@ function checkUnshared(group: string, layers: readonly Layer[]): void {
     )
 }
 
-/** True if a layer is not replicated: it is declared `perCopy`, or has no state. */
+/**
+ * True if the state of a layer (the behavior, or a wrapper around it) is not replicated: it is declared `perCopy`, or
+ * is undefined.
+ */
 function isLocalLayer({ isPerCopy, state }: Layer): boolean {
   return isPerCopy || state === undefined
 }

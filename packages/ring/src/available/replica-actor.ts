@@ -46,7 +46,10 @@ export const Behind = refusal<{ lost: boolean }>('behind')
 const CATCH_UP_TIMEOUT_MS = 1_000
 /** How often a waiting session call checks whether its changes have arrived. */
 const SESSION_POLL_MS = 10
-/** How often a waiting call checks whether other replicas have answered a quorum read, or acknowledged a milestone. */
+/**
+ * How often a waiting call checks whether other replicas have answered a quorum read, or have the no-op change that
+ * shortens its session token.
+ */
 const PEER_POLL_MS = 1
 /**
  * How long a session call waits for the other owners to receive a new milestone (the event that shortens its token).
@@ -93,7 +96,8 @@ export const replicaActor = composed<undefined, Behavior<[], unknown, Record<str
       upgrade: () => undefined,
       started(ctx, why) {
         pinToNode(ctx)
-        if (hostOf(ctx) === undefined) return ctx.stop() // the host spawns another actor for the key
+        // the parent that holds the replicas is not available here, so stop: it spawns another actor for the key
+        if (hostOf(ctx) === undefined) return ctx.stop()
         if (started !== undefined) return runHook(ctx, () => started(ctx, why))
       },
       ...(stopping && {
@@ -116,7 +120,7 @@ function hostOf(ctx: Context): ReplicaActorHost | undefined {
 const plainReply: ReplyFormat = value => value
 
 function checkReach(ctx: Context, host: ReplicaActorHost, method: string): void {
-  if (host.least === 1) return // this node is always in reach
+  if (host.least === 1) return // a minimum of one reachable node is always met, by this node itself
   const reachable = host.withinReach(ctx.key ?? '')
   if (reachable >= host.least) return
   const refused = tooFewCopiesError(ctx.self.id, reachable, host.least, 'no')
@@ -167,8 +171,8 @@ function retryWhenCaughtUp(
   return reply
 }
 /**
- * Waits briefly until the reachable owners have the latest milestone. Otherwise a node that lacks only the milestone
- * could reject the session.
+ * Waits briefly until the reachable owners have the latest milestone (a no-op change that session tokens name in place
+ * of a long version vector). Otherwise a node that lacks only that could reject the session.
  */
 async function waitForMilestone(replica: Replica<object>): Promise<void> {
   for (let waited = 0; !replica.isMilestoneSpread && waited < MILESTONE_WAIT_MS; waited += PEER_POLL_MS)

@@ -91,16 +91,16 @@ export interface Owner {
 const STANDALONE_NODE = '(alone)'
 /** How long a node stays a member of the group after it has left the cluster. */
 const MEMBER_TIMEOUT_MS = 600_000
-/** How long a starting host waits for the handshakes of the other hosts. */
+/** How long a node that starts its replicas waits for the other nodes' handshakes before it serves calls anyway. */
 const HANDSHAKE_TIMEOUT_MS = 3_000
 /** The time within which a message normally arrives. A replica waits this long before it requests a missing change. */
 const MESSAGE_DELAY_MS = 200
-/** How long a stopping host waits for the others to store the changes that only it has. */
+/** How long a stopping node waits for the other nodes to store the changes that only it has. */
 const HANDOFF_TIMEOUT_MS = 3_000
 const KEYS_PER_MESSAGE = 50
 /** The default of the option `standIn`: how much a node stores for shards that it does not own. */
 const DEFAULT_STAND_IN_BYTES = 2 ** 30
-/** The first release whose hosts accept a catch-up answer in parts of a limited size. */
+/** The first protocol release whose nodes accept a catch-up answer (missing changes) in parts of a limited size. */
 const STREAMED_ANSWERS = 9
 
 export class ReplicaGroup implements ReplicaActorHost {
@@ -110,7 +110,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   readonly router: Router
   readonly envelopes: Envelopes
   readonly #ctx: GroupContext
-  /** Replaces the context for work that may run while the host stops, when its context is no longer valid. */
+  /** A stand-in for the actor's context that stays valid while the actor stops, for work that may still run then. */
   readonly #scope: LastingScope
   readonly #values: ValueRules
   readonly states: LayeredState
@@ -127,7 +127,7 @@ export class ReplicaGroup implements ReplicaActorHost {
   #sites: readonly Site[] = []
   /** When each member was first seen to be out of the cluster, in ms by `clock`. It is removed after a timeout. */
   readonly #absentSince = new Map<string, number>()
-  /** The stream of catch-up answers to each node. `to` is the id of that node's host. */
+  /** The flow-controlled sender of catch-up answers to each node. `to` is the id of the receiving actor there. */
   readonly #streams = new Map<string, { readonly to: string; readonly stream: AnswerStream }>()
   /** When a part of a long catch-up answer last arrived from each node. Requests queued behind it do not time out. */
   readonly #transfers = new Map<string, number>()
@@ -416,7 +416,9 @@ export class ReplicaGroup implements ReplicaActorHost {
       this.#scope.log.warn(`${group}: fewer than ${wanted} nodes can be reached: changes are kept by those that can`)
     else this.#scope.log.info(`${group}: enough nodes can be reached again`)
   }
-  /** Looks up the hosts on nodes that have no known host yet, and starts the handshake with them. */
+  /**
+   * Looks up the actor that holds this group's replicas on each node where none is known yet, and starts the handshake.
+   */
   async seek(): Promise<void> {
     const unknown = this.#sites.filter(
       ({ self, state, id, name }) => !self && state !== 'suspect' && this.#peers.get(nameOf(name))?.id !== id,

@@ -20,17 +20,20 @@ interface State {
 }
 type Ctx = Context<State>
 
-/** The interval at which a host sends its replicas' status and does its periodic work. */
+/** The interval at which a node sends the status of its replicas to the other nodes, and does its periodic work. */
 const HEARTBEAT_INTERVAL_MS = 1_000
-/** How often a waiting call checks whether the host is ready. */
+/** How often a waiting call checks whether this node's replicas are ready to serve. */
 const READY_POLL_MS = 5
 /** The pseudo-method behind `ownersOf(…).inspect()`. */
 export const OWNERS = '~owners'
 /** The pseudo-method behind `ownersOf(…).replace(node)`. */
 export const REPLACE = '~replace'
-/** Thrown when a write to the disk has failed. It restarts the host. */
+/** Thrown when a write to the disk has failed. It restarts the actor that holds this node's replicas. */
 class DiskFailed extends Error {}
-/** The size of the host's mailbox. It is large because a node that was away receives much data at once. */
+/**
+ * The mailbox size of the actor that holds a node's replicas. Large, as a node that was away receives much data at
+ * once.
+ */
 const MAILBOX_BYTES = 1 << 30
 
 export const replicaHost = behavior(import.meta, {
@@ -116,7 +119,8 @@ function route(
   args: readonly unknown[],
 ): void | Later<unknown> | readonly Owner[] | Promise<unknown> {
   const group = ctx.state.group!
-  if (group.isOver) return ctx.later() // the call waits until the closing system rejects it
+  // this node's replicas are closed: leave the call unanswered until the closing system rejects it
+  if (group.isOver) return ctx.later()
   if (!group.isReady) return waitUntilReady(ctx).then(() => route(ctx, hops, key, method, args))
   if (method === OWNERS) return group.owners()
   if (method === REPLACE) return replace(ctx, group, args[0] as string)
@@ -127,7 +131,8 @@ function replace(ctx: Ctx, group: ReplicaGroup, node: string): Later<unknown> {
   try {
     reply.resolve(group.replace(node))
   } catch (error) {
-    reply.reject(error as Error) // a thrown error would count as a fault of the host
+    // reject the reply instead of throwing, which would count as a fault of the actor that holds all replicas here
+    reply.reject(error as Error)
   }
   return reply
 }

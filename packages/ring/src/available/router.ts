@@ -26,7 +26,7 @@ export interface RouterHost {
   copyOf(shard: number): Replica<object> | undefined
   /** Returns the replica host on a node, or undefined if the node is unreachable. */
   hostAt(node: string): Ref<RoutedCalls> | undefined
-  /** Whether another node is leaving the cluster, so that its host is about to stop. */
+  /** Whether another node is leaving the cluster, so that its replicas are about to stop. */
   isLeaving(node: string): boolean
 }
 /** A readonly or idempotent call in flight to another node, which is retried if that node is lost. */
@@ -74,7 +74,8 @@ export class Router {
       if (call.to !== this.#host.node && this.#host.hostAt(call.to) === undefined) this.#retry(call)
   }
   /**
-   * Called when another node has reported its status for a shard. Switches the route if the next owner has caught up.
+   * Called when another node has reported its status for a shard. Redirects the shard's messages to its preferred owner
+   * if that has now caught up.
    */
   heard(shard: number): void {
     if (this.#pendingRoutes.has(shard)) this.#choose(shard)

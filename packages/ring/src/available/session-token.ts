@@ -38,8 +38,8 @@ export class SessionTokens {
   /** The number of replies that the session has received. A call notes it when it starts, and passes it to `add`. */
   answers = 0
   /**
-   * The replies' tokens, merged in two generations. The older one is dropped when a call that started after it (at
-   * reply count `#olderUpTo` or later) returns, since that reply covers it.
+   * The session tokens of recent replies, merged in two generations. The older one is dropped when a call that started
+   * after it (at reply count `#olderUpTo` or later) returns, since that reply covers it.
    */
   #older = ''
   #olderUpTo = 0

@@ -9,7 +9,7 @@ export interface AvailableSettings {
   readonly behavior: BehaviorNames
   readonly shards: number
   readonly init: unknown
-  /** The number of owners of each shard; Infinity if every node is an owner. */
+  /** The replication factor: how many nodes (owners) store each shard; Infinity if every node does. */
   readonly copies: number
   readonly write: number
   readonly least: number
@@ -29,7 +29,7 @@ export interface AvailableSettings {
   readonly idle: number
 }
 
-/** Returns the registered name of the group's replica host on a node. */
+/** Returns the registered name of the actor that holds a group's replicas on a node. */
 export function hostName(node: string, group: string): string {
   return node === '' ? group : `${group} on ${node}`
 }
@@ -48,5 +48,8 @@ function describeBehavior(behavior: BehaviorNames): string {
   return `${behavior.name}(${[describeBehavior(behavior.inner), ...behavior.options.map(one => describeValue(one))].join(', ')})`
 }
 
-/** The name of the replica host's behavior, by which proxies and other hosts look it up. */
+/**
+ * The behavior name of the actor that holds a group's replicas on each node. Proxies and other nodes look it up by this
+ * name.
+ */
 export const HOST = 'host of copies'

@@ -134,7 +134,7 @@ export class Text extends Field<string, readonly Uint8Array[]> {
   }
   #begin(): void {
     const event = this[WRITER].event()
-    // text written by state() has the same client id on all replicas, so no replica may keep using that id
+    // initial text has the same Yjs client id on all replicas, so each writer switches to its own id before it edits
     if (this.#writer !== event[0]) this.#doc.clientID = murmur3OfText(encodeURIComponent(event.join(' ')), 0) >>> 0
     this.#writer = event[0]
   }

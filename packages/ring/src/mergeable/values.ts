@@ -8,7 +8,10 @@
 // - User code never holds a mutable part of a stored value. A Map, a Date, bytes or an instance cannot be frozen.
 // - Changing a working copy counts as a write.
 
-/** How the host of a state copies and compares values. `key` identifies the actor that the state belongs to. */
+/**
+ * How a replica copies and compares the values in a mergeable state. `key` identifies the actor that the state belongs
+ * to.
+ */
 export interface ValueRules {
   /** A copy of a value that is to be stored. Throws if the replicas cannot receive it. */
   accept<T>(value: T, key: string): T
@@ -76,8 +79,8 @@ export class ReplicatedValues implements Values {
   #refusal: Refused | undefined
 
   /**
-   * `onLend` is called when user code gets a mutable copy of a value. The host must then call `check` and `release`
-   * soon.
+   * `onLend` is called when user code gets a mutable copy of a value. The replica must then soon call `check`, which
+   * saves changes to the copy, and `release`.
    */
   constructor(rules: ValueRules, key: string, onLend: () => void) {
     this.#rules = rules
@@ -126,7 +129,8 @@ export class ReplicatedValues implements Values {
     return this.#working !== undefined
   }
   /**
-   * Writes back the values that user code has changed in place. The copies stay tracked, as their turn may continue.
+   * Writes back the values that user code has changed in place. Its copies stay tracked, as the handler may continue
+   * after an await.
    */
   check(): void {
     if (this.#working === undefined) return
@@ -149,8 +153,8 @@ export class ReplicatedValues implements Values {
     return refusal
   }
   /**
-   * Stops tracking the mutable copies that user code holds. Called once no turn is open; later changes to them are
-   * ignored.
+   * Stops tracking the mutable copies that user code holds. Called once no handler is running or awaiting; later
+   * changes to them are ignored.
    */
   release(): void {
     this.#working = undefined

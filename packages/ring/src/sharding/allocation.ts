@@ -30,8 +30,8 @@ export interface ShardLoadsWire {
   /** The total number of messages that each shard had forwarded at the last measurement. */
   passed: readonly number[]
   /**
-   * The owner of each shard after an overloaded node was relieved, which overrides the hash ring. Valid only while the
-   * nodes still match the fingerprint `homes`.
+   * The owner of each shard after shards were moved off an overloaded node, which overrides the hash ring. Valid only
+   * while the set of nodes still matches `homes`, its fingerprint at that time.
    */
   relief: { readonly homes: string; readonly owners: readonly string[] } | undefined
   /**

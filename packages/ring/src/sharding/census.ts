@@ -3,12 +3,14 @@ import type { Context, Later, Ref } from '@troupe/actors'
 import type { ShardReport } from './shard.ts'
 import type { Table } from './shard-table.ts'
 
-/** How long to wait for one shard's count. Shorter than the time for which the HTTP gateway waits for the sum. */
+/**
+ * How long to wait for one shard to report its number of actors. Shorter than the HTTP gateway's timeout for the total.
+ */
 const REPORT_TIMEOUT_MS = 1_000
 
 /**
- * A shard as the census calls it. Given `has`, a shard from release 9 on replies whether that key has an actor. A shard
- * of release 8 replies with its report instead.
+ * A shard's interface for counting and finding actors. Given a key as `has`, a shard from release 9 on replies whether
+ * that key has an actor. A shard of release 8 replies with its location and load instead.
  */
 export type ReportingShard = Ref<{ report(key?: undefined, has?: string): ShardReport }>
 

@@ -24,10 +24,11 @@ export interface GroupWire {
   readonly shards: number
   readonly idle: number
   /**
-   * The init of the keys' actors as text, for comparing settings. The value itself may need code that some nodes lack.
+   * The initial argument of the keys' actors as text, for comparing settings. The value itself may need code that some
+   * nodes lack.
    */
   readonly init: string
-  /** True if the keys' actors have their own host, as in `sharded(replicated(…))`. */
+  /** True if each key's actor is run by a wrapper such as `replicated`, and not as a child of its shard. */
   readonly isHosted?: boolean | undefined
   /** An additional copy of the shard table, in an actor that the user provides. */
   readonly table?: Ref<TableCopy> | undefined

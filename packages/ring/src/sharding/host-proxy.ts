@@ -33,18 +33,24 @@ import {
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
 
-/** A pseudo-method that asks the shard proxy for the host of a key. */
+/** A reserved method name that asks the shard proxy for the ref of a key's replicated actor. */
 export const FIND_HOST = '~host'
-/** Passed to a host proxy in place of a key, to mark an ordinary message (unlike ONCE). */
+/**
+ * Marks an ordinary message, as opposed to a deduplicated tell (ONCE). The proxy for a replicated actor serves only one
+ * key, so it takes this marker as its key argument.
+ */
 export const ANY = ''
 /**
- * Passed to a host proxy in place of a key, to mark a tell that is numbered for deduplication. The tell's first
- * arguments are the sender and the number.
+ * Marks a tell that is numbered for deduplication, whose first arguments are the sender and the number. The proxy for a
+ * replicated actor serves only one key, so it takes this marker as its key argument.
  */
 export const ONCE = 'once'
-/** The refusal of a host lookup while the key's shard is lost and not yet replaced. The host proxy then retries. */
+/**
+ * The error for a lookup of a key's replicated actor while the key's shard is lost and not yet replaced. The caller
+ * retries.
+ */
 export const NoShard = refusal('no-shard')
-/** The delay between two attempts to find a key's host. */
+/** The delay between two attempts to get the ref of a key's replicated actor from its shard. */
 const RETRY_DELAY_MS = 20
 
 interface State {
@@ -76,7 +82,7 @@ export const hostProxy = behavior(import.meta, {
 })
 routesOwnKeys(hostProxy.name, name => (JSON.parse(name) as [string, string])[1])
 
-/** Returns the group name under which the host proxies of a key are spawned. */
+/** Returns the name under which each thread spawns its proxy for one key's replicated actor. */
 export const hostProxyName = (group: string, key: string): string => JSON.stringify([group, key])
 
 async function findHostAndForward(ctx: Ctx, how: string, method: string, args: unknown[]): Promise<Later<void> | void> {
@@ -119,12 +125,13 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
   const shard = keyed(ctx, proxy, proxy as never, group).at(key) as unknown as UntypedRef
   for (;;) {
     try {
-      // No deadline: later messages wait for this lookup too, so it must outlive the first ask. The opening, which may
-      // wait in a queue, would also inherit a deadline.
+      // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
+      // actor, which may wait in a queue, would also inherit a deadline.
       return (await detached(shard).with({ deadline: Infinity }).ask[FIND_HOST]!()) as UntypedRef
     } catch (error) {
       if (isClosing()) throw closingError(group)
-      // the shard was lost, possibly while opening the host: its replacement opens or finds the host
+      // the shard was lost, possibly while starting the key's replicated actor: retry, as its replacement starts or
+      // finds it
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
         throw error
     }

@@ -9,15 +9,15 @@ import type { Ref } from '@troupe/actors'
 export type UntypedRef = Ref<Record<string, (...args: unknown[]) => unknown>>
 
 /**
- * A shard's record of one key's actor: a child of the shard, or the ref that the behavior's own host has opened. Most
- * fields move between nodes with the shard, so their names are fixed.
+ * A shard's record of one key's actor: a child of the shard, or the ref of an actor that a wrapper such as `replicated`
+ * runs. Most fields move between nodes with the shard, so their names are fixed.
  */
 export interface KeyedActor {
   child: UntypedRef
   isHosted: boolean
   /**
-   * True once the host of a hosted (e.g. replicated) actor knows its key. False only in a shard that came from release
-   * 8 (see open-host.ts).
+   * True once the actor has been given its sharding key (`ctx.key`). False only for a replicated actor whose shard came
+   * from a node of release 8 (see open-host.ts).
    */
   isNamed: boolean
   /**
@@ -26,7 +26,7 @@ export interface KeyedActor {
   resting?: 'asked' | 'ended' | undefined
   /** When the actor was last used, in ms since 1970. The shard passivates actors that have been idle for too long. */
   used: number
-  /** True while the actor takes no messages: it is stopping, or its host is still opening. */
+  /** True while the actor takes no messages: it is stopping, or it is a replicated actor that is still starting. */
   ending: boolean
   /** How many messages the shard holds back for this actor, including those that are released but not delivered yet. */
   waiting: number

@@ -10,10 +10,14 @@ import type { GroupSettings } from './group.ts'
 import { OpeningQueue } from './opening-queue.ts'
 
 /**
- * The part of a shard's state for giving running hosts their missing keys (hosts opened by release 8 may lack them).
+ * The part of a shard's state for passing each replicated actor its sharding key (`ctx.key`). Actors that a node of
+ * release 8 started may lack it.
  */
 export interface HostNaming {
-  /** True while a host is being reopened with its key. That turn stays open, so the shard cannot move meanwhile. */
+  /**
+   * True while the shard passes a running replicated actor the sharding key that it lacks. The shard cannot move
+   * meanwhile.
+   */
   isNaming: boolean
 }
 interface State extends HostNaming {
@@ -21,20 +25,29 @@ interface State extends HostNaming {
 }
 type Ctx = Context<State, 'sweep'>
 
-/** The delay before retrying to give a running host its missing key (hosts opened by release 8 may lack it). */
+/**
+ * The delay before a shard retries passing a running replicated actor its sharding key, which it may lack if a node of
+ * release 8 started it.
+ */
 const RETRY_DELAY_MS = 1_000
 const LOG_REPEAT_MS = 600_000
 const MAX_LOGGED_FAILURES = 1_000
 const loggedFailuresOf = perThread(() => new Map<string, number>())
 const openingQueueOf = perThread(() => new OpeningQueue())
 
-/** Opens or finds the hosted actor of a key. The calling turn stays open until the promise settles. */
+/**
+ * Starts or finds a key's actor through the wrapper that runs it, such as `replicated`. The calling turn stays open
+ * until the promise settles.
+ */
 export function openHost(ctx: Ctx, inner: AnyBehavior, { group, init }: GroupSettings, key: string): Promise<AnyRef> {
   const options = { name: `${group}/${key}`, key }
   return openingQueueOf(ctx).run(() => openHosted(ctx, inner, init, options)!)
 }
 
-/** Returns a function that logs a failure to open a key. Each message to the key retries, so repeats are suppressed. */
+/**
+ * Returns a function that logs a failure to start a key's actor. Each message to the key retries, so repeats are
+ * suppressed.
+ */
 export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
   const { log } = ctx
   const [isClosing, now, loggedAt] = [closing(ctx), ctx.now(), loggedFailuresOf(ctx)]
@@ -47,15 +60,18 @@ export function failureLogger(ctx: Ctx, id: string): (error: unknown) => void {
   }
 }
 
-/** Makes a shard run `sweep` now and whenever the set of nodes changes, to give running hosts their missing keys. */
+/**
+ * Makes a shard run `sweep` now and whenever the set of nodes changes. That passes replicated actors their sharding
+ * key, if a node of release 8 started them without it.
+ */
 export function watchNodes(ctx: Ctx): void {
   sites(ctx, 'sweep')
   ctx.self.tell.sweep()
 }
 
 /**
- * Reopens the next host that release 8 opened without its key, to give it the key. Handles one host at a time, as there
- * may be thousands.
+ * Passes its sharding key (`ctx.key`) to the next replicated actor that a node of release 8 started without it. Handles
+ * one actor at a time, as there may be thousands.
  */
 export async function passKeyToNextHost(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
   const { state } = ctx
@@ -69,7 +85,7 @@ export async function passKeyToNextHost(ctx: Ctx, inner: AnyBehavior, settings: 
     actor.isNamed = true
     ctx.self.tell.sweep()
   } catch {
-    ctx.after(RETRY_DELAY_MS, 'sweep') // meanwhile the host keeps running without its key
+    ctx.after(RETRY_DELAY_MS, 'sweep') // meanwhile the replicated actor keeps running without `ctx.key`
   } finally {
     state.isNaming = false
   }

@@ -12,7 +12,10 @@ import { behaviorNamed, clock, RecordedActor, keyed, detached } from '@troupe/ac
 import { READ_STATE } from './passivation.ts'
 import { shardProxy } from './shard-proxy.ts'
 
-/** Identifies a cache. Encoded as JSON, this is the name of the cache's group. */
+/**
+ * Identifies a read cache for a sharded group. Encoded as JSON, this is the name under which each thread's cache actor
+ * runs.
+ */
 export interface CacheSpec {
   readonly group: string
   readonly behavior: string
@@ -21,7 +24,7 @@ export interface CacheSpec {
 }
 interface CacheEntry {
   readonly actor: RecordedActor
-  /** When the state was requested, in ms by `clock`; -Infinity before the first fetch. */
+  /** When the cache requested this state from the real actor, in ms by `clock`; -Infinity before the first fetch. */
   at: number
   /** The fetch in progress, if any. */
   coming: Promise<void> | undefined
@@ -93,7 +96,7 @@ async function freshEntry(ctx: Ctx, key: string): Promise<CacheEntry> {
 type StateSource = Ref<Record<string, () => unknown>>
 async function fetchState(ctx: Ctx, ref: StateSource, entry: CacheEntry): Promise<void> {
   const at = clock(ctx)
-  // other readers may share this fetch, and may have later deadlines than the first
+  // detached from the current ask's deadline: other readers may share this fetch, and may have later deadlines
   const state = await detached(ref).ask[READ_STATE]!()
   entry.actor.restore({ state, timers: [], watches: [], made: 0 })
   entry.at = at

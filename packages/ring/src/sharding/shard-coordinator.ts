@@ -66,7 +66,10 @@ interface State {
   readonly lost: Set<number>
   readonly waiting: { readonly epoch: number; readonly later: Later<Table> }[]
   readonly weights: ShardLoadsWire
-  /** True while a reconciliation round runs. `again` is true if something has changed since the round started. */
+  /**
+   * True while the coordinator runs a round of spawning and moving shards. `again` is true if something has changed
+   * since the round started.
+   */
   busy: boolean
   again: boolean
   /**
@@ -141,7 +144,7 @@ export const shardCoordinator = behavior(import.meta, {
       ctx.state.invited.delete(node)
       ctx.self.tell.tend()
     },
-    /** Measures the load of the shards, and starts a round if a node is overloaded. */
+    /** Measures the load of the shards, and starts rebalancing if a node is overloaded. */
     async weigh(ctx) {
       const { weights, shown, busy } = ctx.state
       const nodes = nodesForShards(ctx)
@@ -289,8 +292,8 @@ async function takeOver(ctx: CoordinatorContext): Promise<void> {
   }
   const { routers } = state.table
   for (const [shard, router] of routers.entries()) ctx.watch(router, 'ended', shard)
-  // A shard that only the previous coordinator knew may be about to stop. Asking for its report keeps it alive;
-  // otherwise the watch reports its termination.
+  // A shard that was never asked for a report stops with the coordinator that spawned it. Asking keeps it alive; if it
+  // has stopped already, the watch reports that.
   await Promise.allSettled(routers.map(router => (router as Ref<Shard>).ask.report()))
 }
 

@@ -45,7 +45,10 @@ interface State {
    * they would overtake that message.
    */
   holds: boolean
-  /** The proxy to each key's host, by key. Used only if keys have their own hosts, as in `sharded(replicated(…))`. */
+  /**
+   * For each key, the local proxy that forwards straight to its replicated actor. Used only in groups like
+   * `sharded(replicated(…))`.
+   */
   readonly hosts: Map<string, HostProxy>
   /**
    * Resolves when a newer shard table arrives, and rejects if none will. A message whose shard is unavailable waits for
@@ -56,7 +59,10 @@ interface State {
 type Ctx = Context<State, 'route' | 'routeOnce' | 'stopKey' | 'learned'>
 
 type ShardRouter = Ref<Required<Router>>
-/** A handle to the host proxy of one key. `how` is ANY for an ordinary message, or ONCE for a deduplicated tell. */
+/**
+ * A handle to the local proxy for one key's replicated actor. `how` is ANY for an ordinary message, or ONCE for a
+ * deduplicated tell.
+ */
 interface HostProxy {
   at(how: string): UntypedRef
 }
@@ -130,8 +136,8 @@ type ToShard = (router: ShardRouter) => void
 type ToHost = (proxy: HostProxy) => void
 
 /**
- * Forwards a message to the key's host, if keys have hosts and `toHost` is given. Otherwise forwards it to the key's
- * shard, waiting for that shard if necessary.
+ * Forwards a message with `toHost`, if given, when a wrapper such as `replicated` runs the keys' actors. Otherwise
+ * forwards it to the key's shard, waiting for that shard if necessary.
  */
 function forward(ctx: Ctx, key: string, toShard: ToShard, toHost?: ToHost): void | Promise<void> {
   if (!tryForward(ctx, key, toShard, toHost)) return waitAndForward(ctx, key, toShard, toHost)
@@ -154,7 +160,10 @@ function tryForward(ctx: Ctx, key: string, toShard: ToShard, toHost: ToHost | un
   toShard(router)
   return true
 }
-/** Lets senders bypass this proxy and send straight to the shards, unless the keys have their own hosts. */
+/**
+ * Lets senders bypass this proxy and send straight to the shards, unless a wrapper such as `replicated` runs the keys'
+ * actors.
+ */
 function routeDirectly(ctx: Ctx): void {
   const { routers, isHosted } = ctx.state.table
   direct(ctx, isHosted === true ? [] : routers)
@@ -167,8 +176,8 @@ function hostProxyOf(ctx: Ctx, key: string): HostProxy {
   return proxy
 }
 /**
- * Asks the key's shard for its host, on behalf of a host proxy. Throws NoShard instead of waiting for a lost shard,
- * which would block other keys. The host proxy retries.
+ * Asks a key's shard for the ref of the key's replicated actor, on behalf of that key's proxy. Throws NoShard instead
+ * of waiting for a lost shard, which would block other keys. The key's proxy retries.
  */
 function askForHost(ctx: Ctx, key: string): void {
   const router = routerOf(ctx, key)

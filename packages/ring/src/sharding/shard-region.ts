@@ -23,7 +23,10 @@ import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coo
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
 
 interface State extends TableState {
-  /** The id of the region's home node. It stays the same if the region is moved off a draining node. */
+  /**
+   * The id of the node that this shard region was started for. It stays the same if the region is moved off a draining
+   * node.
+   */
   node: string
   /** Deferred replies to callers that opened the group on this node, and wait until it has shards. */
   readonly opening: Later<GroupWire | undefined>[]

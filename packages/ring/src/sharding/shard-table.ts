@@ -14,8 +14,8 @@ export interface Table {
   /** The name of the node that each shard is allocated to. */
   readonly owners: readonly string[]
   /**
-   * True if each key's actor is run by a host, such as a replica group in `sharded(replicated(…))`. Shards then only
-   * open the hosts, and messages bypass the shards (host-proxy.ts).
+   * True if each key's actor is run by a wrapper (its host), such as the replica group in `sharded(replicated(…))`.
+   * Shards then only start the hosts, and messages bypass the shards (host-proxy.ts).
    */
   readonly isHosted?: boolean | undefined
 }

@@ -129,7 +129,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
       const arrived = ctx.later<void>()
       const fail = (error: Error): void => arrived.reject(error)
       await send(ctx, inner, settings, key, ({ child }) => {
-        // a host deduplicates tells in its own state
+        // a replicated actor deduplicates tells in its own state, so the shard does it only for its children
         if (!isHosted(inner) && isRepeat((ctx.state.seenTells ??= new Map()), key, from, number))
           return arrived.resolve()
         const delivery = tellOnce(child, from, number, method, args) ?? Promise.resolve()
@@ -143,8 +143,8 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
     /**
-     * Passivates idle actors. In a group of hosted (e.g. replicated) actors, which are never passivated, it instead
-     * gives running hosts their missing keys.
+     * Passivates idle actors. Replicated actors are never passivated: for them it instead passes the sharding key to
+     * those that a node of release 8 started without it.
      */
     sweep: ctx => (isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
@@ -170,8 +170,9 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
 expendable('shard', ['report', 'gathered'])
 
 /**
- * Answers three queries: with `has`, whether that key has an actor; with `key`, the key's host; otherwise the shard's
- * report. They share one handler because a shard with an additional handler could not move to release 8.
+ * Answers three queries: with `has`, whether that key has an actor; with `key`, the ref of its replicated actor;
+ * otherwise the shard's location and load. They share one handler because a shard with an additional handler could not
+ * move to a node of release 8.
  */
 function report(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key?: string, has?: string): unknown {
   if (has !== undefined) return ctx.state.live.has(has) || ctx.state.kept.has(has)
@@ -208,7 +209,7 @@ function stopKeyActor(
   return actor.ending || actor.waiting > 0 ? whenResumed(actor, stop) : stop()
 }
 
-/** Returns the ref of a key's host, once the host is open. */
+/** Returns the ref of a key's replicated actor, starting that actor first if necessary. */
 async function hostOf(
   ctx: Ctx,
   inner: AnyBehavior,
@@ -220,7 +221,7 @@ async function hostOf(
   return host
 }
 
-/** Handles the result of opening a key's host: releases the held messages, or fails them. */
+/** Handles the result of starting a key's replicated actor: releases the messages held for it, or fails them. */
 function opened(
   { state, self }: Ctx,
   { group }: GroupSettings,
@@ -230,7 +231,8 @@ function opened(
   const actor = state.live.get(key)!
   const isRefused = child instanceof Refusal
   if (child !== undefined && !isRefused) {
-    if (!actor.isNamed) self.tell.sweep() // the host was opened without its key, on release 8
+    // a node of release 8 started this actor without its sharding key, which `sweep` passes on
+    if (!actor.isNamed) self.tell.sweep()
     return resume(Object.assign(actor, { child }))
   }
   state.live.delete(key)
@@ -292,7 +294,8 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   const { live } = ctx.state
   const actor = live.get(key)
   if (actor === undefined) return
-  if (actor.resting !== undefined) return void (actor.resting = 'ended') // `keepState` finishes when the state arrives
+  // the actor is being passivated: `keepState` handles its termination once its state arrives
+  if (actor.resting !== undefined) return void (actor.resting = 'ended')
   live.delete(key)
   if (actor.waiting === 0) return
   const { child, used } = spawnActor(ctx, inner, settings, key)
@@ -304,12 +307,16 @@ function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: 
   ctx.state.live.set(key, actor)
   return actor
 }
-/** Starts to open a key's host, and returns its record. Messages for the key are held until the host is open. */
+/**
+ * Begins to start a key's actor through its wrapper, such as `replicated`, and returns the shard's record of it.
+ * Messages for the key are held until it has started.
+ */
 function hostActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
   const logFailure = failureLogger(ctx, `${settings.group}/${key}`)
   const opened = openHost(ctx, inner, settings, key).catch((error: unknown) => {
     logFailure(error)
-    return error instanceof Refusal ? error : undefined // a Refusal explains to callers what is missing
+    // a Refusal (an expected error) is passed on to the callers, as it says why the actor cannot start
+    return error instanceof Refusal ? error : undefined
   })
   ctx.pipe(opened, 'opened', key)
   const none = { child: undefined!, waiting: 0, gone: undefined }

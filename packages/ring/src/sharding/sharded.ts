@@ -73,7 +73,7 @@ export function sharded<I extends unknown[], S, H>(
   const settings: GroupSettings = { group: name, shards, init, idle, table }
   return hosted((system, spawned) => {
     checkSpawn(name, spawned)
-    // an available behavior does its own placement and routing
+    // a behavior wrapped in `available(…)` does its own placement and routing
     return isAvailableBehavior
       ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name })
       : open(system, b, settings)
@@ -116,7 +116,10 @@ async function open(system: Opener, inner: AnyBehavior, settings: GroupSettings)
   return keyed(system, inner, shardProxy, group)
 }
 
-/** Finds or spawns this node's region. It may exist already, because the coordinator has invited the node. */
+/**
+ * Finds or spawns this node's shard region. It may exist already, because the coordinator has regions spawned on all
+ * nodes.
+ */
 function findOrSpawnRegion(
   system: Opener,
   inner: AnyBehavior,

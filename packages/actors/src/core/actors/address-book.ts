@@ -9,7 +9,10 @@ const MAX_THREAD_IDS = 65_536
 
 export class MovedAddresses {
   protected readonly core: ActorThread
-  /** The canonical addresses, by home and birth thread, then by serial. */
+  /**
+   * The one shared Address object of each moved actor, by the thread it was spawned on and the thread that spawned it,
+   * then by serial number.
+   */
   readonly #table = new Map<number, Serials<Address>>()
   /** The number of addresses in the table. */
   size = 0
@@ -23,7 +26,7 @@ export class MovedAddresses {
   find(home: number, birth: number, serial: number): Address | undefined {
     return this.#table.get(home * MAX_THREAD_IDS + birth)?.get(serial)
   }
-  /** Returns the shared Address object that holds a moved actor's route, or `address` itself if there is none. */
+  /** Returns the shared Address object that tracks a moved actor's location, or `address` itself if there is none. */
   of(address: Address): Address {
     if (this.size === 0 || address.route !== undefined) return address
     if (this.#lastQueried === address) return this.#lastResult!
@@ -31,7 +34,7 @@ export class MovedAddresses {
     this.#lastQueried = address
     return (this.#lastResult = found)
   }
-  /** Makes `address` the canonical address of its actor, unless the actor has one already. */
+  /** Makes `address` this thread's one shared Address object for a moved actor, unless the actor has one already. */
   addCanonical(address: Address): void {
     const { home, birth, serial } = address
     const key = home * MAX_THREAD_IDS + birth
@@ -42,7 +45,7 @@ export class MovedAddresses {
     this.size++
     this.#lastQueried = undefined
   }
-  /** Removes the address of an actor that neither runs on this thread nor has a route here. */
+  /** Forgets the shared Address object of a moved actor that this thread neither runs nor tracks any more. */
   protected removeCanonical({ home, birth, serial }: Address): void {
     if (this.size === 0) return
     if (this.#table.get(home * MAX_THREAD_IDS + birth)?.delete(serial) !== true) return
@@ -58,12 +61,15 @@ export class MovedAddresses {
     }
   }
 
-  /** True if the actor has certainly stopped: this thread is its home, and neither hosts it nor has a route to it. */
+  /**
+   * True if the actor has certainly stopped: this is its original thread, which always knows where it is, and the actor
+   * neither runs here nor has moved away.
+   */
   isGone(address: Address): boolean {
     const { route, cell, local } = this.of(address)
     return route === undefined && cell === undefined && local && !this.core.takeover.isReviving
   }
-  /** True if the actor's home thread, which always knows its location, is lost and has no replacement yet. */
+  /** True if the actor's original thread, which always knows where it has moved, is dead and has no replacement yet. */
   isOrphan({ home }: Address): boolean {
     const { peers } = this.core
     return peers.someLost && (peers.awaitsReplacement(peers.lastReplacement(home)) || peers.hasNoReplacement(home))

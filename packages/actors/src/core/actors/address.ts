@@ -17,12 +17,21 @@ export interface ActorLocation {
   readonly self: number
   readonly threadId: number
   readonly resident: boolean
-  /** The actor's cell, while it runs on this thread or is about to. `receivingCell`: only while it accepts messages. */
+  /**
+   * The actor's runtime object, while it runs on this thread or is about to. `receivingCell` is the same, but set only
+   * while the actor accepts messages.
+   */
   readonly cell: LiveActor | undefined
   readonly receivingCell: LiveActor | undefined
-  /** Returns the thread to send the actor's next message to, or a negative number if that message must be held. */
+  /**
+   * Returns the thread to which the next message for this moved actor must go, or a negative number if the message must
+   * wait so that it cannot overtake earlier ones.
+   */
   send(): number
-  /** How often the actor has moved, as far as this thread knows. `stamp` is that count when the route was chosen. */
+  /**
+   * How often the actor has moved, as far as this thread knows. `stamp` is what that count was when this thread chose
+   * where to send the actor's messages.
+   */
   readonly epoch: number
   readonly stamp: number
 }
@@ -51,7 +60,7 @@ export class Address {
     if (protocol.isNewerThan(this.protocol)) this.protocol = protocol
   }
 
-  /** The core of the thread that holds this address object. */
+  /** The per-thread runtime to which this address object belongs. The actor itself may run on another thread. */
   get core(): ActorThread {
     return this.protocol.core as ActorThread
   }

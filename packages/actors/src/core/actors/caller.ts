@@ -11,19 +11,28 @@ import { MANY_ARGUMENTS } from '../frames/message.ts'
 
 /** A caller from outside the system. An identity kind creates it, as in `user({ name: 'ann' })`. */
 export interface Identity {
-  /** The name of the identity kind. */
+  /** The name of the kind of caller, such as `user`, as the application has defined it. */
   readonly '~identity': string
   /** The data that identifies the caller, as passed to the identity kind. */
   readonly who: unknown
 }
 
-/** The placeholder caller of an ask whose reply several callers will share. A handler that reads it gets a Refusal. */
+/**
+ * Stands in for `ctx.caller` in an ask whose reply will be shared among several external callers. A handler that reads
+ * it gets a Refusal, because its reply would then depend on who asks.
+ */
 export const ANYBODY: Identity = { '~identity': '~anybody', who: undefined }
 const CALLER_READ_CODE = '~looked'
-/** True if `error` shows that a handler read the placeholder caller, so its reply cannot be shared. */
+/**
+ * True if `error` shows that a handler read `ctx.caller` in an ask made for several external callers at once, so they
+ * cannot share one reply.
+ */
 export const hasReadCaller = (error: unknown): boolean => error instanceof Refusal && error.code === CALLER_READ_CODE
 
-/** Returns the value of `ctx.caller`. Throws a Refusal for the placeholder caller of a shared reply. */
+/**
+ * Returns the value of `ctx.caller`. Throws a Refusal if the ask was made for several external callers at once, whose
+ * shared reply must not depend on who asks.
+ */
 export function readCaller(caller: unknown): Identity | undefined {
   const identity = caller as Identity | undefined
   if (identity?.['~identity'] === ANYBODY['~identity']) throw new Refusal(CALLER_READ_CODE)

@@ -46,7 +46,10 @@ export class DeferredReply {
     this.#owner?.gaveReply(this.#thread, this.#number)
   }
 
-  /** Throws InvalidCall if another actor uses a replicated actor's deferred reply: its number is a log position. */
+  /**
+   * Throws InvalidCall if a replicated actor's deferred reply is used by any other actor. Such a reply identifies its
+   * ask by a position in the replicated log, which only that actor can resolve.
+   */
   #checkHolder(): void {
     if (this.#thread >= 0 || this.#number <= 0 || this.#owner?.extra?.recorded !== undefined) return
     throw new InvalidCall(

@@ -32,8 +32,8 @@ export const BEHAVIOR_NAMES: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The role of an actor of `layer(inner)`, for each layer that Troupe composes around a user's behavior. An empty role
- * hides the layer, because the actor is the user's own.
+ * The label that logs show for each wrapper that Troupe puts around a user's behavior, as in `replica(cart)`. An empty
+ * label hides the wrapper, because the actor is the user's own.
  */
 export const LAYER_ROLES: ReadonlyMap<string, string> = new Map([
   ['attended', ''],
@@ -47,7 +47,10 @@ export const LAYER_ROLES: ReadonlyMap<string, string> = new Map([
   ['warden', 'replica supervisor'],
 ])
 
-/** Matches the part of an actor id after `#`: home thread, spawning thread and serial, with nodes in a cluster. */
+/**
+ * Matches the part of an actor id after `#`: the thread it was spawned on, the thread that spawned it, and a serial
+ * number. In a cluster each thread has a node prefix.
+ */
 const ADDRESS = /^(?:([^~/]+)~[^~/]+\/)?(\d+)\.(?:([^~/]+)~[^~/]+\/)?(\d+)\.(\d+)$/
 
 /** Returns a behavior's display name: `warden(replica(lock server))` is `lock server (replica supervisor)`. */
@@ -73,7 +76,7 @@ export function displayActor(id: string, key?: string): string {
   const details = [...(role === '' ? [] : [role]), `from ${displayThread(node, thread!)}`]
   // Hide serial 0: no spawn has it, and it marks the user's behavior running inside a replica.
   const isNumbered = key === undefined && serial !== '0'
-  // Each spawning thread counts its own serials, so without it two actors could have the same display name.
+  // Serial numbers are unique only per spawning thread, so name that thread too, or two actors could look the same.
   if (isNumbered && (spawningNode !== node || spawningThread !== '0'))
     details.push(`spawned by ${displayThread(spawningNode === node ? undefined : spawningNode, spawningThread!)}`)
   return `${escapeControls(subject)}${isNumbered ? ` #${serial}` : keyLabel} (${escapeControls(details.join(', '))})`

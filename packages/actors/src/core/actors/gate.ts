@@ -13,7 +13,10 @@ export function outboxOf(owner: LiveActor | undefined): ActorOutbox | undefined 
   const outbox = owner?.extra?.checkpoint?.outbox
   return outbox?.open === true ? outbox : undefined
 }
-/** Returns the fence that holds a just moved actor's messages to `to` until its earlier ones arrive, if any. */
+/**
+ * If `owner` has just moved and its earlier messages to `to` are still in transit, returns the buffer in which its new
+ * messages must wait. Otherwise returns undefined.
+ */
 export function fenceTo(owner: LiveActor | undefined, to: Address): SenderFenceView | undefined {
   const fence = owner?.extra?.senderFence
   return fence?.holds(to) === true ? fence : undefined
@@ -28,8 +31,8 @@ export function send(owner: LiveActor | undefined, bytes: number, run: () => voi
   else outbox.add(bytes, run)
 }
 /**
- * Sends a deferred reply to the ask [thread, number], through the owner's recorder or outbox if it has one. Thread -1
- * means that no asker waits. Throws NotSendable.
+ * Sends a deferred reply to the ask [thread, number]. It is held back if the replying actor `owner` is replicated or
+ * awaits a checkpoint. Thread -1 means that no asker waits. Throws NotSendable.
  */
 export function reply(owner: LiveActor | undefined, core: ActorThread, to: [number, number], answer: AskAnswer): void {
   const [thread, number] = to

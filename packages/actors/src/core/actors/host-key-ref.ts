@@ -6,7 +6,10 @@ import { argumentList } from './caller.ts'
 import { RoutedRef } from './keyed-ref.ts'
 import type { LiveActor } from './live-actor.ts'
 
-/** The pseudo-method that wraps a call to a host's internal key. Its arguments are (host key, method, ...args). */
+/**
+ * The pseudo-method for a call to an internal part of the group behind one key, such as the replicas of
+ * `accounts.at('ann')`. Its arguments are (the part's key, method, ...args).
+ */
 export const HOST_KEY = '~host key'
 
 export class HostKeyRef extends RoutedRef {

@@ -38,7 +38,10 @@ export interface CallKey {
   readonly age: number | undefined
   /** A hash of the arguments. A call that reuses a key with a different digest is refused. */
   readonly digest?: string | undefined
-  /** If true, the handler sees a tell. The ask resolves without a value once the call is certain to run. */
+  /**
+   * If true, the handler sees a tell, although the call is sent as an ask so that it can be retried. That ask resolves
+   * without a value once the call is certain to run.
+   */
   readonly isTell?: boolean
 }
 const deduplicatingNames = new Set<string>()
@@ -61,9 +64,15 @@ export interface KeyedGroup {
   firstHop(key: string): Address
   /** Translates a routing key into the key that users know. Returns undefined for an internal key. */
   userKey(key: string): string | undefined
-  /** Notifies the group that a ref expects its keys' actors to have this protocol. */
+  /**
+   * Notifies the group that a ref to one of its keys exists, and expects the actor to have this protocol (method
+   * table).
+   */
   hasRefsOf(protocol: Protocol): void
-  /** If this group only hosts the actor of one key of an outer group, returns that group. Messages go through it. */
+  /**
+   * For nested groups, as when each key of a sharded group is itself replicated: returns the outer group, through which
+   * messages must go. Otherwise returns undefined.
+   */
   outer(protocol: Protocol): KeyedGroup | undefined
 }
 
@@ -116,9 +125,10 @@ export class RoutedRef extends ActorRef {
     return new RoutedRef(this.group, this.protocol, this.key, owner, limits)
   }
   /**
-   * Returns the first hop of a message whose arguments begin with the key. `ctx.self` of a hosted key leads straight to
-   * its host, and would overtake messages sent through `group.at(key)`. So it is redirected through the outer group,
-   * and `args[0]` becomes the outer key. Proxies are part of that route, and are not redirected.
+   * Returns the router or proxy for a message whose arguments begin with the key. In nested groups (such as a sharded
+   * key that is replicated), `ctx.self` points at the inner group, and would overtake messages sent through
+   * `group.at(key)`. So it is redirected through the outer group, and `args[0]` becomes the outer key. Proxies are not
+   * redirected.
    */
   #firstHopOf(args: unknown[]): Address {
     const { group, key, owner } = this

@@ -9,7 +9,10 @@ import type { LiveActor } from './live-actor.ts'
 
 const MAX_QUOTED_KEY_LENGTH = 200
 
-/** By proxy behavior name: the function that derives the user's key from a group's name (see `routesOwnKeys`). */
+/**
+ * For groups that route by internal keys: the function that derives the key to show users in errors from the group's
+ * name, by proxy behavior name (see `routesOwnKeys`).
+ */
 const ownKeys = new Map<string, (group: string) => string | undefined>()
 /** For each helper actor that works for a keyed actor: a function that returns that key, for errors and events. */
 const servedKeys = new WeakMap<LiveActor, () => string>()
@@ -29,7 +32,10 @@ export function serveKey(actor: LiveActor, key: () => string): void {
   servedKeys.set(actor, key)
 }
 
-/** Returns the user's key to show in a local actor's errors and events: its own, or the one that it works for. */
+/**
+ * Returns the sharding key to show in a local actor's errors and events: its own, or that of the keyed actor for which
+ * it is a helper.
+ */
 export function keyOf(address: Address, present = address.present): string | undefined {
   if (present === undefined) return undefined
   const { as, group } = present.extra ?? {}

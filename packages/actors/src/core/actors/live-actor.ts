@@ -13,7 +13,10 @@ import type { ActorThread } from './thread.ts'
 export interface LiveActor {
   readonly core: ActorThread
   readonly address: Address
-  /** The actor itself, so that it implements RefReceiver: refs copied for this actor get it as their owner. */
+  /**
+   * The actor itself, so that it can be passed as the receiver of a copied value. Refs in the copy then send in this
+   * actor's name.
+   */
   readonly cell: LiveActor
   /** The actor's behavior; undefined until it is loaded. */
   readonly loaded: LoadedBehavior | undefined
@@ -23,7 +26,7 @@ export interface LiveActor {
   readonly current: OpenTurn | undefined
   /** True if the actor has stopped or left this thread, or is stopping and has no open turn. */
   readonly isLeaving: boolean
-  /** Returns the actor's turn with this serial, if it is still open. */
+  /** Returns the actor's handler call with this sequence number, if it is still in progress. */
   openTurn(serial: number): OpenTurn | undefined
   /**
    * Puts a message into the mailbox. The argument must already be the actor's copy. `acceptInterleaved` does so for a
@@ -44,9 +47,15 @@ interface OpenTurn {
 
 /** The fields of an actor that decide whether its outgoing messages are held back, recorded or rerouted. */
 export interface SendState {
-  /** True if the actor's outgoing messages may be held back by a sender fence, an effect recorder or an outbox. */
+  /**
+   * True if the actor's outgoing messages may be held back: to keep their order after a move, for replication, or until
+   * a checkpoint is written.
+   */
   readonly holds: boolean
-  /** Set for a replicated actor, whose host records the effects of its turns instead of letting it perform them. */
+  /**
+   * Set for a replicated actor: records the tells and replies of its handlers, so that the replication layer decides
+   * when to send them.
+   */
   readonly recorded: EffectRecorder | undefined
   /** Just after a move: holds the actor's new messages until those sent from its old thread are delivered. */
   readonly senderFence: SenderFenceView | undefined
@@ -59,11 +68,14 @@ export interface SendState {
    * therefore cannot see that the actor is busy.
    */
   hasCalledItself: boolean
-  /** The group that this actor is a proxy for, if any. */
+  /** Set if this actor is a proxy that forwards messages to a sharded or replicated group: that group. */
   readonly group: KeyedGroup | undefined
 }
 
-/** Holds back an actor's encoded messages until they may be sent: an outbox or a sender fence. */
+/**
+ * Holds back an actor's encoded outgoing messages: until its checkpoint is written or, after a move, until its earlier
+ * messages have arrived.
+ */
 export interface FrameHolder {
   hold(to: Address, held: HeldFrame): void
 }
@@ -71,7 +83,7 @@ export interface FrameHolder {
 /** The outbox: holds a turn's outgoing messages until its checkpoint is written (core/turns/outbox.ts). */
 export interface ActorOutbox extends FrameHolder {
   readonly owner: Address
-  /** True while the actor has an open turn, so its messages must go into the outbox. */
+  /** True while a handler of the actor is in progress, so its outgoing messages must wait here for the checkpoint. */
   readonly open: boolean
   add(bytes: number, send: () => void): void
   /** Queues a message for a local actor. The argument must already be the receiver's copy. */
@@ -96,7 +108,7 @@ export interface SenderFenceView extends FrameHolder {
 export interface EffectRecorder {
   tell(to: ActorRef, method: string, args: readonly unknown[]): void
   reply(thread: number, number: number, answer: AskAnswer): void
-  /** Returns the error to throw for an operation that cannot be recorded. */
+  /** Returns the error to throw when a replicated actor's handler tries an operation that replication cannot record. */
   refused(what: string, why: string): TroupeError
 }
 export type AskAnswer = { readonly value: unknown } | { readonly error: TroupeError }

@@ -78,7 +78,7 @@ export class ActorRef {
     }
     return this.bound(this.owner, { ...this.limits, ...limits })
   }
-  /** Returns a ref to the same actor with `owner` as its holder. */
+  /** Returns a ref to the same actor for use by the actor `owner`, which becomes the sender of its messages. */
   bound(owner: LiveActor | undefined, limits = this.limits): ActorRef {
     return new ActorRef(this.address, owner, limits)
   }
@@ -87,7 +87,8 @@ export class ActorRef {
     flush(this.owner)
     const { address } = this
     const ready = (): Promise<void> => address.core.ready(address)
-    // If the owner has just moved, its earlier tells may still be held back, so check for room after they are sent.
+    // If the sending actor has just moved, its earlier tells may still be held back, so check for room after they are
+    // sent.
     const fence = fenceTo(this.owner, address)
     return fence === undefined ? ready() : new Promise(done => fence.after(address, () => done(ready())))
   }
@@ -112,11 +113,11 @@ export class ActorRef {
    */
   stop(how: { drain?: boolean } = {}): Promise<void> {
     const isSelf = this.owner?.address.equals(this.address) === true
-    if (!isSelf) flush(this.owner) // The stop must follow the owner's earlier tells.
+    if (!isSelf) flush(this.owner) // Send the calling actor's held-back tells first, so the stop cannot overtake them.
     const { address } = this
     const { core } = address
     const stop = (): Promise<void> => core.stop(address, how.drain ?? false, isSelf ? undefined : this.owner)
-    // If the owner has just moved, its earlier tells may still be in flight.
+    // If the calling actor has just moved, its earlier tells may still be in flight, and the stop must wait for them.
     const fence = isSelf ? undefined : fenceTo(this.owner, address)
     const stopped = fence === undefined ? stop() : new Promise<void>(done => fence.after(address, () => done(stop())))
     // An actor that awaited its own stop would deadlock on the current turn.
@@ -196,13 +197,16 @@ export class ActorRef {
   declare readonly [serializerKey]: Serializer<ActorRef>
 }
 
-/** The receiver of a value: an actor's cell, or a thread's core for code outside of actors. */
+/**
+ * The destination of a copied value, to which the refs in it are bound: an actor, or just a thread for code outside
+ * actors.
+ */
 export interface RefReceiver {
   readonly core: ActorThread
   readonly cell: LiveActor | undefined
 }
 
-/** Serializes a ref as [protocol number, home, birth, serial]. */
+/** Serializes a ref as [protocol number, the thread it was spawned on, the thread that spawned it, serial number]. */
 export const refSerializer: Serializer<ActorRef> = {
   tag: 'ref',
   wire: ['protocol', 'place', 'place', { least: 0, most: 2 ** 40 - 1 }],

@@ -14,7 +14,10 @@ import type { ActorRef } from './ref.ts'
 import type { BehaviorThread } from '../behaviors/thread.ts'
 
 export interface ActorThread extends BehaviorThread {
-  /** The thread's core itself, so that it implements RefReceiver: refs copied for it get no owning actor. */
+  /**
+   * This thread's runtime itself, so that it can be passed as the receiver of a copied value. Refs in the copy then
+   * belong to no actor, and send anonymously.
+   */
   readonly core: ActorThread
   readonly cell: undefined
   readonly asks: PendingAsks
@@ -27,7 +30,7 @@ export interface ActorThread extends BehaviorThread {
 
   /** Returns the Address for the numbers that identify an actor in a frame. */
   address(protocol: Protocol, home: number, birth: number, serial: number): Address
-  /** Returns the pseudo-address of a thread's core, the target of calls to that thread. */
+  /** Returns the pseudo-address that stands for a thread's runtime, as the target of internal calls to that thread. */
   systemOf(thread: number): Address
 
   // ── messages ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -25,13 +25,14 @@ const MAX_WAKING_TURN_MS = 0.05
 /** Below this rate of messages from other threads, no actor moves to its sender at once; the periodic rounds decide. */
 const MIN_MESSAGES_PER_MS = 2
 /**
- * The count of an actor's messages from another thread, which may justify moving it there, restarts after this time.
+ * The window in which an actor's messages from one other thread are counted, to decide whether it should move to that
+ * thread. The count then restarts.
  */
 const MAX_TALLY_MS = 1_000
 /** The assumed gain of moving an actor to its sender's thread. An actor whose state costs more to move stays. */
 const GAIN_MS = 2
 const MAX_COOLDOWN_MS = 60_000
-/** A thread may make this many moves in a burst, and then one per MOVE_INTERVAL_MS. */
+/** Rate limit: a thread may move this many actors to their senders' threads at once, then one per MOVE_INTERVAL_MS. */
 const MAX_MOVES_IN_BURST = 512
 const MOVE_INTERVAL_MS = 2
 
@@ -51,7 +52,10 @@ const TO_HIGHER_THREAD: Evidence = { batches: 32, ms: 5, share: 0.75 }
 interface Tally {
   readonly thread: number
   readonly startedAt: number
-  /** The counters when the tally started: the actor's turns, and this thread's messages from other threads. */
+  /**
+   * Baselines from when this message count began: the actor's turns so far, and the messages that this thread had
+   * received from other threads.
+   */
   readonly turns: number
   readonly remoteMessages: number
   batches: number
@@ -68,7 +72,7 @@ export class Colocation {
   /** The rate limiter's clock: the time at which all moves so far would be done at one move per interval. */
   #budgetUsedUntil = -Infinity
 
-  /** `onJoined` is called before a move, with the actor and the sender that it follows, and the sender's thread. */
+  /** `onJoined` is called before an actor moves to its main sender's thread, with both actors and that thread. */
   constructor(
     core: BalanceThread,
     costs: TurnCosts,
@@ -82,8 +86,8 @@ export class Colocation {
   }
 
   /**
-   * Counts the batch that is about to run. Returns a sender if the actor should move to that sender's thread
-   * afterwards.
+   * Counts the messages from another thread that the actor is about to process. Returns their sender if the actor
+   * should then move to that sender's thread.
    */
   observe(cell: Cell, queue: Mailbox, cost: TurnCost): Address | undefined {
     const sender = senderOf(queue.peekFrom())
@@ -96,7 +100,7 @@ export class Colocation {
     return this.#count(cell, thread, Math.min(queue.count, MAX_BATCH_TURNS)) ? sender : undefined
   }
 
-  /** Adds a batch to the actor's tally. Returns true if the tally justifies a move. */
+  /** Adds to the count of messages that the actor got from `thread`. Returns true if they justify moving it there. */
   #count(cell: Cell, thread: number, messages: number): boolean {
     const { now } = this.#core.scheduler
     const remoteMessages = this.#remoteMessages

@@ -14,13 +14,17 @@ import { isWorthMoving } from './move-cost.ts'
 import type { BalanceThread } from './thread.ts'
 
 /**
- * The deadline of an eager move. It limits how long the actor is suspended if the target thread has started a long
- * turn.
+ * The time limit of a move that a thread starts on its own, between balancing rounds. It limits how long the actor is
+ * suspended if the target thread has started a long turn.
  */
 const MOVE_DEADLINE_MS = 100
-/** The cooldown of an actor after its first move. */
+/**
+ * After an actor's first move, its new thread does not move it again for this long. The time doubles with each move.
+ */
 const FIRST_COOLDOWN_MS = 2
-/** The delay before a retry, after a move timed out or was not worth its cost. */
+/**
+ * How long the balancer waits before it tries to move an actor again, after a move timed out or was not worth its cost.
+ */
 const RETRY_DELAY_MS = 100
 /**
  * If an actor proves too large to move, the next attempt waits this multiple of the time spent sizing its state. So
@@ -40,9 +44,9 @@ export class EagerMoves {
   readonly #arrivals = new WeakMap<Cell, Arrival>()
   /** The earliest time of each actor's next attempt to move; Infinity if its state cannot be sent unchanged. */
   readonly #retryAt = new WeakMap<Cell, number>()
-  /** The behaviors that another thread has failed to load. */
+  /** The behaviors that another thread has failed to load, whose actors are therefore not moved. */
   readonly #unloadable = new Set<Protocol>()
-  /** The behavior loads in progress, by thread and protocol. */
+  /** The pending requests that another thread load a behavior before an actor moves there, by thread and protocol. */
   readonly #loading = new Map<string, Promise<void>>()
 
   constructor(core: BalanceThread) {
@@ -111,7 +115,10 @@ export class EagerMoves {
   }
 }
 
-/** True if a move would run no hook of the actor, cancel none of its waits, and conflict with no host, move or stop. */
+/**
+ * True if the actor can change threads without a visible effect: it has no lifecycle hooks, awaits nothing, is not
+ * managed by a host (such as a sharded group), and is not already moving or stopping.
+ */
 function canMoveUnnoticed(cell: Cell): boolean {
   const { status, extra } = cell
   if ((status !== 'running' && status !== 'placed') || !isMovable(cell)) return false

@@ -17,15 +17,15 @@ import { pendingQueue, type TurnCost, TurnCosts } from './turn-costs.ts'
 import { LONG_TURN_MS, WorkSharing } from './work-sharing.ts'
 
 /**
- * A turn this long counts as slow: the thread flushes its outgoing frames before it, and reads its incoming frames
- * after it.
+ * A turn of this length counts as slow. The thread then sends its buffered messages before the turn, and reads incoming
+ * ones right after it, so that other threads do not wait.
  */
 const MIN_SLOW_TURN_MS = 0.1
-/** A handler's cost is announced to the other threads again when it has changed by this factor. */
+/** A thread broadcasts a handler's estimated turn duration again when it has grown or shrunk by this factor. */
 const COST_CHANGE_FACTOR = 4
 /**
- * New actors of behaviors that exchange many messages are placed on one thread, while their spawns are at most this far
- * apart and up to a maximum group size.
+ * New actors of behaviors that exchange many messages are placed on the same thread, as long as at most this time
+ * passes from one spawn to the next, and up to a maximum group size.
  */
 const MAX_SPAWN_GAP_MS = 20
 const MAX_ACTORS_PLACED_TOGETHER = 1_024
@@ -37,7 +37,10 @@ export type BalanceNotice =
   | readonly [kind: 'talks', protocol: number, thread: number]
   | readonly [kind: 'cost', protocol: number, method: number, ms: number]
 
-/** Applies a balancing notice. The first notice of any kind starts eager balancing on this thread. */
+/**
+ * Applies a load-balancing hint from a thread of this process. The first one also turns on eager balancing here, which
+ * moves actors within milliseconds instead of in periodic rounds.
+ */
 export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void {
   const { scheduler } = core
   const balancer = scheduler.balancer instanceof EagerBalancer ? scheduler.balancer : new EagerBalancer(core)
@@ -45,7 +48,7 @@ export function receiveNotice(core: BalanceThread, notice: BalanceNotice): void 
   balancer.learn(notice)
 }
 
-/** Sends a notice to all threads of the process, including this one. */
+/** Sends a load-balancing hint to all threads of the process, including this one. */
 export function announce(core: BalanceThread, notice: BalanceNotice): void {
   receiveNotice(core, notice)
   for (const thread of core.others()) core.calls.send(thread, 'balance', notice)
@@ -64,7 +67,7 @@ class EagerBalancer implements Balancer {
   readonly #talking = new Set<number>()
   /** The group of communicating actors that new spawns join: its thread, the time of its last spawn, and its size. */
   readonly #group = { thread: 0, placedAt: NO_TIME, size: 0 }
-  /** The actor of the last measured batch. `#measuredAt` is the time at which that batch ended. */
+  /** The actor that ran the last timed batch of turns. `#measuredAt` is the time at which that batch ended. */
   #lastActor: Address | undefined = undefined
   #measuredAt = NO_TIME
   /**
@@ -105,15 +108,17 @@ class EagerBalancer implements Balancer {
     this.#colocation.follow(cell, sender)
   }
 
-  /** Plans work sharing before a batch. Returns true if the actor should still run its batch now. */
+  /**
+   * Moves actors to idle threads before `cell` runs its turns. Returns false if `cell` itself has left or must wait.
+   */
   #runsAfterPlan(cell: Cell, cost: TurnCost): boolean {
     this.#isClockFresh = false
     this.#sharing.plan(cell, cost, cell.address === this.#lastActor ? NO_TIME : this.#measuredAt)
     return pendingQueue(cell) !== undefined && !(cost.ms >= LONG_TURN_MS && this.#sharing.pauses(cell, cost))
   }
   /**
-   * Tries an unstarted actor's unmeasured handler on another thread. Returns true if the actor should still run here
-   * now.
+   * Tries to move an unstarted child to an idle thread, in case its never-timed handler is slow. Returns true if the
+   * actor should still run here now.
    */
   #runsAfterTrial(cell: Cell, cost: TurnCost): boolean {
     if (cell.parent === undefined) return true

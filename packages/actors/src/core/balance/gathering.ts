@@ -15,15 +15,20 @@ const MIN_TRAFFIC_RATIO = 1.5
 const COMFORTABLE_LOAD = OVERLOAD_THRESHOLD - 0.1
 const LOAD_MARGIN = MIN_LOAD_GAP - 0.1
 
-/** For each actor, its preferred thread, and the number of consecutive rounds in which that was preferred. */
+/**
+ * For each actor: the other thread with which it exchanges most messages, and for how many balancing rounds in a row.
+ */
 export type PreferredThreads = ReadonlyMap<ActorId, { readonly to: number; readonly rounds: number }>
 
-/** A candidate move that enough consecutive rounds have confirmed. */
+/** A move of an actor to the thread that it talks to most, proposed in enough consecutive rounds to be carried out. */
 interface ConfirmedMove extends CandidateMove {
   readonly saved: number
 }
 
-/** Returns each actor's preferred thread, and the confirmed candidate moves in descending order of saved traffic. */
+/**
+ * Finds for each actor the other thread that it talks to most (`preferred`). `confirmed` has the moves that enough
+ * consecutive rounds have proposed, in descending order of saved traffic.
+ */
 export function findCandidates(
   plan: BalancePlan,
   before: PreferredThreads,
@@ -63,11 +68,14 @@ function bestOf(plan: BalancePlan, actor: ActorLoad): { to: number; saved: numbe
 /** Tests whether the target's load after a move is acceptable, given its load `before`. */
 type LoadCheck = (plan: BalancePlan, candidate: CandidateMove, before: number) => boolean
 
-/** Plans the moves that make no thread busier, and so also help to balance load. */
+/** Plans those moves of actors toward their message partners that make no thread busier. */
 export function gatherFreely(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>): void {
   gather(plan, confirmed, isNoBusier, () => {})
 }
-/** Plans the remaining confirmed moves whose targets can bear the load, including swaps. */
+/**
+ * Plans the remaining moves of actors toward their message partners, where the target thread can bear the load or two
+ * actors can swap threads.
+ */
 export function gatherWherePossible(plan: BalancePlan, confirmed: ReadonlyMap<ActorId, ConfirmedMove>): void {
   const blocked: CandidateMove[] = []
   gather(plan, confirmed, isBearable, candidate => {
@@ -90,8 +98,8 @@ function gather(
 }
 
 /**
- * If two actors want to move to each other, the one on the busier thread should move. Returns the partner's move if the
- * partner is that actor.
+ * If two actors would each move to the other's thread, only the one on the busier thread should. Returns the other
+ * actor's move if that is the one.
  */
 function partnerOf(
   plan: BalancePlan,
@@ -115,7 +123,9 @@ function tryMove(plan: BalancePlan, candidate: CandidateMove, isAcceptable: Load
   return true
 }
 
-/** Swaps the actor with one whose move in the opposite direction was blocked. Returns true on success. */
+/**
+ * Plans to swap the threads of this actor and one whose opposite move was refused for load. Returns true on success.
+ */
 function trySwap(plan: BalancePlan, candidate: CandidateMove, blocked: readonly CandidateMove[]): boolean {
   if (plan.room < 2 || !isWorth(plan, candidate)) return false
   for (const other of blocked) {

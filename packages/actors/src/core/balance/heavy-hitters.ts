@@ -71,7 +71,10 @@ export class HeavyHitters {
     }
   }
 
-  /** Calls `predicate` with each entry and its guaranteed weight, and drops the entries for which it returns false. */
+  /**
+   * Calls `predicate` with each tracked actor or pair and a lower bound of its weight (load or message count), and
+   * drops the entries for which it returns false.
+   */
   keep(predicate: (first: Address, second: Address | undefined, weight: number) => boolean): void {
     for (let row = this.count - 1; row >= 0; row--) {
       if (predicate(this.#firstAddresses[row]!, this.#secondAddresses[row], this.#weights[row]! - this.#excess[row]!))

@@ -10,7 +10,7 @@ import type { ActorLoad, ThreadLoad } from './policy.ts'
 import type { ActorId } from '../errors.ts'
 import { MIN_MESSAGE_RATE, CONFIRMATION_ROUNDS, type BalancePlan, type CandidateMove } from './plan.ts'
 
-/** A thread is overloaded from this load on, if another thread is less busy by at least MIN_LOAD_GAP. */
+/** A thread is overloaded if it is busy for this fraction of its time, and another is less busy by MIN_LOAD_GAP. */
 export const OVERLOAD_THRESHOLD = 0.6
 export const MIN_LOAD_GAP = 0.2
 const MIN_GAIN = 0.1
@@ -61,7 +61,8 @@ function planShedding(plan: BalancePlan, { thread: from, actors: hosted }: Threa
   const shedding = { to, actors }
   const later = Math.min(gap / 2 - taken, plan.untrackedLoad(from))
   if (actors.length > 0 && gainOf(plan, from, shedding) + later >= MIN_GAIN) return shedding
-  // Nothing fits into half of the gap, but the lightest of the heavy groups may still lower the maximum load.
+  // No group of actors is light enough to just even out the two threads, but moving the lightest of the heavier groups
+  // may still lower the higher load.
   const heavy = groups.filter(({ load }) => load > gap / 2).sort((a, b) => a.load - b.load)[0]
   if (heavy === undefined || heavy.actors.length > limit || gainOf(plan, from, { to, actors: heavy.actors }) < MIN_GAIN)
     return undefined
@@ -81,8 +82,8 @@ function gainOf(plan: BalancePlan, from: number, shedding: SheddingPlan): number
 }
 
 /**
- * Returns the groups whose move would lower the thread's load. They are sorted by saved cross-thread traffic, then by
- * load, highest first.
+ * Returns the groups of actors whose move to the thread `to` would lower their thread's load. They are sorted by saved
+ * cross-thread traffic, then by load, highest first.
  */
 function sorted(plan: BalancePlan, groups: readonly Group[], to: number): Group[] {
   const savedByGroup = new Map<Group, number>()

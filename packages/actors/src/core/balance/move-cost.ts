@@ -7,7 +7,9 @@ import { serializerKey } from '../values/copy.ts'
 
 /** The fixed CPU time that a move costs the source and target threads, regardless of the actor's size. */
 export const BASE_MOVE_MS = 0.2
-/** The cost of packing and unpacking one value, such as a property or an array item. */
+/**
+ * For estimating a move's cost: the time to serialize and deserialize one value, such as a property or an array item.
+ */
 const MS_PER_VALUE = 0.0002
 /** For estimating a move's cost: this many bytes of a string or buffer take as long to serialize as one value. */
 const BYTES_PER_VALUE = 256
@@ -23,7 +25,9 @@ export function isWorthMoving({ state, init, mailbox }: Cell, gainMs: number): b
   }
 }
 
-/** True if the roots hold at most `maxValues` values, at any depth. */
+/**
+ * True if the object graph reachable from `roots` has at most `maxValues` properties and items. Stops counting there.
+ */
 export function hasAtMost(roots: readonly unknown[], maxValues: number): boolean {
   const visited = new Set<object>()
   const pending = [...roots]

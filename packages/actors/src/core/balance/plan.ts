@@ -7,7 +7,7 @@
 import type { ActorLoad, BalanceMove, BalanceView, ThreadLoad } from './policy.ts'
 import type { ActorId } from '../errors.ts'
 
-/** The number of consecutive rounds that must call for a move before it is made. */
+/** The number of consecutive balancing rounds that must propose the same move of an actor before it is made. */
 export const CONFIRMATION_ROUNDS = 3
 /** The minimum messages per second, between two actors or saved by a move, that the policy takes into account. */
 export const MIN_MESSAGE_RATE = 100
@@ -96,7 +96,7 @@ export class BalancePlan {
 
   // ── the planned state ───────────────────────────────────────────────────────────────────────────────────────
 
-  /** The number of moves that may still be planned. */
+  /** The number of actor moves that may still be added before this balancing round reaches its limit. */
   get room(): number {
     return this.#maxMoves - this.moves.length
   }
@@ -143,7 +143,10 @@ export class BalancePlan {
     }
     return saved
   }
-  /** Returns the load that the saved traffic would take off each of the two threads, as a fraction of their time. */
+  /**
+   * Returns the fraction of time that each of the two threads would save on cross-thread messages if `actors` moved to
+   * the thread `to`.
+   */
   savedLoad(actors: readonly ActorId[], to: number): number {
     return this.#crossing(this.saved(actors, to))
   }
@@ -152,8 +155,8 @@ export class BalancePlan {
   }
 
   /**
-   * Returns the load that would move with an actor: its turns and its traffic with third threads. If `all` is true,
-   * adds its share of the thread's work outside turns.
+   * Returns the fraction of a thread's time that would move with an actor to `to`: its turns, and its messaging with
+   * threads other than these two. `all` adds its share of the thread's work outside turns.
    */
   loadOf({ actor, thread, cost }: ActorLoad, to: number, all: boolean): number {
     const hidden = all ? this.#overheadFactor.get(thread)! : 1

@@ -21,8 +21,8 @@ export interface ThreadLoad {
   /** The fraction of time in which the thread was working, from 0 to 1. */
   readonly busy: number
   /**
-   * The fraction of time that the thread spent in turns. The rest of `busy` went into frames, code after an `await`, or
-   * code outside actors.
+   * The fraction of time that the thread spent in turns. The rest of `busy` went into cross-thread messaging, code
+   * after an `await`, or code outside actors.
    */
   readonly turns: number
   /** The number of actors on the thread. */
@@ -46,8 +46,8 @@ export interface ActorLoad {
   /** The fraction of its thread's time that the actor's turns took, from 0 to 1. */
   readonly cost: number
   /**
-   * False for goroutines, for actors that were placed by hand, and for actors that were sampled only through their
-   * messages.
+   * Whether the balancer may move the actor. False for goroutines, for actors that were placed by hand, and for actors
+   * that the samples show only as a sender or receiver, without a load.
    */
   readonly movable: boolean
 }
@@ -62,7 +62,10 @@ export interface Talk {
   readonly rate: number
 }
 
-/** The input of a policy: `threads`, `actors` and `talks`. All figures are estimates from samples. */
+/**
+ * The input of a load-balancing policy: the load of `threads` and `actors`, and in `talks` the message rates between
+ * pairs of actors. All figures are estimates from samples.
+ */
 export interface BalanceView {
   readonly threads: readonly ThreadLoad[]
   readonly actors: readonly ActorLoad[]
@@ -89,7 +92,7 @@ export type BalancePolicy<Memory = any> = (
 
 /** The options of `balancePolicy`. */
 export interface BalancePolicyOptions {
-  /** The largest number of moves in one round. @default 64 */
+  /** The largest number of actors that are moved to other threads in one balancing round. @default 64 */
   readonly moves?: number
   /**
    * The cooldown: how long an actor is not moved again after its first move, in ms. It doubles with each further move.
@@ -111,7 +114,9 @@ const EMPTY_MEMORY: BalanceMemory = { strained: new Map(), preferred: new Map(),
 
 const DEFAULT_MAX_MOVES = 64
 const DEFAULT_COOLDOWN_MS = 8_000
-/** The number of moves after which the cooldown stops doubling. */
+/**
+ * An actor's cooldown, in which the balancer does not move it again, doubles with each move, at most this many times.
+ */
 const MAX_DOUBLINGS = 12
 
 /** The policy that `balance: 'on'` uses. Call it in a policy of your own to change some of its decisions. */

@@ -29,7 +29,7 @@ export interface BalanceOptions {
    * @default 1,000
    */
   every?: number
-  /** The largest number of moves in one round. @default 64 */
+  /** The largest number of actors that are moved to other threads in one balancing round. @default 64 */
   moves?: number
   /** A function that decides which actors move. @default `balancePolicy()` */
   policy?: BalancePolicy
@@ -51,7 +51,7 @@ interface Settings {
 
 const DEFAULT_ROUND_MS = 1_000
 const DEFAULT_MAX_MOVES = 64
-/** The cooldown of an actor after its first move, in rounds. */
+/** The number of balancing rounds after an actor's first move in which it is not moved again. */
 const COOLDOWN_ROUNDS = 8
 
 /** The fraction of a balancing round for which the main thread waits for the threads' load samples. */
@@ -100,7 +100,7 @@ class Balancing {
   readonly #settings: Settings
   /** Each thread's sample for the current round. */
   readonly #samples = new Map<number, Sample>()
-  /** The threads that have not yet answered a request of this round or an earlier one. */
+  /** The threads that still owe the balancer a load report. They are not asked again until they answer. */
   readonly #asked = new Set<number>()
   readonly #moving = new Set<ActorId>()
   /**
@@ -119,8 +119,8 @@ class Balancing {
     this.#core.later(this.#settings.every, this.#startRound)
   }
   /**
-   * Starts eager balancing if there are at least two worker threads. Each round repeats this, to reach replacement
-   * threads.
+   * Tells all threads to also move actors on their own between rounds, if there are at least two worker threads. Each
+   * round repeats this, to reach replacement threads.
    */
   #startEager(): void {
     if (this.#settings.eager && this.#core.platform.threads > 2) announce(this.#core, ['start'])

@@ -20,13 +20,17 @@ import type { BalanceThread } from './thread.ts'
 
 const MAX_TRACKED_ACTORS = 128
 const MAX_TRACKED_PAIRS = 256
-/** The target number of sampled turns per round. INITIAL_STEP is the number of turns that each represents at first. */
+/**
+ * The number of turns that a thread aims to time in each load-balancing round. At first it times one in INITIAL_STEP.
+ */
 const SAMPLES_PER_ROUND = 4_096
 const INITIAL_STEP = 64
 const DECAY_PER_ROUND = 0.5
 /** The time added to each sampled turn for the unmeasured costs of its message: the copy, the mailbox and the reply. */
 const MESSAGE_OVERHEAD_MS = 0.0002
-/** A pair of actors with fewer messages per second than this is not reported. */
+/**
+ * A pair of actors with fewer messages per second than this is left out of the thread's report to the load balancer.
+ */
 const MIN_REPORTED_RATE = 10
 
 /** One thread's load report for a balancing round. */
@@ -44,7 +48,7 @@ export class Sampler implements TurnSampler {
   readonly #core: BalanceThread
   readonly #actors = new HeavyHitters(MAX_TRACKED_ACTORS)
   readonly #pairs = new HeavyHitters(MAX_TRACKED_PAIRS)
-  /** The number of turns that one sample represents. `#taken` counts the samples of this round. */
+  /** The sampling interval: on average, one turn in this many is timed. `#taken` counts the samples of this round. */
   #step = INITIAL_STEP
   #taken = 0
   #randomState = 1
@@ -58,7 +62,7 @@ export class Sampler implements TurnSampler {
   #from: Address | undefined = undefined
   #messages = 1
   #startedAt = 0
-  // The elapsed time that the figures cover, and the busy part of it. Both decay.
+  // The elapsed ms that the load statistics cover, and the thread's busy part of them. Both halve each round.
   #ms = 0
   #busyMs = 0
   #lastAt: number

@@ -13,15 +13,20 @@ export interface BalanceThread extends UpgradeThread {
   readonly platform: UpgradeThread['platform'] & {
     /** Returns the current status of another thread of this process. */
     threadStatus?(thread: number): ThreadStatus
-    /** Publishes to other threads the frames that would otherwise wait for the end of the time slice. */
+    /**
+     * Makes this thread's buffered outgoing messages visible to other threads now, not at the end of its time slice.
+     */
     flush?(): void
   }
   readonly calls: UpgradeThread['calls'] & {
-    /** Moves an actor at the system's request. A pinned actor stays. */
+    /** Moves an actor to the thread `to` for load balancing, by the deadline `until`. A pinned actor stays. */
     shift(address: Address, to: number, until: number): Promise<void>
     /** Asks a thread for its load sample (sampling.ts). */
     ask(thread: number, operation: 'sample', args: []): Promise<unknown>
-    /** Sends another thread a measurement about a behavior (eager.ts). */
+    /**
+     * Sends another thread a load-balancing hint: a handler's turn duration, or that a behavior's actors exchange many
+     * messages (eager.ts).
+     */
     send(thread: number, operation: 'balance', notice: readonly unknown[]): void
   }
 }

@@ -12,7 +12,10 @@ import { METHOD_SHIFT } from '../frames/message.ts'
  * needless move.
  */
 const MIN_CERTAIN_TURN_MS = 10
-/** After this many consecutive shorter samples, one very long sample is treated as an interruption. */
+/**
+ * After this many consecutive shorter turns of a handler, one very long turn is put down to an interruption, such as
+ * garbage collection, and does not raise the handler's estimated duration.
+ */
 const MAX_SAMPLES_TO_OVERRULE = 64
 
 export class TurnCost {
@@ -25,7 +28,7 @@ export class TurnCost {
   hasHadTrial = false
   /** True if an actor has ever had children after running this handler, so the handler probably spawns more work. */
   spawns = false
-  /** The value of `ms` that was last sent to the other threads. */
+  /** The estimated turn duration that was last broadcast to the other threads, to detect when it has changed much. */
   announcedMs = 0
   #lastSampleMs = 0
   #shorterSamples = 0
@@ -43,7 +46,7 @@ export class TurnCost {
     this.#lastSampleMs = sampleMs
     this.isKnown = true
   }
-  /** Takes over the estimate of another thread. */
+  /** Replaces this handler's estimated turn duration with the one that another thread has measured. */
   adopt(ms: number): void {
     this.ms = this.announcedMs = this.#lastSampleMs = ms
     this.isKnown = true
@@ -58,7 +61,7 @@ export class TurnCosts {
   of(protocol: number, method: number): TurnCost {
     return ((this.#costs[protocol] ??= [])[method] ??= new TurnCost(protocol, method))
   }
-  /** The cost of the handler that the oldest message in one of the actor's queues is for. */
+  /** Returns the estimated turn duration of the handler that will process the next message in `queue`. */
   ofNext(cell: Cell, queue: Mailbox): TurnCost {
     return this.of(cell.loaded!.protocol.number, queue.peek() >> METHOD_SHIFT)
   }
@@ -66,13 +69,13 @@ export class TurnCosts {
   reset(protocol: number): void {
     this.#costs[protocol]?.forEach(cost => cost?.adopt(0))
   }
-  /** Notes that a handler has just been measured, here or on another thread. */
+  /** Records this handler as the most recently measured one of its behavior, for `latestMs`. */
   setLatest(cost: TurnCost): void {
     this.#latest[cost.protocol] = cost
   }
   /**
-   * Returns the cost of a protocol's most recently measured handler, so a slow handler that ran only at startup is
-   * ignored.
+   * Returns the estimated turn duration of a behavior's most recently measured handler, so a slow handler that ran only
+   * at startup is ignored.
    */
   latestMs(protocol: number): number {
     return this.#latest[protocol]?.ms ?? 0

@@ -19,10 +19,16 @@ import { pendingQueue, type TurnCost, type TurnCosts } from './turn-costs.ts'
 const MIN_SHARED_TURN_MS = 0.01
 /** A turn of this length delays the other actors of its thread noticeably. */
 export const LONG_TURN_MS = 4
-/** A thread shares work only if its backlog, or the time for which it has been busy, reaches these limits. */
+/**
+ * A thread moves actors to idle threads only if its queued turns add up to this time, or if its run queue has been
+ * non-empty for MIN_BUSY_MS.
+ */
 const MIN_BACKLOG_MS = 2
 const MIN_BUSY_MS = 4
-/** An actor with a larger fraction of the backlog stays, because moving it would only leave this thread idle. */
+/**
+ * An actor that has more than this fraction of its thread's queued work is not moved to an idle thread, because that
+ * would only leave this thread idle.
+ */
 const MAX_PART_OF_BACKLOG = 0.9
 /** To estimate a move's gain, an actor is assumed to run as many more turns as it has run so far, up to this limit. */
 const MAX_EXPECTED_TURNS = 64
@@ -34,23 +40,27 @@ const BRANCH_MS = 1
 const MAX_BRANCHES_PER_THREAD = 4
 const MAX_MOVES_PER_THREAD = 32
 const MAX_SCANNED_ACTORS = 256
-/** The interval between plans doubles from the minimum to the maximum while plans find nothing to move. */
+/**
+ * The time between a busy thread's searches for actors to move to idle threads. It doubles from this minimum to the
+ * maximum while the searches find nothing.
+ */
 const MIN_PLAN_INTERVAL_MS = 0.5
 const MAX_PLAN_INTERVAL_MS = 4
 const MAX_COOLDOWN_MS = 1_000
 const MAX_PAUSE_MS = 250
 /**
- * How long sibling actors wait while the first run of their unmeasured handler is moved to another thread, which may
- * have to load a module.
+ * A handler of unknown duration is first tried on an idle thread, in case it is slow. Sibling actors delay their own
+ * turns at most this long for that move, which may have to load a module.
  */
 const MAX_TRIAL_PAUSE_MS = 150
 /**
- * How long a thread waits after moving an actor away, so that other threads can confirm the frames that the actor had
- * sent.
+ * After moving an actor away, a thread delays its long turns this much more, so that it can still reply while other
+ * threads confirm the receipt of the actor's earlier messages.
  */
 const SETTLE_MS = 1
 /**
- * If another actor ran this recently, it will probably need the thread again, so a long turn is moved out of its way.
+ * An actor with a long turn ahead moves to an idle thread if another actor ran here within this time, since that one
+ * will probably need the thread again.
  */
 const RECENT_TURN_MS = 1_000
 
@@ -86,7 +96,9 @@ export class WorkSharing {
   readonly #paused = new Set<Cell>()
   #cancelPause: (() => void) | undefined = undefined
 
-  /** `onShared` is called with the cost of each handler that causes an actor to move. */
+  /**
+   * `onShared` is called with a handler's estimated turn duration whenever an actor moves to an idle thread to run it.
+   */
   constructor(core: BalanceThread, costs: TurnCosts, moves: EagerMoves, onShared: (cost: TurnCost) => void) {
     this.#core = core
     this.#costs = costs
@@ -95,8 +107,8 @@ export class WorkSharing {
   }
 
   /**
-   * Plans moves before the batch of `cell`, which may itself move. `otherRanAt` is the end time of the last batch, if
-   * that was another actor's.
+   * Moves actors to idle threads before `cell` runs its next batch of turns; `cell` itself may move. `otherRanAt` is
+   * the end time of the last batch, if that was another actor's.
    */
   plan(cell: Cell, cost: TurnCost, otherRanAt: number): void {
     const { scheduler } = this.#core
@@ -113,9 +125,8 @@ export class WorkSharing {
   }
 
   /**
-   * Moves unstarted children to idle threads before the first run of an unmeasured handler, since a long turn here
-   * would keep the siblings from leaving. The child goes to one idle thread, and one sibling to each other. At least
-   * one stays.
+   * Before the first run of a handler of unknown duration, moves the unstarted child `cell` and its unstarted siblings
+   * to idle threads, one to each: a long turn here would keep them from leaving. At least one stays.
    */
   tryElsewhere(cell: Cell, cost: TurnCost): void {
     if (cost.hasHadTrial || this.#pending > 0) return
@@ -166,8 +177,8 @@ export class WorkSharing {
   }
 
   /**
-   * Shares the shallowest unstarted actors of a large tree. Their turns may be short, but each will spawn a whole
-   * branch.
+   * Moves to idle threads the unstarted actors nearest to the root of a large parent-child tree. Their turns may be
+   * short, but each will spawn a whole subtree.
    */
   #shareBranches(waiting: readonly Waiting[], idle: readonly number[]): boolean {
     const branches = waiting.filter(({ cell, cost }) => cost.spawns && cell.status === 'placed' && isInLargeTree(cell))
@@ -220,7 +231,10 @@ export class WorkSharing {
     this.#resume()
   }
 
-  /** True if a long or unmeasured turn must wait for pending moves. The actor is then queued again later. */
+  /**
+   * True if the actor's long or unmeasured turn must wait, because it would block this thread while other actors are
+   * moving away. The actor is then queued again later.
+   */
   pauses(cell: Cell, cost: TurnCost): boolean {
     if (this.#pending === 0 || cell.extra?.attention === true) return false
     const pauseMs = !cost.isKnown && this.#isTrialPending ? MAX_TRIAL_PAUSE_MS : Math.min(cost.ms / 2, MAX_PAUSE_MS)

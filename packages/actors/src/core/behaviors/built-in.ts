@@ -8,17 +8,20 @@ export const FOLLOW = '~follow'
 export const UNFOLLOW = '~unfollow'
 /** The built-in method that a publishing actor's death watch calls when a subscriber has ended. */
 export const GONE = '~gone'
-/** The built-in method through which a subscriber receives the updates of a feed. */
+/** The built-in method through which a subscriber receives the events that another actor publishes. */
 export const HEARD = '~heard'
 /** The method that delivers a turn's durable events to the actor that stores them. */
 export const STORE = '~store'
-/** True for feed messages whose loss is repaired by a retry or renewal, so they are not reported as dead letters. */
+/**
+ * True for the built-in messages of event subscriptions. A retry or renewal repairs their loss, so they are not
+ * reported as dead letters.
+ */
 export const isRetriedFeedMethod = (method: string): boolean =>
   method === FOLLOW || method === UNFOLLOW || method === HEARD
 
 /**
- * The method of a call that may be a retry. Its first two arguments are a `CallKey` and the target handler's name. Only
- * hosts that deduplicate calls accept it (core/actors/keyed-ref.ts).
+ * The built-in method that wraps a call which may be a retry. Its first two arguments are a `CallKey` (an idempotency
+ * key) and the target handler's name. Only actor groups that deduplicate calls accept it (core/actors/keyed-ref.ts).
  */
 export const ONCE = '~once'
 
@@ -29,8 +32,11 @@ export const ONCE = '~once'
 export const FLUSH = '~flush'
 
 const CALLER_PREFIX = '~as '
-/** Returns the method name that calls `handler` with the caller as its first argument (core/actors/caller.ts). */
+/**
+ * Returns the method name for calling `handler` with an external caller's identity, such as a signed-in user, as an
+ * extra first argument (core/actors/caller.ts).
+ */
 export const calledAs = (handler: string): string => CALLER_PREFIX + handler
 export const hasCaller = (method: string): boolean => method.startsWith(CALLER_PREFIX)
-/** Returns the handler's name for a method name, without the caller prefix. */
+/** Returns a method name without the prefix that marks a message which carries its caller's identity. */
 export const handlerIn = (method: string): string => (hasCaller(method) ? method.slice(CALLER_PREFIX.length) : method)

@@ -10,7 +10,10 @@ import { BehaviorUnavailable, InvalidCall } from '../errors.ts'
 import { type Protocol, parseProtocol } from './protocol.ts'
 import type { BehaviorThread } from './thread.ts'
 
-/** A behavior as it is described to another node: by names and protocol text. */
+/**
+ * A behavior as it is described to another node: its name and wrappers without module URLs, and its protocol (version
+ * and handler names) as JSON.
+ */
 export type RemoteBehavior = readonly [source: NamedSource, protocol: string]
 
 /** True if a behavior's description came from another node. */
@@ -22,13 +25,16 @@ export function isRemoteBehavior(from: unknown): from is RemoteBehavior {
 export function toRemoteBehavior(from: Source, protocol: Protocol): RemoteBehavior {
   return [namesOf(from), protocol.core.platform.protocols.text(protocol.number)]
 }
-/** Returns a source without its module URLs, which differ between programs. */
+/** Strips the module URLs, which differ between nodes, from the description of where a behavior is defined. */
 export function namesOf(from: Source): NamedSource {
   const { name } = from
   return 'inner' in from ? { name, options: from.options, inner: namesOf(from.inner) } : { name }
 }
 
-/** Returns the Protocol for a text received from another node. Throws InvalidCall if the text is malformed. */
+/**
+ * Returns the Protocol (a behavior's name, version and handler names) for its JSON text from another node. Throws
+ * InvalidCall if the text is malformed.
+ */
 export function protocolOf(core: BehaviorThread, text: string): Protocol {
   if (parseProtocol(text) === undefined)
     throw new InvalidCall('another node has sent an invalid description of a behavior')
@@ -69,14 +75,20 @@ const UNKNOWN_SOURCE_WAIT_MS = 2_000
 export class Sources {
   readonly #core: BehaviorThread
   #index: SourceIndex = []
-  /** On the main thread: the number of index entries sent to each worker thread. */
+  /**
+   * On the main thread: for each worker thread, how many entries the index of behavior modules had when last sent to
+   * it.
+   */
   readonly #sent = new Map<number, number>()
 
   constructor(core: BehaviorThread) {
     this.#core = core
   }
 
-  /** On the main thread: sends the index to each worker thread whose copy is out of date. */
+  /**
+   * On the main thread: sends the index of which module defines which behavior to each worker whose copy is out of
+   * date.
+   */
   share(): void {
     const core = this.#core
     if (core.platform.thread !== 0 || core.platform.threads === 1) return

@@ -66,12 +66,19 @@ export interface BehaviorValue {
 }
 /** The key under which a behavior stores its Source: the module URL and name from which other threads load it. */
 export const source: unique symbol = Symbol('source')
-/** The key of the function that replaces `state` in a wrapped behavior. It builds the initial state of all layers. */
+/**
+ * The property key of the function that builds the initial state of a behavior with wrappers (middleware): each
+ * wrapper's state and the inner behavior's. It is used instead of `state`.
+ */
 export const compose: unique symbol = Symbol('compose')
-/** The key of the function that rebuilds a wrapped behavior from the Source that another thread has received. */
+/**
+ * The property key of the function that rebuilds a behavior with wrappers (middleware) on another thread, from a plain
+ * description of the wrappers and their options.
+ */
 export const remake: unique symbol = Symbol('remake')
 /**
- * The key under which a wrapped behavior stores its inner behavior, and whether each replica has its own wrapper state.
+ * The property key under which a behavior with a wrapper (middleware) stores its inner behavior, and whether each
+ * replica has its own wrapper state.
  */
 export const wraps: unique symbol = Symbol('wraps')
 /** The keys in a wrapped behavior's state: INNER holds the inner behavior's state, and OWN holds the wrapper's. */
@@ -86,8 +93,8 @@ export type Body = (ctx: unknown, ...args: unknown[]) => unknown
 export type Copy = <T>(value: T) => T
 
 /**
- * Builds the initial state of an incarnation. `init` is already the actor's copy. `before` is the final state of the
- * previous incarnation, if there was one.
+ * Builds an actor's state at a start or restart. `init` is the spawn argument, already copied for the actor. `before`
+ * is the state before the restart, if there was one.
  */
 export function stateOf(behavior: BehaviorValue, copy: Copy, init: unknown, before: unknown): unknown {
   const composeState = behavior[compose]
@@ -99,14 +106,17 @@ export type Source =
   | { readonly url: string; readonly name: string }
   | { readonly url: string; readonly name: string; readonly options: readonly unknown[]; readonly inner: Source }
 
-/** A Source without module URLs, as it is sent to other nodes. */
+/** Identifies a behavior and its wrappers (middleware) to another node: by names and options, without module URLs. */
 export type NamedSource =
   | { readonly name: string }
   | { readonly name: string; readonly options: readonly unknown[]; readonly inner: NamedSource }
 
 export type Wrap = (inner: BehaviorValue, ...options: unknown[]) => BehaviorValue
 
-/** Returns a `remake` function, which wraps `inner` again with the receiving thread's copies of all options. */
+/**
+ * Returns a function that applies the wrapper (middleware) `wrap` to `inner` again on another thread, with that
+ * thread's copies of all wrapper options.
+ */
 export function remaking(wrap: Wrap, inner: BehaviorValue): (from: Source) => BehaviorValue {
   return from => {
     if (!('inner' in from)) throw new InvalidCall(`'${from.name}' is not a wrapped behavior`)
@@ -137,8 +147,8 @@ export function define(kind: 'behavior' | 'wrapper', url: string, name: string, 
 }
 
 /**
- * Returns this thread's definition of a source, or undefined if its module has not defined it. Throws if the module has
- * defined the name twice.
+ * Returns the behavior with this module URL and name, or undefined if the module has not defined it on this thread.
+ * Throws if the module has defined the name twice.
  */
 export function defined(from: Source): BehaviorValue | undefined {
   const { behaviors, wrappers, clashes } = definitionsOf(from.url)
@@ -174,7 +184,10 @@ export function allSources(): [kind: 'behavior' | 'wrapper', name: string, url: 
 export function allDefined(): BehaviorValue[] {
   return [...modules.values()].flatMap(({ behaviors }) => [...behaviors.values()])
 }
-/** The names of all wrappers and hosts that modules have defined on this thread. */
+/**
+ * The names of all wrappers (middleware around behaviors) and hosts (which run groups of actors, such as `sharded`)
+ * that modules have defined on this thread.
+ */
 export function allWrapperNames(): string[] {
   return [...modules.values()].flatMap(({ wrappers }) => [...wrappers.keys()])
 }
@@ -184,7 +197,7 @@ export function definedIn(url: string): BehaviorValue[] {
   return [...definitionsOf(url).behaviors.keys()].map(name => defined({ url, name })!)
 }
 
-/** Returns the URLs of the modules that a source needs, outermost wrapper first. */
+/** Returns the URLs of the modules that define a behavior and its wrappers (middleware), outermost wrapper first. */
 export function urlsOf(from: Source): string[] {
   return 'inner' in from ? [from.url, ...urlsOf(from.inner)] : [from.url]
 }

@@ -5,7 +5,9 @@
 // - A stop with `drain` drains its children too, because their mailboxes hold the messages that it has accepted.
 import type { BehaviorValue } from './definition.ts'
 
-/** The key that marks the behavior of a dispatcher. */
+/**
+ * The property key that marks a behavior whose actors only forward messages to their children, like a pool's router.
+ */
 export const dispatcher: unique symbol = Symbol('dispatcher')
 
 export function isDispatcher(behavior: BehaviorValue): boolean {

@@ -22,7 +22,10 @@ export interface Method {
   readonly readonly: boolean
   /** The time limit of the handler's turn in ms. Undefined selects the system's limit. */
   readonly limit: number | undefined
-  /** True if the message's first argument is the caller's identity (core/actors/caller.ts). */
+  /**
+   * True for the variant of a handler whose message carries an external caller's identity, such as a signed-in user, as
+   * its first argument (core/actors/caller.ts).
+   */
   readonly hasCaller: boolean
 }
 
@@ -38,7 +41,9 @@ type View = new (ref: Callee) => object
 
 export class Protocol {
   readonly core: BehaviorThread
-  /** The protocol's number in the table that all threads share. */
+  /**
+   * The id of this protocol (a behavior's name, version and handler names) in the table that a process's threads share.
+   */
   readonly number: number
   readonly name: string
   readonly version: number

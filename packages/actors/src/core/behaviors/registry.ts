@@ -17,9 +17,12 @@ export class Behaviors {
   readonly #named = new Map<string, BehaviorValue>()
   /** By protocol number: the behaviors that this thread's code has spawned or holds a ref to. */
   readonly #values: (BehaviorValue | undefined)[] = []
-  /** The loaded behaviors without wrappers, by protocol number. A protocol does not identify a wrapper's options. */
+  /**
+   * A cache of loaded behaviors by protocol number. Behaviors with wrappers (middleware) are left out, because the
+   * number does not identify a wrapper's options.
+   */
   readonly #plain: (LoadedBehavior | undefined)[] = []
-  /** The empty protocol of a core's pseudo-address, the target of calls between threads. */
+  /** A placeholder protocol without methods, for the pseudo-addresses that stand for threads in internal RPCs. */
   readonly none: Protocol
 
   constructor(core: BehaviorThread) {
@@ -114,7 +117,10 @@ export interface Upgrade {
 export class Upgrades {
   readonly #core: BehaviorThread
   readonly #newest = new Map<string, { readonly upgrade: Upgrade; behavior: BehaviorValue | undefined }>()
-  /** A cache from each wrapped behavior to the same wrappers around the upgraded inner behavior. */
+  /**
+   * A cache for hot code upgrades: maps a behavior with wrappers (middleware) to the same wrappers around its new
+   * version.
+   */
   readonly #composed = new WeakMap<BehaviorValue, BehaviorValue>()
   #loading: Promise<void> | undefined = undefined
 
@@ -126,7 +132,10 @@ export class Upgrades {
   get ready(): Promise<void> {
     return this.#loading ?? Promise.resolve()
   }
-  /** Starts loading the upgrades. From now on, their names refer to the new versions on this thread. */
+  /**
+   * Starts loading the new behavior versions of a hot code upgrade. From now on, this thread resolves their names to
+   * them.
+   */
   begin(upgrades: readonly Upgrade[]): Promise<void> {
     for (const upgrade of upgrades) this.#newest.set(upgrade.name, { upgrade, behavior: undefined })
     const loading = this.#loadAll(upgrades)
@@ -214,7 +223,10 @@ export class Upgrades {
     throw new BehaviorUnavailable(objection)
   }
 
-  /** True if an upgrade has loaded this name and version, so a second module may define it. */
+  /**
+   * True if a hot code upgrade has loaded this behavior name and version, so a second definition of it is no name
+   * clash.
+   */
   isUpgraded({ name, version }: BehaviorValue): boolean {
     return this.#newest.get(name)?.upgrade.version === version
   }
@@ -245,11 +257,11 @@ function callUpgrade(upgrade: NonNullable<BehaviorValue['upgrade']>, from: numbe
 /** Thrown when a state cannot be converted to the new version of its behavior. */
 export class UpgradeRefused extends Error {}
 
-/** Returns the source of the innermost behavior, without its wrappers. */
+/** Returns the module URL and name of the innermost behavior, without the wrappers (middleware) around it. */
 function baseOf(from: Source): Source {
   return 'inner' in from ? baseOf(from.inner) : from
 }
-/** Returns the source `from` with its innermost behavior replaced by `base`. */
+/** Returns a description of the same wrappers (middleware) as in `from`, but around the behavior `base`. */
 function withBase(from: Source, base: Source): Source {
   if (!('inner' in from)) return base
   const { url, name, options, inner } = from

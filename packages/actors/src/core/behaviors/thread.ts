@@ -30,7 +30,10 @@ export interface BehaviorThread extends PeersThread, ValueReceiver {
   /** Returns the ids of this node's other threads that have not ended. */
   others(): number[]
   sleep(ms: number): Promise<void>
-  /** The built-in feed methods that every actor has besides its handlers (core/feeds/feeds.ts). */
+  /**
+   * The built-in methods for subscribing to an actor's events, which every actor has besides its handlers
+   * (core/feeds/feeds.ts).
+   */
   readonly feeds: { readonly methods: readonly Method[]; methodNamed(name: string): number | undefined }
   readonly calls: {
     /** Asks the main thread for the local module of a behavior that another node has named. */
@@ -38,7 +41,8 @@ export interface BehaviorThread extends PeersThread, ValueReceiver {
     send(thread: number, operation: 'sourceIndex', index: [SourceIndex]): void
   }
   /**
-   * Copies a value for `to`, or for this thread if `to` is undefined. `root` names the value in a NotSendable error.
+   * Deep-copies a value for the receiving actor `to`, or for code outside actors if that is undefined. `root` names the
+   * value in a NotSendable error.
    */
   copyFor(value: unknown, to: ValueReceiver | undefined, root?: string): unknown
 }

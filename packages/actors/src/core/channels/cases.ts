@@ -111,7 +111,7 @@ export function tryCases(names: string[], cases: Cases, random: () => number): o
   return undefined
 }
 
-/** Asks a case's channel to move its home to this thread, because only there can a select poll it without waiting. */
+/** Asks for the buffer of a case's channel to move to this thread, because a select can poll only a local buffer. */
 export function requestHome(selectCase: AnyCase | null | undefined): void {
   if (selectCase instanceof ChannelCase) selectCase.chan.proxy?.requestHome()
 }

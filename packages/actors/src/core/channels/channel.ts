@@ -57,14 +57,20 @@ export class Chan {
   home: Home | undefined = undefined
   proxy: Proxy | undefined = undefined
   broken: TroupeError | undefined = undefined
-  /** The stream state. Undefined until the channel is used as a streamed reply, or fails. */
+  /**
+   * Tracks the readers and the failure of a channel that streams a reply to an external client. Undefined until the
+   * channel is used that way, or fails.
+   */
   stream: Stream | undefined = undefined
   /**
-   * True if the channel was created outside actors or in `started`, so its sends do not fail when a stream's reader
-   * leaves. Valid only on the home thread.
+   * True if the channel was created outside actors or in the `started` hook, so its sends do not fail when a client
+   * that streams from it disconnects. Valid only on the thread that holds the buffer.
    */
   isShared: boolean | undefined = undefined
-  /** True if `close` was called here, but is delayed until this thread's sends from before the home's move arrive. */
+  /**
+   * True if `close` was called but must wait: the channel has just moved to this thread, and this thread's earlier
+   * sends are still being forwarded back.
+   */
   #closing = false
 
   constructor(core: ChannelThread, capacity: number, overflow: ChannelOverflow, key?: ChannelKey) {
@@ -130,15 +136,15 @@ export class Chan {
   }
 
   /**
-   * Sends a value at the local home. Checks again that the channel is open, as copying the value may have run user
-   * code.
+   * Sends a value without waiting, on a channel whose buffer is on this thread. Checks again that the channel is open,
+   * as copying the value may have run user code.
    */
   #place(held: HeldValue, call: 'send' | 'trySend'): boolean {
     this.#checkOpen(call)
     const home = this.home!
     home.sent++
     home.noSender = undefined
-    // Values that this thread sent while the home was elsewhere must arrive first.
+    // The channel may have just moved here. Do not overtake values that this thread sent to its previous thread.
     return home.peers?.hasOwnFramesInTransit !== true && home.place(held)
   }
   #checkOpen(call: 'send' | 'trySend' | 'close'): void {
@@ -179,7 +185,9 @@ export class Chan {
     }
   }
 
-  /** Receives a value if the home is on this thread and one is available now; otherwise returns undefined. */
+  /**
+   * Receives a value if the channel's buffer is on this thread and one is available now; otherwise returns undefined.
+   */
   receiveNow(owner: Cell | undefined): Received | undefined {
     const { home } = this
     if (home === undefined) return undefined
@@ -222,13 +230,14 @@ export class Chan {
     return (wait.userPromise = this.core.noted(promise, sends ? 'room in a channel' : 'a value from a channel'))
   }
 
-  /** Queues a wait at the channel's home. Throws NotSendable. */
+  /** Queues a blocked send or receive on the thread that holds the channel's buffer. Throws NotSendable. */
   enter(wait: Wait): void {
     const { home } = this
     if (wait.hasEnded) return
     if (this.broken !== undefined) return wait.breakOff(-1, this.broken)
     const readerLeft = wait.sends ? this.stream?.sendError : undefined
-    // The stream's reader has left, so reject the send. A handler's send to a remote home goes on, as it may find room.
+    // The client that streamed from this channel has left, so reject the send. Exception: a handler's send to a buffer
+    // on another thread goes ahead, as it may find room there.
     if (readerLeft !== undefined && (home !== undefined || isProducer(wait.owner))) return wait.abandon(readerLeft)
     if (home === undefined) return this.proxy!.enter(wait)
     if (home.peers?.hasOwnFramesInTransit === true && wait.sends)

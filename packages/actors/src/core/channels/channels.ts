@@ -46,7 +46,7 @@ export class Channels {
     this.entries = new ChannelEntries(this)
   }
 
-  /** Creates a channel whose home is this thread. Throws InvalidCall for invalid options. */
+  /** Creates a Go-style channel whose buffer is on this thread. Throws InvalidCall for invalid options. */
   make(options: { capacity?: number; overflow?: ChannelOverflow } = {}): Chan {
     const { capacity, overflow } = checkedChannel(options)
     if (this.core.closing) throw new SystemClosed('channel: the system is closed')
@@ -61,7 +61,7 @@ export class Channels {
         : `${threadIds.text(frame.birthOf(key))}.${frame.serialOf(key)}`
     return `channel#${name}` as ActorId
   }
-  /** The number of this thread's blocked sends and receives on channels whose home is on another thread. */
+  /** The number of this thread's blocked sends and receives on channels whose buffer is on another thread. */
   get waiting(): number {
     return this.#tickets.size
   }
@@ -73,7 +73,7 @@ export class Channels {
 
   waitsOf(owner: Cell | undefined): Waits {
     if (owner === undefined) return this.#waitsOutsideActors
-    flush(owner) // send the owner's held messages now, since the wait may depend on them
+    flush(owner) // flush the actor's outbox before it blocks, since the wait may depend on those messages
     return (owner.ensureExtra().waits ??= new Waits())
   }
   /** Converts a value from a channel into the receiving actor's own, decoding it and binding its refs if needed. */
@@ -108,7 +108,10 @@ export class Channels {
     wait.ticket = -1
     if (wait.sends) wait.chan.proxy?.answered()
   }
-  /** Returns the wait with this ticket (its id for a remote home) and frees the ticket, as the home has moved here. */
+  /**
+   * Removes and returns the blocked operation with this id (`ticket`). Its channel has moved to this thread, so no
+   * remote reply will look it up any more.
+   */
   redeem(ticket: number): Wait | undefined {
     const wait = this.#tickets.get(ticket)
     if (wait === undefined) return undefined
@@ -122,7 +125,10 @@ export class Channels {
 
   // ── frames ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends a frame to a channel's home thread. Returns false if the queue to it is full. Throws NotSendable. */
+  /**
+   * Sends an operation to the thread that holds the channel's buffer. Returns false if the queue to that thread is
+   * full. Throws NotSendable.
+   */
   post(proxy: Proxy, op: number, ticket: number, value: HeldValue, wait: Wait | undefined): boolean {
     const message = this.#message
     const { outbound, platform } = this.core
@@ -146,7 +152,7 @@ export class Channels {
     )
   }
 
-  /** Sends a frame from a channel's home to one of its peers, which may be this thread. */
+  /** Sends a reply or notice about a channel to a thread that uses it, which may be this thread. */
   sendToPeer(
     thread: number,
     key: ChannelKey,
@@ -189,7 +195,7 @@ export class Channels {
     pass(entry.homeThread)
     this.sendToPeer(origin, key, frame.MOVED, entry.homeThread, entry.epoch, 0)
   }
-  /** Answers a frame for a channel whose home was lost with `thread`. */
+  /** Answers an operation on a channel whose buffer was lost when `thread` died, so that its sender does not hang. */
   #lost({ op, key, origin, ticket }: ChannelFrame, value: HeldValue, thread: number): void {
     discard(this.core, value)
     if (op === frame.GREET) this.entries.registered(key, ticket)
@@ -204,7 +210,8 @@ export class Channels {
   returned(message: ChannelFrame): void {
     const { op, key, ticket } = message
     if (op === frame.GREET) this.entries.registered(key, ticket)
-    // The frame was forwarded to the lost thread while the home was moving here.
+    // A channel user's unregistration (DROP) has bounced off a dead thread. If the channel has moved here meanwhile,
+    // apply it here.
     if (op === frame.DROP) this.entries.get(key)?.known?.home?.peers?.receive(message, undefined)
     if (op === frame.PUT || op === frame.VALUE) this.core.deadLetters.add(this.idOf(key), 'send', 'lost')
   }
@@ -246,7 +253,10 @@ export class Channels {
 
   // ── moving homes ────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Moves a home to thread `to`, unless it buffers more than `maxValues` values or cannot be serialized. */
+  /**
+   * Moves a channel's buffer and waiters to thread `to`, unless it holds more than `maxValues` values or cannot be
+   * serialized.
+   */
   move(home: Home, to: number, maxValues?: number): void {
     const { chan, peers } = home
     const entry = this.entries.get(chan.key!)!
@@ -269,7 +279,7 @@ export class Channels {
     }
   }
 
-  /** Installs a channel's home that has moved here from thread `from`. */
+  /** Installs the buffer and waiters of a channel that has moved here from thread `from`. */
   adopt(state: ChannelState, from: number): void {
     const { key, capacity, overflow, epoch, formers } = state
     const entry = this.entries.ensureEntry(key, capacity, overflow)
@@ -299,7 +309,10 @@ export class Channels {
 
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Emits an `unhandledRejection` for a second `close`, which `thread` could not detect, and so did not throw. */
+  /**
+   * Emits an `unhandledRejection` event because `thread` closed an already closed channel. Its `close` call could not
+   * throw, as that thread did not yet know of the first close.
+   */
   closedTwice(chan: Chan, thread: number): void {
     const error = new InvalidCall(
       `${chan.id}.close: it had been closed already when ${this.core.threadIds.describe(thread)} did`,

@@ -31,7 +31,10 @@ const GENERATION_SHIFT = 14
 const GENERATIONS = 2 ** 18
 
 export type ClaimOutcome = 'won' | 'gone' | 'busy'
-/** The result of choosing two selects together. 'gone' names the select that had already completed. */
+/**
+ * The result of atomically committing two matching selects, one sending and one receiving. 'gone': that select had
+ * already completed. 'busy': another thread has locked one of them, so retry.
+ */
 export type PairOutcome = 'won' | 'first gone' | 'second gone' | 'busy'
 
 const claimed = (waiting: number, by: number): number => (waiting & ~STATE) | CLAIMED | (by << THREAD_SHIFT)
@@ -39,7 +42,8 @@ const done = (waiting: number, by: number): number => (waiting & ~STATE) | DONE 
 const isBusy = (observed: number, waiting: number): boolean => (observed & ~THREAD) === ((waiting & ~STATE) | CLAIMED)
 
 /**
- * Chooses a select with one atomic operation. Its claim word is at index `at`, and was opened with the value `waiting`.
+ * Commits a waiting select to one case, by a compare-and-swap on its claim word (its state in shared memory). The word
+ * is at index `at`, and holds the value `waiting` while the select is undecided.
  */
 function chooseOne(words: Int32Array, at: number, waiting: number, by: number): ClaimOutcome {
   const observed = Atomics.compareExchange(words, at, waiting, done(waiting, by))
@@ -99,13 +103,19 @@ export class Claims {
   readonly #thread: number
   readonly #base: number
   readonly #pair: PairChoice
-  /** The offset of the first claim word that was never used. Released words wait in `#free`, oldest first. */
+  /**
+   * The offset of the first never-used claim word (the shared-memory cell on which threads race to complete a select).
+   * Released words wait in `#free`, oldest first.
+   */
   #fresh = 0
   #free: Int32Array | undefined = undefined
   #first = 0
   #count = 0
 
-  /** `words` has CLAIMS_PER_THREAD words for each thread slot, initially zero. A later thread may reuse a slot. */
+  /**
+   * `words` is the shared memory in which threads race to complete selects, one word per waiting select, initially
+   * zero. This thread uses the CLAIMS_PER_THREAD words of `slot`, which a later thread may reuse.
+   */
   constructor(words: Int32Array, thread: number, slot: number) {
     this.#words = words
     this.#thread = thread
@@ -113,7 +123,10 @@ export class Claims {
     this.#pair = new PairChoice(words, thread)
   }
 
-  /** Allocates a claim word for a select that starts to wait. Returns its index, or -1 if all words are in use. */
+  /**
+   * Allocates a claim word: the shared-memory cell on which threads race to complete a waiting select. Returns its
+   * index, or -1 if all words are in use.
+   */
   open(): number {
     const at = this.#take()
     if (at < 0) return -1
@@ -122,7 +135,7 @@ export class Claims {
     return at
   }
   #take(): number {
-    // Take the word that was unused longest, so that a stale claim finds another generation.
+    // Take the word that was unused longest, so that a late compare-and-swap for its previous select cannot match.
     if (this.#fresh < CLAIMS_PER_THREAD) return this.#base + this.#fresh++
     if (this.#count === 0) return -1
     const at = this.#free![this.#first]!
@@ -131,12 +144,15 @@ export class Claims {
     return at
   }
 
-  /** Returns the "waiting" value of a select's claim word. A channel's home needs it to choose the select by CAS. */
+  /**
+   * Returns the value that a select's shared state word holds while the select is undecided. Other threads use it as
+   * the expected value of the compare-and-swap that completes the select.
+   */
   waiting(at: number): number {
     return Atomics.load(this.#words, at)
   }
 
-  /** Releases the claim word of a completed select for reuse. */
+  /** Frees the shared-memory state word of a completed select for reuse. */
   close(at: number): void {
     Atomics.store(this.#words, at, Atomics.load(this.#words, at) | STATE)
     this.#free ??= new Int32Array(CLAIMS_PER_THREAD)
@@ -149,8 +165,8 @@ export class Claims {
   }
 
   /**
-   * Reserves a local select for a channel whose home is on another node, and so cannot reach the claim word
-   * (remote-waiter.ts). No other channel can choose the select until `release`.
+   * Locks a local select on behalf of a channel on another node, which cannot reach the select's state in shared memory
+   * (remote-waiter.ts). No other channel can complete the select until `release`.
    */
   hold(at: number, waiting: number): ClaimOutcome {
     const observed = Atomics.compareExchange(this.#words, at, waiting, claimed(waiting, this.#thread))
@@ -178,7 +194,7 @@ export class Claims {
     }
   }
 
-  /** True if `thread` has chosen or claimed the select whose word is at index `at`. */
+  /** True if `thread` has locked or completed the select whose shared state word is at index `at`. */
   isBy(thread: number, at: number, waiting: number): boolean {
     const observed = Atomics.load(this.#words, at)
     return observed === done(waiting, thread) || observed === claimed(waiting, thread)

@@ -108,7 +108,8 @@ export class Channel extends Sender {
 
   constructor(chan: Chan, owner: Cell | undefined) {
     super(chan, owner)
-    // The first handle is the creator's. A channel made outside actors or in `started` outlives its stream readers.
+    // The first handle is the creator's. A channel created outside actors or in the `started` hook counts as shared:
+    // its sends do not fail when a client that streams from it disconnects.
     chan.isShared ??= owner === undefined || owner.status === 'starting'
   }
   get sender(): Sender {
@@ -131,7 +132,10 @@ export class Channel extends Sender {
   }
 }
 
-/** Reports that a goroutine that held these senders has failed, so that callers that read them do not wait for ever. */
+/**
+ * Reports that a goroutine that held these channel senders has failed, so that external clients that stream from the
+ * channels get an error instead of waiting for ever.
+ */
 export function producerDied(senders: readonly Sender[], error: unknown): void {
   for (const sender of senders) End.chanOf(sender).ensureStream().producerDied(error)
 }

@@ -19,7 +19,7 @@ export function lostError({ core, id }: Chan, thread: number): TroupeError {
   return core.nodes.lossOf(thread, text, { actor: id, ran: 'unknown' })
 }
 
-/** The error for a select whose offered bytes were transferred elsewhere while it waited. */
+/** The error for a select's send case whose `moved` (zero-copy) bytes were given away while the select waited. */
 export function goneError(): InvalidCall {
   return new InvalidCall(
     'select: the moved(…) bytes of a case were handed over elsewhere while the select waited; send a copy',

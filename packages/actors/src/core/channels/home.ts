@@ -13,7 +13,10 @@ import type { ChannelPeers } from './peers.ts'
 import { choose, choosePair, type Waiter, WaitQueue } from './waiter.ts'
 import type { ChannelThread } from './thread.ts'
 
-/** The number of consecutive retries without a timer delay, for selects that another channel has claimed. */
+/**
+ * How often in a row a channel retries at once to complete a select that another channel has locked. Later retries wait
+ * for a timer.
+ */
 const MAX_IMMEDIATE_RETRIES = 8
 /** The result of `get` when no value is available now. */
 export const NOTHING: unique symbol = Symbol('nothing')
@@ -34,14 +37,14 @@ export class Home {
   granted = 0
   /** The other threads that hold an end of the channel; undefined if there are none. */
   peers: ChannelPeers | undefined = undefined
-  /** The numbers of sends and receives by code on this thread, used to decide where the channel's home belongs. */
+  /** The numbers of sends and receives by code on this thread, used to decide which thread should hold the channel. */
   sent = 0
   received = 0
   /** After a thread loss: the error for receivers if no sender is left, and for senders if no receiver is left. */
   noSender: Error | undefined = undefined
   noReceiver: Error | undefined = undefined
   #isRetryScheduled = false
-  /** The number of consecutive retries for waiting selects that another channel had claimed. */
+  /** How often in a row this channel has retried to complete waiting selects that another channel had locked. */
   #retries = 0
 
   constructor(chan: Chan) {
@@ -67,7 +70,8 @@ export class Home {
    * the sender must wait.
    */
   place(value: HeldValue): boolean {
-    // Bypass the buffer only if no earlier value waits, which can happen while other channels claim all receivers.
+    // Hand the value straight to a receiver only if no earlier value waits. One can wait despite queued receivers, if
+    // those are selects that other channels have locked.
     const isNext = this.senders.first === undefined && this.buffer.count === 0
     const receiver = isNext ? this.#take(this.receivers) : undefined
     if (receiver !== undefined) {
@@ -94,7 +98,7 @@ export class Home {
     return true
   }
 
-  /** Accepts a value that was sent on credit, so its buffer space is reserved. */
+  /** Accepts a value from a sender on another thread that had reserved a buffer slot in advance, so it always fits. */
   redeem(value: HeldValue): void {
     this.granted--
     this.place(value)
@@ -180,7 +184,10 @@ export class Home {
     return any
   }
 
-  /** Dequeues the first waiter that this channel can win. Skips selects that another channel has claimed. */
+  /**
+   * Dequeues the first blocked send or receive that this channel may complete. Skips cases of selects that another
+   * channel has locked.
+   */
   #take(queue: WaitQueue): Waiter | undefined {
     let next: Waiter | undefined
     for (let waiter = queue.first; waiter !== undefined; waiter = next) {
@@ -197,7 +204,10 @@ export class Home {
     return undefined
   }
 
-  /** Takes the first sender that still has its value. Senders whose bytes were transferred elsewhere fail. */
+  /**
+   * Dequeues the first blocked sender that still has its value. A sender fails if its zero-copy bytes were given away
+   * while it waited.
+   */
   #takeSender(): Waiter | undefined {
     for (;;) {
       const sender = this.#take(this.senders)
@@ -263,7 +273,7 @@ export class Home {
 
   // ── closing ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Closes the channel for sends. Buffered values, and values already sent on credit, can still be received. */
+  /** Closes the channel for sends. Buffered values, and values in transit to reserved slots, can still be received. */
   close(): void {
     this.state = 'closing'
     this.peers?.closed()

@@ -18,7 +18,10 @@ export function noteSelfStop(cell: Cell): void {
   if (hasHeldSender(cell)) selfStopped.add(cell)
 }
 
-/** Fails the streams whose senders are in the discarded state `dropped`, but not in the new state `kept`. */
+/**
+ * When a stop or restart discards an actor's state, fails the streamed replies that nothing can finish any more: those
+ * whose channel senders are in the old state `dropped`, but not in the new state `kept`.
+ */
 export function failDroppedSenders(cell: Cell, dropped: unknown, kept?: unknown): void {
   if (dropped === undefined || !hasHeldSender(cell) || selfStopped.has(cell)) return
   const { id } = cell.address

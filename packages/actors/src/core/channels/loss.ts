@@ -45,7 +45,7 @@ export function breakOff(channels: Channels, entry: ChannelEntry, thread: number
   proxy!.quit()
 }
 
-/** Fails a channel on all threads, because frames to its home may have been lost with `thread`. */
+/** Fails a channel on all threads, because `thread` died while it may have been forwarding operations on it. */
 function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: number): void {
   const { chan, peers } = home
   chan.broken ??= lostError(chan, thread)
@@ -61,7 +61,7 @@ function breakHome(channels: Channels, entry: ChannelEntry, home: Home, thread: 
   channels.entries.releaseIfUnshared(home)
 }
 
-/** Applies the known thread losses to a channel whose home has just moved here, and may have missed them. */
+/** Applies the known thread deaths to a channel whose buffer has just moved here, as it missed any during the move. */
 export function checkArrived(channels: Channels, entry: ChannelEntry, home: Home): void {
   // The channel broke here during the move: this thread's frames may be lost, so their waiters would never wake.
   if (home.chan.broken !== undefined) return breakHome(channels, entry, home, entry.lostWith)

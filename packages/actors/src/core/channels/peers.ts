@@ -55,15 +55,21 @@ export class ChannelPeers {
   readonly all: ChannelPeer[] = []
   readonly placement: HomePlacement
   readonly waiters: RemoteWaiters
-  /** The proxies that unregistered abruptly (DROP), as "thread incarnation". Their later frames are discarded. */
+  /**
+   * The remote users of this channel that left abruptly after a thread loss, as "thread incarnation" strings. Frames
+   * that still arrive from them are discarded.
+   */
   readonly dropped = new Set<string>()
   /** Caches the last result of `find`. */
   #last: ChannelPeer | undefined = undefined
   /** The other thread that sent to the channel most recently. The next credit (reserved buffer space) goes to it. */
   #latestSender: ChannelPeer | undefined = undefined
-  /** This thread's proxy from before the channel's home moved here. Set only while frames from it are in transit. */
+  /**
+   * Set after the channel's buffer has moved to this thread, while operations that this thread sent to the old location
+   * are still being forwarded back. Tracks their sequence numbers.
+   */
   formerProxy: ChannelPeer | undefined = undefined
-  /** The total number of frames that this thread's former proxy sent, to detect when all of them have arrived. */
+  /** How many frames this thread sent to the channel before it moved here, to detect when all have come back. */
   #formerProxySent = 0
   #afterFormerProxy: (() => void)[] = []
 
@@ -76,7 +82,10 @@ export class ChannelPeers {
   get hasOwnFramesInTransit(): boolean {
     return this.formerProxy !== undefined
   }
-  /** Takes over this thread's proxy when the channel's home moves here, and tracks its frames still in transit. */
+  /**
+   * Retires the proxy through which this thread used the channel, now that the channel's buffer has moved here. Tracks
+   * the proxy's frames that are still being forwarded back.
+   */
   absorbProxy({ incarnation, sent }: Proxy): void {
     const thread = this.home.core.platform.thread
     let peer = this.find(thread, incarnation)
@@ -86,7 +95,10 @@ export class ChannelPeers {
     this.formerProxy = peer
     this.#formerProxySent = sent
   }
-  /** Calls `run` once all frames that this thread sent before the channel's home moved here have arrived. */
+  /**
+   * Calls `run` once all operations that this thread sent to the channel's previous thread have been forwarded back
+   * here, where the channel now lives.
+   */
   afterOwnFrames(run: () => void): void {
     this.#afterFormerProxy.push(run)
   }
@@ -116,7 +128,8 @@ export class ChannelPeers {
     if (message.op === frame.DROP) return this.#drop(origin, incarnation)
     if (this.home.core.peers.hasLost(origin) || this.dropped.has(`${origin} ${incarnation}`))
       return this.#discardStale(message, value)
-    // The frame was forwarded, so its sender still uses an earlier home. The home must not move again meanwhile.
+    // A forwarded frame shows that its sender still uses the channel's old thread. The channel must not move again
+    // until that sender has switched over.
     if (message.from !== origin && origin !== this.home.core.platform.thread) this.placement.unsettled.add(origin)
     let peer = this.find(origin, incarnation)
     if (peer === undefined) this.all.push((peer = new ChannelPeer(origin, incarnation, 0)))
@@ -133,7 +146,7 @@ export class ChannelPeers {
     this.dropped.add(`${thread} ${incarnation}`)
     this.leave(this.find(thread, incarnation), true)
   }
-  /** Discards a frame that was forwarded by an earlier home, and whose sender has since been lost or dropped. */
+  /** Discards a late channel operation whose sending thread has since died or been cut off from the channel. */
   #discardStale({ op, ticket }: ChannelFrame, value: HeldValue): void {
     const { home } = this
     discard(home.core, value)
@@ -147,13 +160,13 @@ export class ChannelPeers {
     for (const { frame, value } of early) this.#discardStale(frame, value)
   }
 
-  /** Applies the buffered out-of-order frames that are now in sequence, after the home has moved here. */
+  /** After a channel has moved to this thread: applies the out-of-order frames that came with it and are now due. */
   begin(): void {
     for (const peer of [...this.all]) this.#catchUp(peer)
   }
   #catchUp(peer: ChannelPeer): void {
     for (;;) {
-      if (this.home.chan.home !== this.home) return // the last frame made the home move away
+      if (this.home.chan.home !== this.home) return // the last frame moved the channel to another thread
       const next = peer.early?.get(peer.next)
       if (next === undefined) break
       peer.early!.delete(peer.next)
@@ -196,7 +209,7 @@ export class ChannelPeers {
         else channels.closedTwice(home.chan, peer.thread)
         return
       case frame.RETURN:
-        // Granting the credit to this peer again at once would bounce it back and forth for ever.
+        // This sender has just returned unused buffer space. Reserving more for it at once would loop for ever.
         if (this.#latestSender === peer) this.#latestSender = undefined
         this.#takeBackCredit(peer, message.ticket)
         return this.#considerMove()
@@ -235,7 +248,7 @@ export class ChannelPeers {
   #wait(message: ChannelFrame, value: HeldValue, sends: boolean): void {
     const { home } = this
     if (message.origin === home.core.platform.thread) {
-      // The wait began on this thread before the home moved here, so it still has the original value.
+      // This thread began the wait before the channel moved here and still has the original value, so drop the copy.
       discard(home.core, value)
       const wait = home.core.channels.redeem(message.ticket)
       if (wait !== undefined) home.enter(wait, sends)
@@ -300,11 +313,13 @@ export class ChannelPeers {
     core.channels.sendToPeer(thread, chan.key!, frame.CLOSED, 0, 0, incarnation)
   }
 
-  /** Moves the channel's home to the thread that uses it most (see HomePlacement), unless an operation prevents it. */
+  /**
+   * Moves the channel's buffer to the thread that uses it most (see HomePlacement), unless an operation prevents it.
+   */
   #considerMove(): void {
     const { home, placement } = this
     const to = placement.betterThread(home.core.platform.now(), home.received, home.sent)
-    // `to` may have no peer any more: frames from a proxy can arrive after it has left.
+    // Skip the move if thread `to` no longer uses the channel: its frames can arrive after it has unregistered.
     if (to === undefined || to === home.core.platform.thread || !this.has(to) || home.core.peers.hasLost(to)) return
     // Never move to another node: the channel would be lost with that node, which its creator does not expect.
     if (to >= FIRST_REMOTE_THREAD) return placement.stay()
@@ -344,14 +359,20 @@ export class ChannelPeers {
 // Invariants:
 // - The home moves rarely, because the thresholds double with every move.
 // - The home does not move until all frames sent to its earlier homes have arrived.
-/** A channel's home first moves to a thread after this many consecutive receives from it. The next is for sends. */
+/**
+ * A channel's buffer first moves to another thread after this many consecutive receives by that thread.
+ * SENDS_BEFORE_MOVE is the threshold for sends.
+ */
 const RECEIVES_BEFORE_MOVE = 16
 const SENDS_BEFORE_MOVE = 64
 /** The number of changes of the receiving thread after which a channel counts as having several receivers. */
 const MIN_RECEIVER_CHANGES = 8
-/** A channel's thresholds for moving its home double with each move, at most this many times. */
+/** Each time a channel moves to another thread, the traffic needed for its next move doubles, at most this often. */
 const MAX_DOUBLINGS = 10
-/** A channel's home stays this long before it moves to a polling thread. It doubles with each move, up to 64 ms. */
+/**
+ * The minimum time between a channel's arrival on a thread and its move to a thread that polls it (`tryReceive`). It
+ * doubles with each move, up to 64 ms.
+ */
 const MIN_STAY_MS = 1
 const MAX_STAY_DOUBLINGS = 6
 
@@ -359,10 +380,11 @@ export class HomePlacement {
   readonly moves: number
   readonly #since: number
   /**
-   * The threads whose frames to an earlier home may still be in transit. The home does not move while there are any.
+   * The threads whose operations may still be on their way through a thread that held the channel before. The channel
+   * does not move again while there are any.
    */
   readonly unsettled: Set<number>
-  /** True if the channel's home is about to move, and waits for senders to return their reserved buffer space. */
+  /** True if the channel is about to move to another thread, and waits for senders to return reserved buffer space. */
   leaving = false
   #receiver = -1
   #receives = 0
@@ -400,13 +422,16 @@ export class HomePlacement {
     this.unsettled.delete(thread)
   }
 
-  /** Cancels a move of the channel's home that is impossible now, and resets the counters that triggered it. */
+  /** Keeps the channel on this thread when a planned move is impossible, and resets the counters that triggered it. */
   stay(): void {
     this.leaving = false
     this.#receives = this.#sends = this.#receiverChanges = 0
   }
 
-  /** Returns the thread that the channel's home should move to, if any. The counts are this thread's own operations. */
+  /**
+   * Returns the thread that the channel's buffer should move to, judging by who uses it, or undefined to stay. The
+   * counts are this thread's own operations on the channel.
+   */
   betterThread(now: number, localReceives: number, localSends: number): number | undefined {
     const to = this.unsettled.size > 0 ? undefined : this.#findBetterThread(now, localReceives, localSends)
     if (to === undefined) this.leaving = false

@@ -19,25 +19,27 @@ import type { ChannelThread } from './thread.ts'
 
 /** A remote sender returns its credit (buffer space reserved for it) after not using it for this long. */
 const CREDIT_IDLE_MS = 1
-/** The minimum interval between two requests that a channel's home move to this thread. */
+/** The minimum interval between two requests by a polling thread that a channel's buffer move to it. */
 const MOVE_REQUEST_INTERVAL_MS = 1
 
 export class Proxy extends TimerNode {
   readonly core: ChannelThread
   readonly key: ChannelKey
   readonly overflow: ChannelOverflow
-  /** The last known thread of the channel's home. `epoch` is the number of times that it had moved by then. */
+  /** The thread last known to hold the channel's buffer. `epoch` is the number of times that it had moved by then. */
   homeThread: number
   epoch: number
   /** Distinguishes this proxy from earlier proxies of this thread for the same channel. */
   readonly incarnation: number
-  /** The number of frames sent to the channel's home, modulo 2^32. It is the next frame's sequence number. */
+  /** The number of frames sent to the thread that holds the channel, modulo 2^32: the next frame's sequence number. */
   sent = 0
   closed = false
   routes: number[] = []
   #credit = 0
   #used = false
-  /** The number of this thread's sends that wait for the home's answer. Later sends must not overtake them. */
+  /**
+   * The number of this thread's sends that the channel's thread has yet to accept. Later sends must not overtake them.
+   */
   #sending = 0
   #lastMoveRequestAt = -Infinity
   /** True if the channel is broken for this thread. The proxy then sends no more frames. */
@@ -61,14 +63,17 @@ export class Proxy extends TimerNode {
     return posted
   }
 
-  /** Registers this thread with the channel's home, after receiving an end of the channel from thread `via`. */
+  /** Registers this thread as a user of a remote channel, after it received a sender or receiver from thread `via`. */
   register(via: number): void {
     this.#post(frame.GREET, via)
   }
-  /** Unregisters this thread from the channel's home (BYE). Returns false, and sends nothing, if it is broken. */
+  /**
+   * Tells the channel's thread that this thread no longer uses it (BYE). Returns false, and sends nothing, if the
+   * channel was lost with a thread.
+   */
   leave(): boolean {
     if (this.slot >= 0) this.core.timers.clear(this)
-    this.#credit = 0 // BYE returns the credit
+    this.#credit = 0 // BYE gives back all reserved buffer space
     return this.#post(frame.BYE, 0)
   }
 
@@ -81,7 +86,10 @@ export class Proxy extends TimerNode {
 
   // ── send ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Sends a value without waiting, if there is credit or the channel drops on overflow. Throws NotSendable. */
+  /**
+   * Sends a value to a remote channel without waiting, if this thread has buffer space reserved or the channel drops on
+   * overflow. Returns false otherwise. Throws NotSendable.
+   */
   put(value: unknown): boolean {
     if (this.overflow !== 'wait') {
       if (!this.#post(frame.PUT, 0, this.#unwrapBytes(value))) {
@@ -90,7 +98,7 @@ export class Proxy extends TimerNode {
       return true
     }
     if (this.#credit === 0 || this.#sending > 0) return false
-    this.#credit-- // before encoding, which may run user code that also sends
+    this.#credit-- // use up the reserved slot before encoding, which may run user code that also sends
     try {
       this.#post(frame.PUT, 0, this.#unwrapBytes(value))
     } catch (error) {
@@ -105,13 +113,13 @@ export class Proxy extends TimerNode {
     return value instanceof MovedBytes ? value.take() : value
   }
 
-  /** Queues a wait at the remote home. Throws NotSendable. */
+  /** Queues a blocked send or receive on the other thread, which holds the channel's buffer. Throws NotSendable. */
   enter(wait: Wait): void {
     this.await(wait)
     if (wait.sends) this.#post(frame.SEND, wait.ticket, packable(wait.value), wait)
     else this.#post(frame.RECEIVE, wait.ticket, undefined, wait)
   }
-  /** Gives a wait a ticket, the id by which the answer from the channel's remote home finds it. */
+  /** Gives a blocked send or receive a ticket: the id by which the reply from the channel's thread finds it. */
   await(wait: Wait): void {
     this.core.channels.ticket(wait)
     if (wait.sends) this.#sending++
@@ -123,7 +131,7 @@ export class Proxy extends TimerNode {
   withdraw(ticket: number): void {
     this.#post(frame.WITHDRAW, ticket)
   }
-  /** Answers the home's request to reserve the select with this ticket: `op` is HELD (reserved) or BUSY. */
+  /** Answers a remote channel's request to lock one of this thread's selects: `op` is HELD (locked) or BUSY. */
   answer(op: number, ticket: number): void {
     this.#post(op, ticket)
   }
@@ -133,7 +141,9 @@ export class Proxy extends TimerNode {
     this.#post(frame.CLOSE, this.#takeCredit())
   }
 
-  /** Asks the channel's home to move to this thread, because a poll such as `tryReceive` works only at the home. */
+  /**
+   * Asks for the channel's buffer to move to this thread, because a poll such as `tryReceive` sees only a local buffer.
+   */
   requestHome(): void {
     const now = this.core.platform.now()
     if (now - this.#lastMoveRequestAt < MOVE_REQUEST_INTERVAL_MS) return
@@ -156,7 +166,10 @@ export class Proxy extends TimerNode {
     this.#credit = 0
     return credit
   }
-  /** Timer callback: gives the reserved buffer space back to the home if no send has used it since the last check. */
+  /**
+   * Timer callback: gives back the buffer space reserved in a remote channel if no send has used it since the last
+   * check.
+   */
   fire(): void {
     if (this.#credit === 0) return
     if (this.#used) this.core.timers.set(this, this.core.platform.now() + CREDIT_IDLE_MS)
@@ -173,7 +186,10 @@ export class Proxy extends TimerNode {
     this.homeThread = to
     this.epoch = epoch
   }
-  /** Records that this proxy's frames via earlier homes have all arrived, so losing those threads is now harmless. */
+  /**
+   * Records that all frames sent through the channel's previous threads have arrived, so the death of one of those
+   * threads no longer breaks the channel.
+   */
   settled(epoch: number): void {
     if (epoch === this.epoch) this.routes.length = 0
   }

@@ -84,8 +84,8 @@ interface Packing {
 }
 
 /**
- * Commits a channel's move after `pack`, and returns the state for the new home thread. Local waiters pass to `proxy`,
- * which represents the channel here from now on. Cannot fail.
+ * Commits the move of a channel's buffer and wait queues after `pack`, and returns the state to send to the new thread.
+ * Local waiters pass to `proxy`, which represents the channel here from now on. Cannot fail.
  */
 export function ship(home: Home, { values, sent, peers, entry }: Packing, proxy: Proxy): ChannelState {
   const { senders, receivers, state } = home
@@ -139,7 +139,10 @@ function packPeer(core: ChannelThread, peer: ChannelPeer, exportedKeys: ChannelK
   return [thread, incarnation, next, sent, received, waiting]
 }
 
-/** Rebuilds a channel's home that has moved here from thread `from`. `proxy` stood in for it here, if any did. */
+/**
+ * Rebuilds a channel's buffer and wait queues (its Home) that have moved here from thread `from`. `proxy` is the object
+ * through which this thread used the channel until now, if it did.
+ */
 export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefined, from: number): Home {
   const { core } = chan
   const here = core.platform.thread
@@ -160,7 +163,10 @@ export function unpack(chan: Chan, shipped: ChannelState, proxy: Proxy | undefin
   return home
 }
 
-/** Returns an arriving channel's copies of values whose waiting senders are on this thread and have the originals. */
+/**
+ * Returns the values of this thread's own blocked sends in the state of a channel that has moved here. The senders
+ * still have the originals, so the caller discards these copies.
+ */
 export function duplicateValues({ senders }: ChannelState, here: number): HeldValue[] {
   return senders.filter(([thread]) => thread === here).map(([, , , , value]) => unpackValue(value))
 }
@@ -197,7 +203,10 @@ function enqueueWaiters(home: Home, queue: WaitQueue, waiters: readonly PackedWa
 // Its homes move to its successor, and its own channel ends unregister. The successor also receives the location of
 // each home that other threads may still look for on the retiring thread.
 // Invariant: the handover completes only when no channel operation of the thread is in progress, here or at a home.
-/** The current home of a channel that other threads may still look for on the retiring thread. */
+/**
+ * Tells the successor of a retiring thread which thread (`home`) now holds a channel's buffer, so that it can forward
+ * operations that are still sent to the channel's old location.
+ */
 export type ForwardingRecord = [
   key: ChannelKey,
   home: number,
@@ -223,7 +232,10 @@ export async function leaveChannels(channels: Channels, to: number): Promise<boo
   return true
 }
 
-/** True if the channel's entry only forwards frames from threads that still think that its home is here. */
+/**
+ * True if this thread no longer uses the channel, and keeps its entry only to forward operations to the thread that the
+ * channel's buffer has moved to.
+ */
 function isForwardingOnly({ isFormerHome, pendingByes, pins, proxy, known }: ChannelEntry): boolean {
   return isFormerHome && pendingByes === 0 && pins === 0 && proxy === undefined && known?.home === undefined
 }

@@ -89,7 +89,7 @@ export class RemoteWaiters {
   /** Removes a waiter whose thread has cancelled the wait. */
   withdraw(thread: number, ticket: number): void {
     const waiter = this.#all.get(key(thread, ticket))
-    if (waiter !== undefined) this.#drop(waiter) // otherwise its outcome was sent, and crossed the withdrawal
+    if (waiter !== undefined) this.#drop(waiter) // if it is gone, its result was sent before the cancellation arrived
   }
   /** Removes all waiters of a thread. */
   leave(thread: number): void {
@@ -126,9 +126,9 @@ const HOLD_RETRY_DELAY_MS = 2.5
 
 export class RemoteNodeWaiter extends RemoteWaiter {
   #state: 'free' | 'asked' | 'held' = 'free'
-  /** True if the select must stay reserved although not chosen, because the select that it matches is busy. */
+  /** True if this channel keeps its lock on a remote select while it waits to lock the select that it pairs with. */
   #kept = false
-  /** The earliest time at which this channel may ask again to reserve the select. */
+  /** The earliest time at which this channel may again ask another node to lock a waiting select for it. */
   #notBefore = 0
 
   override get asked(): boolean {
@@ -149,7 +149,7 @@ export class RemoteNodeWaiter extends RemoteWaiter {
   override removed(): void {
     super.removed()
     const { onRemoteNodes } = this.home.peers!.waiters
-    // Another select may still be reserved as the match of this one. A retry releases it.
+    // A remote select may still be locked only to be paired with this removed one. The retry unlocks it.
     if (onRemoteNodes.delete(this) && onRemoteNodes.size > 0) this.home.scheduleRetry()
   }
   held(): void {
@@ -161,7 +161,10 @@ export class RemoteNodeWaiter extends RemoteWaiter {
     this.#free()
     this.home.scheduleRetry(false)
   }
-  /** Releases the reservation of a select that was not chosen, unless its matching select is still busy. */
+  /**
+   * Unlocks a select on another node that this channel locked but did not complete, unless the channel still waits to
+   * lock the select that it pairs with.
+   */
   letGo(): void {
     const kept = this.#kept
     this.#kept = false

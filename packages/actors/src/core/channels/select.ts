@@ -214,7 +214,8 @@ export class Selection implements WaitNode {
   }
 
   /**
-   * Gives the select a claim word in shared memory, so other threads can choose it. Throws InvalidCall if none is free.
+   * Puts the select's state into a word of shared memory, so that channels on other threads can race to complete it.
+   * Throws InvalidCall if no word is free.
    */
   publish(): void {
     if (this.#claimAt >= 0) return
@@ -240,18 +241,16 @@ export class Selection implements WaitNode {
     if (this.#held !== undefined) return void this.#postponed.push(() => this.#chosenBy(then, lost))
     const { claims } = this.core
     const at = this.#claimAt
-    // Threads of other nodes never write claim words.
+    // Only a dead thread of this process (`lost`) can have left the select's shared-memory word locked.
     const alone = lost < 0 || lost >= FIRST_REMOTE_THREAD
     const outcome =
       at < 0 ? 'won' : alone ? claims.choose(at, this.#claimWord) : claims.chooseAfterLoss(at, this.#claimWord, lost)
     if (outcome === 'won') then()
-    // A home has claimed the select to pair it with another. That is decided quickly, so retry.
+    // A channel's thread has locked the select to pair it with another. That is decided quickly, so retry.
     else if (outcome === 'busy') void this.core.platform.yieldToEventLoop().then(() => this.#chosenBy(then, lost))
   }
 
-  /**
-   * Reserves the select for this wait's channel, whose home is on another node. No other case can win until `letGo`.
-   */
+  /** Locks the select for the channel of one case, which lives on another node. No other case can win until `letGo`. */
   hold(wait: Wait): ClaimOutcome {
     if (this.settled || this.#claimAt < 0) return 'gone'
     if (this.#held !== undefined) return 'busy'
@@ -278,7 +277,7 @@ export class Selection implements WaitNode {
     if (!this.#close()) return
     this.#reject(error)
   }
-  /** Fails the select because the thread of one of its channels' homes was lost. */
+  /** Fails the select because a thread that held one of its channels has died. */
   lostHome(thread: number, error: Error): void {
     this.#chosenBy(() => this.lose(error), thread)
   }

@@ -15,18 +15,27 @@ import type { Chan, Received } from './channel.ts'
 import type { Channels } from './channels.ts'
 import { Wait } from './waiter.ts'
 
-/** The ticket value that marks a FAILED frame as a stream status notice, rather than the failure of a wait. */
+/**
+ * A FAILED channel frame normally names the blocked operation that failed. With this id instead, it carries a status
+ * update of a streamed reply.
+ */
 export const NO_TICKET = -1
 
-/** The status of a streamed reply, as the channel's home sends it to other threads. The field names are fixed. */
+/**
+ * The status of a channel that streams a reply to an external client. The thread that holds the channel sends it to the
+ * others, so the field names are fixed.
+ */
 export interface StreamStatus {
-  /** Increases with each change of the status, so that a late status from the channel's earlier home is ignored. */
+  /** Increases with each change of the status, so that a late status from the channel's previous thread is ignored. */
   readonly version: number
   /** The number of callers that read the stream. Undefined until the first one arrives. */
   readonly readers?: number
   /** The error that receivers get instead of the end of the channel, or instead of waiting. */
   readonly failure?: PackedError
-  /** The error with which a producer died. It becomes the `failure` if a caller reads the channel. */
+  /**
+   * The error with which a sending actor or goroutine died. It becomes the `failure` only if an external client streams
+   * from the channel.
+   */
   readonly death?: PackedError
 }
 type StreamChange =
@@ -42,7 +51,10 @@ export function isReaderLeft(error: unknown): boolean {
   return error instanceof Error && (readerLeftErrors.has(error) || readerLeftErrors.has(error.cause as object))
 }
 
-/** One thread's copy of a channel's stream status. A channel that never streams or fails has none. */
+/**
+ * One thread's copy of the status of a channel that streams a reply to an external client: its readers and its failure.
+ * A channel that never streams or fails has none.
+ */
 export class Stream {
   readonly #chan: Chan
   status: StreamStatus = { version: 0 }
@@ -70,7 +82,8 @@ export class Stream {
   }
 
   /**
-   * Changes the stream's status if the channel's home is on this thread, and otherwise sends the change to the home.
+   * Applies a change, such as a reader leaving or a failure, to a streamed reply's status. If another thread holds the
+   * channel, sends the change there instead.
    */
   report(change: StreamChange): void {
     const chan = this.#chan
@@ -92,13 +105,13 @@ export class Stream {
     if (death !== undefined) home.settle()
   }
   /**
-   * Called at the home when a remote send blocks. If the reader has left, resends the status so that the send is
-   * rejected.
+   * Called when another thread's send blocks on this channel. If the client that streamed from it has left, resends
+   * that status, so that the sender's thread rejects the send.
    */
   senderWaits(): void {
     if (this.status.readers === 0) this.report({ readers: 0 })
   }
-  /** Sends the status from the home to the peer on `thread`, or by default to all peers. */
+  /** Sends a streamed reply's status to `thread`, or by default to all other threads that use the channel. */
   publish(thread?: number): void {
     const { core, home, key } = this.#chan
     if (this.status.version === 0) return
@@ -146,7 +159,10 @@ export class Stream {
 function sendNotice(channels: Channels, thread: number, key: ChannelKey, notice: StreamNotice): void {
   if (!channels.core.peers.hasLost(thread)) channels.sendToPeer(thread, key, FAILED, NO_TICKET, 0, 0, notice)
 }
-/** Handles a stream notice from another thread, and forwards a change if the home is elsewhere. */
+/**
+ * Handles another thread's notice about a streamed reply: stores a new status, or passes a requested change to the
+ * thread that holds the channel.
+ */
 export function receiveNotice(channels: Channels, key: ChannelKey, notice: StreamNotice): void {
   const entry = channels.entries.get(key)
   if (entry === undefined) return

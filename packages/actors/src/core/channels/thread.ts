@@ -20,7 +20,7 @@ export interface ChannelThread extends MessagingThread {
   readonly calls: MessagingThread['calls'] & {
     /** Sends a retiring thread's successor the current location of each channel that has moved away from here. */
     ask(thread: number, operation: 'formerly', all: readonly ForwardingRecord[]): Promise<unknown>
-    /** Sends a channel's state to the thread that becomes its home. */
+    /** Moves a channel to `thread` by sending it the channel's buffered values and waiters. */
     send(thread: number, operation: 'adopt', state: ChannelState): void
   }
 }

@@ -33,10 +33,13 @@ export function hold(core: ChannelThread, value: unknown): HeldValue {
   }
   return value instanceof MovedBytes ? value.take() : copied(core, value)
 }
-/** Like `hold`, for a case of a select. Bytes are not transferred yet, because the case may lose. */
+/**
+ * Copies the value of a select's send case. Unlike `hold`, it does not yet take over `moved` (zero-copy) bytes, because
+ * another case may win.
+ */
 export function offer(core: ChannelThread, value: unknown): HeldValue {
   if (!(value instanceof MovedBytes)) return hold(core, value)
-  if (value.isTransferred) value.take() // throws InvalidCall
+  if (value.isTransferred) value.take() // the bytes were already given away, so this throws InvalidCall
   return value
 }
 function copied(core: ChannelThread, value: unknown): HeldValue {
@@ -44,7 +47,7 @@ function copied(core: ChannelThread, value: unknown): HeldValue {
   return core.copied.kinds > 0 ? new Carrier(copy) : copy
 }
 
-/** True if the bytes that a select offered have since been transferred elsewhere. */
+/** True if a select's send case holds `moved` (zero-copy) bytes that other code has given away in the meantime. */
 export function isDetached(value: HeldValue): boolean {
   return value instanceof MovedBytes && value.isTransferred
 }
@@ -60,13 +63,18 @@ export function release(core: ChannelThread, value: HeldValue, to: Cell | undefi
   return value instanceof Carrier ? core.copyFor(value.value, to) : value
 }
 
-/** Unwraps a held value for encoding into a frame. Offered bytes are not transferred, and a Parcel stays a Parcel. */
+/**
+ * Unwraps a value in a channel so that it can be serialized for another thread. `moved` bytes stay with their owner,
+ * and an already encoded value (Parcel) stays encoded.
+ */
 export function packable(value: HeldValue): unknown {
   if (value instanceof Carrier) return value.value
   return value instanceof MovedBytes ? value.bytes : value
 }
 
-/** Encodes a held value into new bytes, for a home that moves to another thread. Throws if a user's codec fails. */
+/**
+ * Serializes a channel's value into new bytes, to move the channel to another thread. Throws if a user's codec fails.
+ */
 export function sealed(core: ChannelThread, value: HeldValue): Uint8Array {
   if (value instanceof Parcel) return value.bytes.slice(value.start, value.end)
   return packed(core, packable(value))

@@ -22,10 +22,16 @@ export abstract class Waiter {
   queue: WaitQueue | undefined = undefined
   previous: Waiter | undefined = undefined
   next: Waiter | undefined = undefined
-  /** The waiting thread. `ticket` is the wait's id on that thread, which a remote home answers to; -1 if unneeded. */
+  /**
+   * The thread whose send or receive is blocked. `ticket` is the id by which a reply from the channel's thread finds
+   * the blocked operation; -1 if no reply is needed.
+   */
   thread = 0
   ticket = -1
-  /** The index of the select's claim word (claims.ts) if the select also waits on other threads; otherwise -1. */
+  /**
+   * For a case of a select that waits on several threads: the index of the shared-memory word on which they race to
+   * complete the select (claims.ts). Otherwise -1.
+   */
   claimAt = -1
   claimWord = 0
   /** The value to send, if this waiter is a sender. */
@@ -53,7 +59,9 @@ export abstract class Waiter {
   get asked(): boolean {
     return false
   }
-  /** Keeps this waiter's select on another node reserved while the select that it matches is busy. */
+  /**
+   * Keeps the lock on this waiter's select on another node, while the select that it pairs with cannot be locked yet.
+   */
   keep(): void {}
 }
 
@@ -78,7 +86,7 @@ export function choosePair(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' 
     if (outcome === 'first gone') return a
     return outcome === 'second gone' ? b : outcome
   }
-  // A waiter without a claim word cannot change concurrently, so it is checked first and chosen last.
+  // Only this thread can complete a waiter that has no word in shared memory, so it is checked first and taken last.
   const [local, shared] = a.claimAt >= 0 ? [b, a] : [a, b]
   return chooseInOrder(shared, local, core)
 }
@@ -104,7 +112,10 @@ function chooseAcrossNodes(a: Waiter, b: Waiter, core: Chooser): 'won' | 'busy' 
 }
 const isOnRemoteNode = ({ claimAt, thread }: Waiter): boolean => claimAt >= 0 && thread >= FIRST_REMOTE_THREAD
 
-/** True if the first select precedes the second in the global order of selects: by node, then by claim word. */
+/**
+ * True if the first select must be locked before the second. A global order, by node and then by index in shared
+ * memory, prevents deadlock.
+ */
 function comesBefore(first: Waiter, second: Waiter, { threadIds }: Chooser): boolean {
   const [a, b] = [threadIds.node(first.thread), threadIds.node(second.thread)]
   return a === b ? first.claimAt < second.claimAt : a < b
@@ -207,19 +218,19 @@ export class Wait extends Waiter implements WaitNode {
     if (this.ticket >= 0) this.chan.core.channels.takeBack(this)
     this.listed?.remove(this)
   }
-  /** Cancels the wait, and notifies the channel's home if that is on another thread. */
+  /** Cancels a blocked send or receive, and notifies the thread that holds the channel if that is another one. */
   withdraw(): void {
     const { ticket } = this
     this.leave()
     if (ticket >= 0) this.chan.proxy?.withdraw(ticket)
   }
-  /** Fails the wait because the thread of the channel's home was lost. */
+  /** Fails a blocked send or receive, because the thread that held the channel's buffer has died. */
   breakOff(thread: number, error: Error): void {
     if (this.selection === undefined) return this.fail(error)
     this.letGo()
     this.selection.lostHome(thread, error)
   }
-  /** Ends the reservation that this wait's channel, whose home is on another node, had on the wait's select. */
+  /** Releases the lock that this case's channel, which lives on another node, held on the select. */
   letGo(): void {
     this.selection?.letGo(this)
   }
@@ -243,7 +254,10 @@ export class Wait extends Waiter implements WaitNode {
 /** The result of a receive on a closed and drained channel. */
 export const END: { readonly done: true; readonly value: undefined } = Object.freeze({ done: true, value: undefined })
 
-/** Returns a rejected promise if the owner has stopped or has an undelivered stop request; otherwise undefined. */
+/**
+ * Returns the rejection for a channel operation if its actor `owner` has stopped, or has a stop request that no
+ * operation has reported yet. Otherwise returns undefined.
+ */
 export function pendingStop(owner: Cell | undefined): Promise<never> | undefined {
   if (owner === undefined) return undefined
   return owner.status === 'stopped' ? rejectAsEnded(owner) : owner.extra?.waits?.takeDue()

@@ -72,7 +72,8 @@ export class Drain {
       if (platform.now() > this.#until) break
       for (const cell of here) this.#seen.add(cell)
       if (moving > 0) this.#sawMove = true
-      // The result of a pipe that started here is sent from here, even if its actor has moved.
+      // Also wait for piped promises that started here: their results are sent from this thread, even if their actor
+      // has moved.
       if (here.length === 0 && moving === 0 && this.#core.piping === 0) {
         // Wait until the other threads of this node have received what this thread sent, including spawns.
         await Promise.all(this.#core.others().map(thread => handoffs.senders.flushed(thread)))

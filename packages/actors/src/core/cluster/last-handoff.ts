@@ -24,7 +24,7 @@ export async function runLastHandoffs(core: ClusterThread, startNode: () => Prom
   const all = Promise.allSettled([...core.lastHandoffs.values()].map(handoff => handoff(rejoin)))
   const timeout = core.sleep(LAST_HANDOFF_TIMEOUT_MS)
   await Promise.race([all, timeout])
-  // If rejoining failed, the handoff that asked for it has already received the error.
+  // If rejoining the cluster failed, the task that asked for it has already received the error.
   const left = next?.then(node => node.leave()).catch(() => {})
   await Promise.race([left, timeout])
 }

@@ -104,8 +104,8 @@ async function findReplacement(core: ClusterThread, threads: readonly number[]):
 }
 
 /**
- * Lists one thread of each node that is up, the best first. The replacement will forward messages for the actors that
- * were spawned here, so a host thread is better than a main thread, which the application may block.
+ * Lists one thread of each node that is up, as candidates to forward messages for the actors that were spawned on this
+ * leaving node. The best come first: a worker thread beats a main thread, which the application may block.
  */
 function replacementCandidates({ nodes, threadIds, names, stalls }: ClusterThread): number[] {
   const threadOf = ({ id, release, threads }: NodeInfo): number =>

@@ -21,7 +21,10 @@ interface Entry {
   readonly address: Address
   /** The main thread of the process that has the actor; 0 for this process. */
   readonly claimer: number
-  /** Set while the claimer has not confirmed the name, after a move or a thread loss. The actor is probed meanwhile. */
+  /**
+   * Set after a move or a thread loss, until the actor's process has registered the name again. The actor is probed
+   * meanwhile.
+   */
   readonly isDoubtful?: true
 }
 
@@ -63,7 +66,7 @@ export class NameRegistry {
       this.#remindLater()
     })
   }
-  /** Records that the process of this main thread has claimed all its names. */
+  /** Records that the process of this main thread has registered all its actor names with this registry. */
   reported(thread: number): void {
     this.#unreported.delete(thread)
   }
@@ -94,8 +97,8 @@ export class NameRegistry {
     this.#entries.set(key, { name, address, claimer })
   }
   /**
-   * True if the node that holds a name is down. A claim from another incarnation of that node proves this, even before
-   * the hub reports it.
+   * True if the node that holds a name is down. A registration from another incarnation of that node proves this, even
+   * before membership reports it.
    */
   #isDown(holder: number, claimer: number): boolean {
     const { nodes, threadIds } = this.#core
@@ -142,7 +145,7 @@ export class NameRegistry {
       else this.#entries.delete(key)
     }
     if (probed.length === 0) return
-    // Defer the probes: the routes to the actors are notified of the loss after the registry.
+    // Defer the liveness probes: this thread's routing learns of the loss only after the name registry does.
     this.#core.later(0, () => {
       for (const { name, address } of probed) this.#core.calls.named(address, name)
     })

@@ -19,8 +19,8 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
 /**
- * Extra time that a host thread waits for a name request, so that the main thread's more precise timeout error comes
- * first.
+ * Extra time that a worker thread waits for a name registry call made through the main thread, so that the main
+ * thread's more precise timeout error comes first.
  */
 const MAIN_THREAD_SLACK_MS = 500
 
@@ -28,7 +28,7 @@ const MAIN_THREAD_SLACK_MS = 500
 interface LocalName {
   readonly name: string
   readonly address: Address
-  /** False while the first claim of the name is pending. */
+  /** False until the name registry has confirmed the actor's first registration of the name. */
   isGranted: boolean
   firstClaim?: Promise<void>
   /** Set while the actor's thread is lost: the replacement thread that may revive the actor. */
@@ -50,7 +50,9 @@ export class Names {
   readonly #localByKey = new Map<string, Address>()
   /** By actor id: transfers of a name to another node that the registry has not confirmed yet. */
   readonly #transfers = new Map<string, Promise<unknown>>()
-  /** On the main thread: set while this process is claiming all its names again at a new registry. */
+  /**
+   * On the main thread: set while this process registers all its actor names again, after the name registry has moved.
+   */
   #reporting: { readonly registryThread: number } | undefined
 
   constructor(core: ClusterThread) {
@@ -81,8 +83,8 @@ export class Names {
   #claimByMain(name: string, address: Address): Promise<unknown> {
     const { calls } = this.#core
     const call = this.#claimCall(name, address, true, () => this.#claiming.has(address.id))
-    // After claiming directly, probe the actor. That lists its name on the main thread, or frees it if the actor has
-    // stopped.
+    // After registering directly, past a stalled main thread, probe the actor. That lists its name on the main thread,
+    // or frees it if the actor has stopped.
     return this.#askMain(call, () => this.#client.call(call).then(() => calls.named(address, name)))
   }
   /** Releases a name. In a cluster, returns a promise that resolves when other nodes see the name as free. */
@@ -174,7 +176,10 @@ export class Names {
 
   // ── on the main thread, for its process ───────────────────────────────────────────────────────────────────────
 
-  /** Claims a new name, once. A host thread may ask this thread twice: as its main thread, and as the registry. */
+  /**
+   * Registers a new actor name, once. A worker thread may ask this thread twice: as its main thread, and as the name
+   * registry.
+   */
   async #claimNew(name: string, address: Address): Promise<void> {
     const known = this.#local.get(address.id)
     if (known !== undefined) return known.firstClaim
@@ -249,8 +254,8 @@ export class Names {
     void this.#reportAll(thread)
   }
   /**
-   * Claims all names of this process again, when the registry on `from` has not received the notice that they are
-   * complete.
+   * Registers all actor names of this process again, when the name registry on `from` reminds it that its list is still
+   * missing.
    */
   reportAgain(from: number): void {
     if (this.#isMain && from === this.#client.registryThread && this.#reporting === undefined)
@@ -261,7 +266,8 @@ export class Names {
     const isWanted = (): boolean => this.#reporting === reporting
     const claims = [...this.#local.values()].filter(({ isGranted }) => isGranted).map(local => this.#claimAgain(local))
     await Promise.all(claims)
-    // An actor that has just moved away may be listed by neither process, so wait for its transfer.
+    // A named actor that has just moved away may be listed by neither process, so wait until the registry knows of its
+    // move.
     await Promise.all(this.#transfers.values())
     await this.#client.call({ operation: 'claimed', args: [], here: ignore, isWanted }).catch(ignore)
     if (isWanted()) this.#reporting = undefined
@@ -269,7 +275,7 @@ export class Names {
 
   // ── calls from other threads: of this process, or to the registry ─────────────────────────────────────────────
 
-  /** Handles a claim from another thread. `isNew`: the actor has not had the name before. */
+  /** Handles another thread's request to register an actor's name. `isNew`: the actor has not had the name before. */
   claimBy(name: string, address: Address, isNew: boolean, from: number): void | Promise<void> {
     if (from < FIRST_REMOTE_THREAD) return isNew ? this.#claimNew(name, address) : this.movedBy(name, address, from)
     this.#checkedRegistry.claim(name, address, isNew, this.#core.threadIds.mainOf(from))

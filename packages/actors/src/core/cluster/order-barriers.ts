@@ -12,12 +12,16 @@ import { ThreadNumber } from '../values/local-numbers.ts'
 import type { ClusterThread } from './thread.ts'
 
 /**
- * How often a main thread that catches up after a stall checks whether it may release the frames held behind a barrier.
+ * How often a main thread that catches up after a stall checks whether it has read a moved actor's older messages, so
+ * that it may release the newer ones.
  */
 const CHECK_INTERVAL_MS = 1
 
 interface Barrier {
-  /** The moved actor's old thread, and the ticket of its flush. The frames are held until that flush has been read. */
+  /**
+   * The moved actor's old thread, and the id of the flush marker behind its messages from there. Its newer frames are
+   * held until that marker has been read.
+   */
   readonly source: number
   readonly ticket: number
   readonly frames: Uint8Array[]
@@ -26,10 +30,14 @@ interface Barrier {
 export class OrderBarriers {
   readonly #core: ClusterThread
   /**
-   * On a main thread: the active barriers by sender. Undefined while there is none, so the check per frame is cheap.
+   * On a main thread, by sending thread: the frames held until a moved actor's older messages have been read. Undefined
+   * while there are none, so the check per frame is cheap.
    */
   raised: Map<number, Barrier> | undefined = undefined
-  /** On a main thread: by thread, the ticket of the last flush that has been read. */
+  /**
+   * On a main thread, by sending thread: the id of the last flush marker read, which shows that all earlier frames from
+   * there have been read.
+   */
   readonly #flushes = new Map<number, number>()
 
   constructor(core: ClusterThread) {
@@ -39,9 +47,10 @@ export class OrderBarriers {
   // ── on the old thread ─────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Lets a flush round go on (`goOn`) without the thread `main` if that stalls while its answer `isAwaited`. The
-   * actors' new threads (`targets`) then send it a barrier. This never applies to a main thread that actors have left:
-   * it may forward messages, which no barrier orders.
+   * After actors have moved away, stops waiting (`goOn`) for the thread `main` to confirm delivery of their messages,
+   * if it stalls while its answer `isAwaited`. Their new threads (`targets`) then send it a barrier, by which it
+   * restores the order itself. This never applies to a main thread that actors have left: it may forward messages,
+   * which no barrier orders.
    */
   excuse(main: number, ticket: number, targets: readonly number[], isAwaited: () => boolean, goOn: () => void): void {
     const { calls, nodes, threadIds, stalls } = this.#core
@@ -57,7 +66,7 @@ export class OrderBarriers {
   send(main: number, source: number, ticket: number): void {
     const { calls, outbound, peers } = this.#core
     if (peers.hasLost(main)) return
-    // If the actor moves again, its next thread must wait for a flush from this thread.
+    // If the actor moves again, its next thread must wait until the main thread has read what the actor sent from here.
     outbound.markAddressed(main)
     calls.sendInOrder(main, 'barrier', [new ThreadNumber(source), ticket])
   }
@@ -84,13 +93,16 @@ export class OrderBarriers {
     const isLost = nodes.isDown(source) || (peers.hasLost(source) && !peers.hasEnded(source))
     return isLost || (this.#flushes.get(source) ?? 0) >= ticket
   }
-  /** Holds a copy of an incoming frame, and returns true, if a barrier from its sender is still waiting for a flush. */
+  /**
+   * Holds a copy of an incoming frame, and returns true, if it could overtake messages that a moved actor sent from its
+   * old thread.
+   */
   holds(bytes: Uint8Array, start: number, length: number, from: number): boolean {
     return this.raised?.get(from)?.frames.push(new Uint8Array(bytes.subarray(start, start + length))) !== undefined
   }
   /**
-   * Removes a sender's barrier and processes the held frames. Also called before the sender counts as lost, to keep
-   * order.
+   * Stops holding back the frames from thread `from`, and processes the held ones. Also called before that thread
+   * counts as lost, to keep order.
    */
   lift(from: number): void {
     const barrier = this.raised?.get(from)

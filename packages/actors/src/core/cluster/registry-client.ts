@@ -33,7 +33,7 @@ export class RegistryClient {
   readonly #core: ClusterThread
   /** The thread that hosts the registry, as far as this thread knows. */
   registryThread = 0
-  /** True once the hub has reported which thread hosts the registry. */
+  /** True once the node's networking thread has reported which thread hosts the name registry. */
   isKnown = false
   readonly #onChange = new Set<() => void>()
 

@@ -13,55 +13,64 @@ import { FIRST_REMOTE_THREAD } from '../platform.ts'
 import type { ClusterThread } from './thread.ts'
 
 /**
- * The first delay before a hub is asked whether its main thread is stalled; later delays grow up to `MAX_RETRY_MS`. The
- * hub confirms only if the thread made no progress between two requests.
+ * How long a thread waits for a main thread before it asks that node's networking thread whether it is stalled; later
+ * delays grow up to `MAX_RETRY_MS`. A stall is confirmed only if there was no progress between two requests.
  */
 const FIRST_RETRY_MS = 200
 const MAX_RETRY_MS = 2_000
 const RETRY_GROWTH = 1.25
 
 /**
- * The conditions that a hub must confirm about its stalled main thread, so that the asker can go on without that
- * thread.
+ * The conditions that a hub (a node's networking thread) must confirm about its stalled main thread, so that the asker
+ * can go on without that thread.
  */
 export interface VouchRequest {
   /**
-   * The hub must confirm that its main thread never had an actor that came from one of these nodes, was spawned there,
-   * or has its parent there. If its own node is listed, also that no actor ever left the thread.
+   * The networking thread must confirm that its stalled main thread never had an actor that came from one of these
+   * nodes, was spawned there, or has its parent there. If its own node is listed, also that no actor ever left the
+   * thread.
    */
   readonly nodes: readonly string[]
-  /** If set, the hub must also have stopped accepting frames from these nodes. */
+  /** If set, the stalled node's networking thread must also confirm that it accepts no more frames from these nodes. */
   readonly areGone?: boolean
 }
 
 /**
- * Called when a hub has confirmed that its stalled main thread need not be awaited. Receives the threads of that node.
+ * Called when a node's networking thread has confirmed that its stalled main thread need not be awaited. Receives the
+ * threads of that node.
  */
 type OnVouched = (threads: readonly number[]) => void
 
 export class Stalls {
   readonly #core: ClusterThread
-  /** By ticket: the unanswered requests to hubs to confirm that their stalled main thread need not be awaited. */
+  /**
+   * By request id: the unanswered requests to nodes' networking threads to confirm that their stalled main thread need
+   * not be awaited.
+   */
   readonly #requests = new Map<number, { readonly thread: number; readonly onVouched: OnVouched }>()
   #lastTicket = 0
-  /** On the main thread: the nodes with which it has exchanged actors, as already reported to its hub. */
+  /**
+   * On the main thread: the nodes with which it has exchanged actors, as already reported to its node's networking
+   * thread.
+   */
   readonly #guestNodes = new Set<string>()
-  /** On a host thread: how many of its calls the stalled main thread has yet to answer. */
+  /** On a worker thread: how many of its calls the stalled main thread has yet to answer. */
   #overdueCalls = 0
 
   constructor(core: ClusterThread) {
     this.#core = core
   }
 
-  /** True if `thread` is the main thread of another node, and its hub reports it as blocked. */
+  /** True if `thread` is the main thread of another node, and that node's networking thread reports it as blocked. */
   isBlocked(thread: number): boolean {
     const { nodes, threadIds } = this.#core
     return threadIds.isMain(thread) && nodes.infoOf(thread)?.computes === true
   }
 
   /**
-   * On the main thread: tells the hub that an actor related to these threads' nodes arrives or leaves. The hub then no
-   * longer answers in this thread's place when one of those nodes fails.
+   * On the main thread: tells the hub (the node's networking thread) that an actor related to these threads' nodes
+   * arrives or leaves. If one of those nodes fails while this thread is stalled, the hub then does not answer in its
+   * place.
    */
   noteGuest(...threads: number[]): void {
     const { platform, threadIds, calls } = this.#core
@@ -75,9 +84,9 @@ export class Stalls {
   }
 
   /**
-   * While `isAwaited` returns true, repeatedly asks the hub of `thread` to confirm that the thread is stalled and need
-   * not be awaited. Does nothing unless `thread` is a main thread in a cluster. Returns a function that cancels the
-   * request.
+   * While `isAwaited` returns true, repeatedly asks the networking thread of `thread`'s node to confirm that `thread`
+   * is stalled and need not be awaited. Does nothing unless `thread` is a main thread in a cluster. Returns a function
+   * that cancels the request.
    */
   requestVouch(thread: number, request: VouchRequest, isAwaited: () => boolean, onVouched: OnVouched): () => void {
     const core = this.#core
@@ -104,13 +113,18 @@ export class Stalls {
     })
     return end
   }
-  /** Handles a hub's confirmation that its stalled main thread need not be awaited. `from` is that main thread. */
+  /**
+   * Handles the confirmation, by a node's networking thread, that its stalled main thread `from` need not be awaited.
+   */
   vouched(ticket: number, from: number, threads: readonly number[]): void {
     const request = this.#requests.get(ticket)
     if (request?.thread === from) request.onVouched(threads)
   }
 
-  /** Settles like `answer`, or falls back to `instead` once the hub of `thread` confirms that the thread is stalled. */
+  /**
+   * Settles like `answer`, or falls back to `instead` once the networking thread of `thread`'s node confirms that
+   * `thread` is stalled.
+   */
   unlessVouched<T>(
     thread: number,
     request: VouchRequest,
@@ -124,12 +138,12 @@ export class Stalls {
     return promise
   }
 
-  /** On a host thread: whether the main thread of this process is known to be stalled. */
+  /** On a worker thread: whether the main thread of this process is known to be stalled. */
   get isMainStalled(): boolean {
     return this.#overdueCalls > 0
   }
   /**
-   * On a host thread: resolves with the main thread's `answer`, or with the result of `instead` if that thread is
+   * On a worker thread: resolves with the main thread's `answer`, or with the result of `instead` if that thread is
    * stalled.
    */
   unlessMainStalls<T>(answer: Promise<T>, instead: () => T | Promise<T>): Promise<T> {

@@ -40,14 +40,17 @@ export interface ClusterThread extends GroupThread {
     ask(thread: number, operation: ClusterRequest, args: unknown): Promise<unknown>
     send(thread: number, operation: ClusterNotice, args: unknown): void
     sendInOrder(thread: number, operation: 'barrier', args: unknown): void
-    /** Gives this node's hub the data with which it answers other nodes while the main thread is stalled. */
+    /**
+     * Gives the hub (this node's networking thread) the data with which it answers other nodes while the main thread is
+     * stalled.
+     */
     tellHub(operation: 'claim' | 'hubNotice' | 'vouch', args: unknown): void
   }
 }
 
 /**
- * The calls with a reply that leaving and naming use. Their names are fixed by the wire; core/thread/thread-calls.ts
- * has the handlers.
+ * The requests between threads that a node's graceful leave and the name registry use. Their names are fixed by the
+ * wire; core/thread/thread-calls.ts has the handlers.
  */
 type ClusterRequest = 'drain' | 'empty' | 'retire' | 'standIn' | 'retires' | 'nameMoved' | RegistryOperation
 /** The calls that a process sends to the name registry. */

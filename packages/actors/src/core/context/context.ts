@@ -193,7 +193,7 @@ export class Context extends ActorScope {
     const number = pipes.begin(cell, then)
     const isAlive = (): boolean => !actorContext.isEnded
     const isAway = (): boolean => cell.status === 'leaving' || cell.status === 'moved' || !isAlive()
-    // A draining node does not wait for the pipes of an actor that is pinned to it, because that actor stays.
+    // A node that leaves the cluster waits for pending `ctx.pipe` promises, except those of actors that stay on it.
     const awaited = cell.extra?.resident === true ? 0 : 1
     core.piping += awaited
     void work

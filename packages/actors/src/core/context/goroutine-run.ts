@@ -123,7 +123,7 @@ export class GoroutineRunner {
     this.stopped = stopped
     this.#grace = new Alarm(() => beginStopping(cell, 'stopped', undefined))
     core.timers.set(this.#grace, core.platform.now() + CLOSE_GRACE_MS)
-    // A stop also rejects offloaded runs and awaited tasks, so a body that waits for one will notice the stop.
+    // A goroutine that awaits `ctx.run` or another goroutine will notice the stop, because the stop rejects those too.
     const waits = core.offloads.has(cell) || this.#started.values().some(task => task.isObserved)
     const notified = abandon(cell, stopped) || waits
     for (const task of this.#started) void task.stop()

@@ -9,9 +9,9 @@ export interface HostedValue {
   readonly [opened]?: (system: SystemScope, handle: unknown) => void
 }
 export const opening: unique symbol = Symbol('opening')
-/** The key of a callback that runs each time a system has opened the hosted behavior. */
+/** The key of a callback that runs each time `system.spawn` has started a sharded, replicated or similar group. */
 export const opened: unique symbol = Symbol('opened')
-/** True if `system.spawn(what)` opens a host instead of spawning a single actor. */
+/** True if `system.spawn(what)` starts a group, such as a sharded or replicated one, instead of a single actor. */
 export function isHosted(what: unknown): what is HostedValue {
   return typeof what === 'object' && what !== null && opening in what
 }

@@ -22,7 +22,8 @@ import type { ThreadLocation } from '../peers/thread-ids.ts'
 type LogLevel = 'info' | 'warn' | 'error'
 
 /**
- * The key of the method that returns a scope's owner: an actor, or a thread's core. It throws once the scope has ended.
+ * The key of the method that returns on whose behalf a `ctx` or a system acts: an actor, or just a thread. The method
+ * throws once that `ctx` is no longer valid.
  */
 export const scopeOwner: unique symbol = Symbol('host')
 
@@ -51,7 +52,10 @@ abstract class Scope {
   }
 }
 
-/** The base class that gives a system or a simulation its `spawn`, `go` and `move`. Their results have no owner. */
+/**
+ * The base class that gives a system or a simulation its `spawn`, `go` and `move`. What they create belongs to no
+ * actor.
+ */
 export abstract class SystemScope extends Scope {
   /**
    * True once `close` has been called. The system then refuses `spawn` and `go`, but `stopping` hooks may still spawn.
@@ -73,7 +77,10 @@ export abstract class SystemScope extends Scope {
     if (errors.length === 1) throw errors[0]
     if (errors.length > 1) throw new AggregateError(errors, `${errors.length} of ${all.length} actors did not move`)
   }
-  /** Spawns a top-level actor and returns its ref. For a hosted behavior, opens the host and returns its handle. */
+  /**
+   * Spawns a top-level actor and returns its ref. For a sharded, replicated or similar behavior, starts the group that
+   * runs it, and returns the group's handle.
+   */
   async spawn(what: BehaviorValue | HostedValue, init?: unknown, options?: RootSpawnOptions): Promise<unknown> {
     this.#refuseIfClosing('spawn')
     if (isHosted(what)) {
@@ -125,7 +132,10 @@ export abstract class ActorScope extends Scope {
   }
 }
 
-/** Validates the `as` option, which makes a router's child the actor of a key. The child must stay on its thread. */
+/**
+ * Validates the spawn option `as`, by which a shard's router makes its child the actor for one key. Such a child must
+ * run on the router's thread, so `on` and `name` are refused.
+ */
 function checkedRoute(cell: Cell, as: unknown, { on, name }: SpawnOptions): RoutedRef {
   const { id } = cell.address
   if (!(as instanceof RoutedRef)) {

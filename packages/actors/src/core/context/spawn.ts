@@ -71,8 +71,8 @@ interface Started {
 }
 
 /**
- * The arguments of a spawn on another thread. Values that may contain instances of user classes are sealed, because the
- * target may know their codecs only after it has loaded the behavior's module.
+ * The arguments of a spawn on another thread. Values that may contain instances of user classes are sent as encoded
+ * bytes, because the target may know their codecs only after it has loaded the behavior's module.
  */
 export type SpawnCall = [
   source: Source | Uint8Array | RemoteBehavior,
@@ -192,7 +192,7 @@ export class Spawning {
 
   #check(call: Call, behavior: BehaviorValue, options: SpawnOptions, parent?: Cell): LoadedBehavior {
     const core = this.#core
-    // An actor that is pinned to its node serves until the node has left, so it may still spawn children.
+    // A node that is leaving the cluster refuses spawns, except by actors that stay on it and serve until it has left.
     if (core.closing || parent?.extra?.resident !== true) checkOpen(core, call)
     if (call === 'spawn') refuseGoroutine(call, behavior)
     if (typeof behavior !== 'object' || behavior === null || behavior[source] === undefined) {
@@ -255,7 +255,7 @@ export class Spawning {
     const found = home < FIRST_REMOTE_THREAD ? localSource : toRemoteBehavior(from, protocol)
     const args: SpawnCall = [found, protocol.number, address.serial, sealedInit]
     const pinned = pinnedBy(options)
-    // A short list is cheaper to encode (core/values/names.ts). Other nodes always get the whole list.
+    // Omit the optional spawn arguments if all are unset, as that is cheaper to encode. Other nodes always get all.
     if (home >= FIRST_REMOTE_THREAD || (parentRef ?? options.name ?? pinned) !== undefined)
       args.push(parentRef, options.name, pinned)
     try {
@@ -277,7 +277,7 @@ export class Spawning {
     const core = this.#core
     const address = core.directory.next(loaded.protocol, core.platform.thread)
     const cell = new Cell(core, address, 'placed', undefined, parent)
-    // The commonest init, the parent's ref, needs no walk.
+    // The commonest spawn argument, the parent's own ref, needs no deep copy.
     if (isRefTo(by, init)) cell.init = new ActorRef(init.address, cell)
     else if (init !== undefined) cell.init = core.copyFor(init, cell, rootOf(loaded.behavior))
     if (options.name !== undefined) cell.ensureExtra().name = options.name

@@ -95,7 +95,7 @@ export class Task {
   }
 }
 
-/** Closes the mailbox of an ended goroutine. The user may have closed it already, or its home thread may be lost. */
+/** Closes the mailbox channel of an ended goroutine. Ignores that it may be closed already, or lost with a thread. */
 function close(mailbox: Channel): void {
   try {
     if (!mailbox.closed) mailbox.close()

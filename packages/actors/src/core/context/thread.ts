@@ -44,12 +44,14 @@ export interface ContextThread extends FailoverThread {
   }
 }
 
-/** The owner of a scope: an actor, or a thread for code outside of actors. */
+/**
+ * On whose behalf a `ctx` or a system spawns actors and creates channels: an actor, or just a thread outside actors.
+ */
 export interface ScopeOwner {
   readonly core: TurnThread
   readonly cell: Cell | undefined
 }
-/** Returns the owner's core, typed as a ContextThread. */
+/** Returns the runtime of the owner's thread, cast to the interface that `ctx` needs. */
 export function threadOf({ core }: ScopeOwner): ContextThread {
   return core as ContextThread
 }

@@ -24,13 +24,16 @@ import type { Protocol } from '../behaviors/protocol.ts'
 import { stateFrom } from '../behaviors/registry.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** An actor of a lost thread, as saved in that thread's vault: its spawn record and its last checkpoint, if any. */
+/**
+ * An actor of a lost thread, as saved in its vault (shared memory that outlives the thread): the actor's spawn record
+ * and its last checkpoint, if any.
+ */
 export class SavedActor {
   readonly #core: FailoverThread
   readonly #source: Source | Uint8Array
   readonly #spawnRecord: Uint8Array
   readonly #initAt: number
-  /** The actor's protocol at the time the record was written. */
+  /** The actor's protocol (its behavior's name, version and handlers) at the time the record was written. */
   readonly #protocol: Protocol
   readonly #state: Uint8Array | undefined
   readonly address: Address
@@ -106,7 +109,7 @@ function headOf(bytes: Uint8Array): [number, number, number, number] {
   return [words[0]!, words[1]!, words[2]!, words[3]!]
 }
 
-/** Reads all actors from the vault of a lost thread, each actor once. */
+/** Reads all actors from a lost thread's vault (its checkpoint store in shared memory), each actor once. */
 export function savedActors(core: FailoverThread, thread: number): SavedActor[] {
   const sources = new Map<number, Source>()
   const spawnRecords = new Map<string, VaultRecord>()
@@ -124,7 +127,8 @@ export function savedActors(core: FailoverThread, thread: number): SavedActor[] 
 }
 
 /**
- * Lists the address and epoch of each spawn record in the vault of a lost thread. An actor may appear more than once.
+ * Lists the address and move count of each actor in a lost thread's vault (its checkpoint store). An actor may appear
+ * more than once.
  */
 export function* spawnRecordsOf(core: FailoverThread, thread: number): Iterable<{ address: Address; epoch: number }> {
   for (const record of core.platform.vaultOf(thread)) {

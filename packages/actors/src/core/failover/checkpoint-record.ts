@@ -25,14 +25,14 @@ export const UNPINNED = 4
 export const INIT = 8
 
 /**
- * The optional part of a spawn record. A wrapped behavior has its source here, serialized, as its options may be
- * instances.
+ * The optional part of the record from which an actor is respawned after a thread loss. A wrapped behavior has its
+ * source (where to load it from) here, serialized, as its options may be instances.
  */
 export type SpawnExtras = [parent: ActorRef | undefined, name: string | undefined, source: Uint8Array | undefined]
 /** The runtime state (timers, watches, restarts) that follows the actor's state in a state record. */
 export type StateExtras = RuntimeStateWire & { timersMade: number; restarts: readonly number[] }
 
-/** The initial size of the buffer, enough for the longest flat record. */
+/** The initial size of the buffer for checkpoint records, enough for the longest state in the flat (fast) encoding. */
 const INITIAL_BUFFER_BYTES = 64 * 1024
 /** A buffer that has grown beyond this size for one record is released afterwards. */
 const MAX_RETAINED_BYTES = 1024 * 1024
@@ -47,12 +47,18 @@ export class RecordWriter {
     this.#core = core
   }
 
-  /** Writes a source record. Like the other writers, it starts at offset 0 of `bytes` and returns the end offset. */
+  /**
+   * Writes the record that says from which module a behavior is loaded. Like the other writers, it starts at offset 0
+   * of `bytes` and returns the end offset.
+   */
   source(from: Source): number {
     return this.#writeValue(0, from)
   }
 
-  /** Writes a spawn record. `sourceRecord`: the handle of the behavior's source record, or 0 to embed the source. */
+  /**
+   * Writes the record from which an actor is respawned after a thread loss. `sourceRecord`: the handle of the record
+   * that names its behavior's module, or 0 to embed that.
+   */
   birth(cell: Cell, sourceRecord: number): number {
     const { entries } = this.#core.channels
     entries.begin()
@@ -124,7 +130,8 @@ export class RecordWriter {
   }
 
   /**
-   * Shrinks the write buffer if a large record has grown it. Call this only after the record is copied into the vault.
+   * Shrinks the write buffer if a large record has grown it. Call this only after the record is copied into the
+   * checkpoint store.
    */
   shrink(): void {
     if (this.bytes.length > MAX_RETAINED_BYTES) this.#resize(INITIAL_BUFFER_BYTES)

@@ -22,7 +22,10 @@ import { identify } from '../actors/keys.ts'
 export class Checkpoints {
   readonly #core: FailoverThread
   readonly #writer: RecordWriter
-  /** The handle of each behavior's source record. Wrapped behaviors embed their source in the spawn record instead. */
+  /**
+   * By behavior: the handle of the stored record that names its module. Wrapped behaviors embed that in each actor's
+   * spawn record instead.
+   */
   readonly #sources = new Map<LoadedBehavior, number>()
 
   constructor(core: FailoverThread) {
@@ -32,7 +35,9 @@ export class Checkpoints {
 
   // ── spawn records ─────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Writes the spawn record of an actor that has been placed on this thread, if the actor is revivable. */
+  /**
+   * Stores what a replacement thread needs to respawn an actor that has been placed here, if the actor is revivable.
+   */
   placed(cell: Cell): void {
     const { vault } = this.#core.platform
     if (vault === undefined || !canBeRevived(cell)) return
@@ -42,7 +47,10 @@ export class Checkpoints {
     this.#writer.shrink()
     if (cell.record === 0) this.#onVaultFull(cell)
   }
-  /** Returns the handle of the source record; 0 if the source must be embedded; -1 if the vault is full. */
+  /**
+   * Returns the handle of the stored record that names the behavior's module; 0 if that must be embedded in the actor's
+   * record; -1 if the checkpoint store is full.
+   */
   #sourceOf({ address, loaded }: Cell): number {
     const from = loaded!.behavior[source]
     if ('inner' in from) return 0
@@ -61,7 +69,7 @@ export class Checkpoints {
     if (this.#core.platform.vault !== undefined && checkpoint !== undefined) {
       const created = this.#begin(cell, checkpoint)
       this.#save(created)
-      if (cell.extra!.checkpoint === undefined) return // the vault is full
+      if (cell.extra!.checkpoint === undefined) return // the checkpoint store is full
     }
     this.placed(cell)
   }
@@ -76,7 +84,10 @@ export class Checkpoints {
     if (record !== 0) this.#core.platform.vault!.drop(record)
     if (checkpoint !== undefined) this.#end(checkpoint)
   }
-  /** Drops both records of an actor that is stopping or has moved, so that it is never revived without its state. */
+  /**
+   * Drops the spawn record and the checkpoint of an actor that is stopping or has moved, so that it is never revived
+   * without its state.
+   */
   gone(cell: Cell): void {
     if (cell.record !== 0) this.#core.platform.vault!.drop(cell.record)
     cell.record = 0
@@ -185,7 +196,10 @@ export class Checkpoints {
     }
   }
 
-  /** Handles a full vault: the actor keeps running, but will not be revived. */
+  /**
+   * Handles a full vault (the thread's checkpoint store): the actor keeps running, but will not be revived after a
+   * thread loss.
+   */
   #onVaultFull(cell: Cell): void {
     this.gone(cell)
     const { platform, limits } = this.#core

@@ -32,7 +32,10 @@ import { threadNumbers } from '../values/local-numbers.ts'
 import { type LiveRoute, routeOf } from '../moving/live-route.ts'
 import type { FailoverThread } from './thread.ts'
 
-/** How long a replacement waits for reports from nodes that it did not know when it started. */
+/**
+ * How long a lost thread's replacement waits for reports of actor locations from nodes that it did not know when it
+ * started.
+ */
 const OTHER_NODES_TIMEOUT_MS = 2_000
 const POLL_INTERVAL_MS = 5
 
@@ -43,10 +46,11 @@ interface Task {
 
 export class Revival {
   readonly #core: FailoverThread
-  /** The queue of revivals. The first is in progress. */
+  /** The queue of revivals, each of which restores the actors of some lost threads here. The first is in progress. */
   readonly #tasks: Task[] = []
   /**
-   * The threads that existed when the current revival started; and, while it waits, those that have not reported yet.
+   * The threads that existed when this thread began to revive a lost thread's actors; and, while it waits, those that
+   * have not reported their actor locations yet.
    */
   #others: ReadonlySet<number> = new Set()
   #unreported: Set<number> | undefined = undefined
@@ -54,11 +58,17 @@ export class Revival {
   readonly #noticed = new Map<number, Set<number>>()
   /** By actor id: frames held during a revival, because it is not known yet whether or where their actor lives. */
   readonly #unknown = new Map<ActorId, HeldFrame[]>()
-  /** Reports to other replacements that are deferred until the current revival is done. */
+  /**
+   * This thread's reports of actor locations to the replacements of other lost threads, deferred until it has finished
+   * reviving actors itself.
+   */
   #deferredReports: (() => void)[] = []
   /** The actors that are known to have stopped, and must not be revived. */
   readonly #ended = new Set<ActorId>()
-  /** By actor id: the highest epoch found in the vault of another lost thread. */
+  /**
+   * By actor id: the highest epoch (move count) found in the checkpoints of another lost thread. Only the latest copy
+   * is revived.
+   */
   readonly #elsewhere = new Map<ActorId, number>()
 
   constructor(core: FailoverThread) {
@@ -92,8 +102,8 @@ export class Revival {
     if (this.#unreported?.delete(from)) this.#runIfAllReported()
   }
   /**
-   * True if `thread` has reported for all threads of the current revival. A report may arrive before the revival
-   * starts.
+   * True if `thread` has reported its actor locations since it noticed the loss of every thread whose actors are being
+   * revived. A report may arrive before the revival starts.
    */
   #hasReported(thread: number): boolean {
     return this.#tasks[0]!.lost.every(lost => this.#noticed.get(lost)?.has(thread) === true)
@@ -210,7 +220,8 @@ export class Revival {
         }
         const cell = await rebuildActor(this.#core, saved)
         if (cell === undefined) continue
-        // A report may have arrived while the behavior was loading.
+        // While the behavior was loading, another thread may have reported that the actor has stopped or lives
+        // elsewhere.
         if (!this.#ended.has(address.id) && !this.#livesElsewhere(saved)) this.#place(cell, saved)
       }
       if (name !== undefined) names.push(nameKey(address.protocol.name, name))
@@ -222,7 +233,7 @@ export class Revival {
     const route = routeOf(known)
     if (known.cell !== undefined || (this.#elsewhere.get(address.id) ?? -1) > epoch) return true
     if (route === undefined || route.resident) return route !== undefined
-    // If the route points to a lost thread, that thread's vault decides.
+    // If the actor was last known on another lost thread, that thread's checkpoints decide which copy is revived.
     return route.epoch > epoch && !route.guessed && !this.#core.peers.hasLost(route.threadId)
   }
 
@@ -231,13 +242,15 @@ export class Revival {
     const { address } = cell
     const { routes, platform, outbound, timers, peers } = core
     const more = cell.ensureExtra()
-    // The epoch must also exceed that of a move which the lost thread committed but never completed.
+    // The revived actor's epoch (move count) must also exceed that of a move which the lost thread committed but never
+    // completed.
     more.epoch = Math.max(epoch + 1, address.route?.epoch ?? 0) + 1
     more.revivedFresh = !hasState
     core.directory.add(cell)
     routes.revived(cell)
     this.releaseFrames(address.id)
-    // The thread table may know the replacement of the actor's origin before this thread is notified.
+    // Also notify the thread that now stands for the actor's spawning thread in the shared thread table, which may know
+    // of a replacement before this thread does.
     for (const thread of threadsInterestedIn(cell)
       .add(peers.lastReplacement(address.home))
       .add(platform.current(address.home))) {
@@ -253,7 +266,10 @@ export class Revival {
 
   // ── other replacements ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** Records the actors and epochs in the vaults of other lost threads whose revival is not done yet. */
+  /**
+   * Records the actors, with their move counts, in the checkpoint stores of other lost threads that are not revived
+   * yet, so that no actor is revived twice.
+   */
   readOtherVaults(): void {
     const { takeover, routes, peers } = this.#core
     for (const thread of peers.reviving) {
@@ -271,11 +287,14 @@ export class Revival {
     if (this.#tasks.length > 0) this.readOtherVaults()
     sendReport()
   }
-  /** Reports live actors to their origin threads, which would otherwise treat them as lost when the revival ends. */
+  /**
+   * Reports live actors to the threads that spawned them, which would otherwise treat them as lost when the revival
+   * ends.
+   */
   #notifyOrigins(): void {
     for (const route of this.#core.routes.all()) {
       const { address, origin, self, epoch, threadId } = route
-      // `origin` is negative if the origin thread was lost and has no replacement.
+      // `origin` is negative if the thread that spawned the actor was lost and has no replacement.
       if (origin < 0 || origin === self || !hasMovedAway(this.#core, route)) continue
       this.#core.outbound.handoff(origin, address, MOVED, 0, epoch, threadId)
     }
@@ -283,8 +302,8 @@ export class Revival {
 }
 
 /**
- * True if the route knows that the actor has moved to a live thread. A route that points to the origin proves nothing,
- * because that is the default for unknown actors.
+ * True if the route knows that the actor has moved to a live thread. A route that points to the spawning thread proves
+ * nothing, because that is the default for unknown actors.
  */
 function hasMovedAway(core: FailoverThread, { phase, epoch, threadId, origin, self }: LiveRoute): boolean {
   return phase === 'away' && epoch > 0 && threadId !== origin && threadId !== self && !core.peers.hasLost(threadId)

@@ -15,8 +15,8 @@ import { threadOf } from './thread.ts'
 export type SubscriptionData = readonly [token: number, hearing: SubscriptionWire]
 
 /**
- * Stands in for a subscription's last event id once the followed actor has stopped, so that the subscription continues
- * with the first event of the next actor of that key.
+ * Stands in for a subscription's last event id once the publishing actor has stopped, so that the subscription
+ * continues with the first event of the next actor that is started for the same (sharding) key.
  */
 const ENDED = '~ended'
 const initialRequest = ({ at }: SubscriptionWire): FollowRequestWire => ({

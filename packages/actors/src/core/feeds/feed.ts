@@ -20,7 +20,8 @@ import type { Turn } from '../turns/turn.ts'
 import { sealedBy } from '../values/sealed.ts'
 
 /**
- * A follower's subscription request. Only the first has `begin`; later ones carry changes. The field names are fixed.
+ * A subscriber's request to an actor whose events it wants. Only the first has `begin`; later ones renew or change the
+ * subscription. The field names are fixed, as they go to other nodes.
  */
 export interface FollowRequestWire {
   readonly begin?: true
@@ -34,12 +35,18 @@ export interface FollowRequestWire {
   readonly gone?: readonly number[]
   /** True to request a single notice the next time that the followed actor's state may have changed. */
   readonly armed?: boolean
-  /** A checksum of the follower's pages (connected clients). If the actor's differs, a join or leave was lost. */
+  /**
+   * A checksum of the clients that share this subscription, sent with a renewal. If the publishing actor's differs, a
+   * join or leave was lost.
+   */
   readonly checksum?: string
 }
-/** An update from a feed to a follower. The field names are fixed. */
+/**
+ * An update from a publishing actor to a subscriber: new events and notices. The field names are fixed, as they go to
+ * other nodes.
+ */
 export interface FeedUpdateWire {
-  /** The id of the feed's latest event. */
+  /** The id of the latest event that the publishing actor has emitted. */
   readonly at: string
   /** The new events, ending with the event `at`. The list may be empty. */
   readonly events: readonly FeedEvent[]
@@ -47,11 +54,14 @@ export interface FeedUpdateWire {
   readonly changed?: boolean
   /** The numbers of the follower's pages (connected clients) that the actor has unsubscribed with `dismiss`. */
   readonly out?: readonly number[]
-  /** Set after `dismiss`: the highest page (client) number that its test saw. Later pages have not been tested. */
+  /**
+   * Set after the actor called `dismiss(test)` to disconnect some subscribed clients: the highest client number that
+   * `test` saw. Clients that joined later have not been tested.
+   */
   readonly testedUpTo?: number
   /** True if the actor does not know this follower or has stopped, so the follower must subscribe again. */
   readonly lost?: true
-  /** Set together with `lost` if the actor has stopped. `at` is then its final event. */
+  /** Set together with `lost` if the publishing actor has stopped. `at` is then the id of its final event. */
   readonly ended?: true
 }
 interface Follower {
@@ -76,7 +86,7 @@ interface PendingChange {
   to?: { readonly store: ActorRef; readonly event: Uint8Array; readonly logTime: number | undefined } | undefined
   readonly out?: { readonly of: Follower; readonly numbers: readonly number[]; readonly testedUpTo: number }
 }
-/** A feed as plain data, for moves and checkpoints. */
+/** An actor's recent events and its subscribers as plain data, for moves and checkpoints. */
 export type FeedData = readonly [
   born: string,
   last: number,
@@ -110,14 +120,14 @@ export class Feed implements ActorFeed {
     this.#cell = cell
     this.#history = history
   }
-  /** Returns the feed of the actor whose turn is running, and creates it if there is none. */
+  /** Returns the actor's feed (its recent events and its subscribers), and creates it if there is none. */
   static of(ctx: Context, cell: Cell): Feed {
     const more = cell.ensureExtra()
     return (more.feed ??= new Feed(cell, new History(newGeneration(ctx.random())))) as Feed
   }
   /**
-   * Restores a feed after a move or from a checkpoint. If the data may be outdated (`isOld`), event ids get a new
-   * prefix, so that the ids of later, lost events are not reused.
+   * Restores an actor's recent events and subscribers after a move or from a checkpoint. If the data may be outdated
+   * (`isOld`), event ids get a new prefix, so that the ids of later, lost events are not reused.
    */
   static from(cell: Cell, [generation, last, kept, followers]: FeedData, isOld: boolean): Feed {
     const feed = new Feed(
@@ -207,7 +217,10 @@ export class Feed implements ActorFeed {
     }
     this.#cell.extra!.touch()
   }
-  /** Records that the actor's incarnation has ended, so the next one must watch followers and get their joins again. */
+  /**
+   * Records that the actor's incarnation has ended, as in a restart. The next one must watch the subscribers again, and
+   * gets a `join` call for each connected client.
+   */
   lifeEnded(): void {
     this.#hasIncarnationEnded = true
   }
@@ -277,7 +290,8 @@ export class Feed implements ActorFeed {
     return true
   }
   /**
-   * True if a program or a gateway follows this feed. Actors do not count, because the feed does not notice their end.
+   * True if code outside actors, such as an HTTP gateway, subscribes to this actor's events. Subscribing actors do not
+   * count, because their end is not noticed.
    */
   get hasListeners(): boolean {
     return this.#followers.values().some(({ ref }) => isListener(ref))
@@ -323,7 +337,10 @@ export class Feed implements ActorFeed {
     const isUpToDate = number === this.#history.last - this.#unsent.length
     return isUpToDate ? this.#unsent : this.#history.after(number)
   }
-  /** True if the follower cannot be reached. Always false on a replica, whose result must be the same on all nodes. */
+  /**
+   * True if the subscriber has stopped or its thread is lost. Always false in a replicated actor, whose replicas must
+   * all get the same result.
+   */
   #isUnreachable(ref: ActorRef): boolean {
     const { core, extra } = this.#cell
     if (ref instanceof RoutedRef || extra?.recorded !== undefined) return false
@@ -337,11 +354,11 @@ const newFollower = (ref: ActorRef, token: number): Follower => {
 }
 const clearedFlags = () => ({ missed: false, isStale: false, out: [] as number[], testedUpTo: undefined })
 
-/** The behavior name of a thread's listener: the actor that follows feeds on behalf of programs. */
+/** The behavior name of the hidden actor, one per thread, that subscribes to actors' events for code outside actors. */
 export const LISTENER = '~listener'
 /**
- * True if the follower is a thread's listener, the actor that follows feeds for programs and gateways. Only listeners
- * are watched: updates to other stopped followers are harmless.
+ * True if the subscriber is a thread's hidden actor that receives events for code outside actors, such as gateways.
+ * Only these are death-watched: updates to other stopped subscribers are harmless.
  */
 const isListener = ({ address }: ActorRef): boolean => address.protocol.name === LISTENER
 function sendUpdate(ref: ActorRef, token: number, update: FeedUpdateWire): void {

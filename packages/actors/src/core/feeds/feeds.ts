@@ -20,13 +20,16 @@ import { scopeOwner } from '../context/scope.ts'
 import type { Method } from '../behaviors/protocol.ts'
 import { type FeedThread, threadOf } from './thread.ts'
 
-/** The interval at which followers renew their feed subscriptions, to recover lost events and messages. */
+/**
+ * The interval at which subscribers to an actor's events renew their subscriptions, to recover lost events and
+ * messages.
+ */
 const RENEW_INTERVAL_MS = 10_000
-/** The delay before followers renew their subscriptions after the loss of a thread or node. */
+/** The time from the loss of a thread or node until subscribers renew their event subscriptions. */
 const RENEW_AFTER_LOSS_MS = 250
-/** The delay between two attempts to send an unfollow message. */
+/** The delay before a request to unsubscribe from an actor's events is sent again after a failure. */
 const UNFOLLOW_RETRY_MS = 2_000
-/** The maximum number of attempts to send an unfollow message. */
+/** The maximum number of attempts to tell an actor that a subscriber to its events has unsubscribed. */
 const UNFOLLOW_TRIES = 150
 
 const handlers: Record<string, Handler> = {
@@ -47,7 +50,10 @@ const handlers: Record<string, Handler> = {
 }
 const contextAndCell = (ctx: unknown): [Context, Cell] => [ctx as Context, (ctx as Context)[scopeOwner]()]
 
-/** The behavior of the actor that receives feed updates for code outside actors. It has only built-in handlers. */
+/**
+ * The behavior of the hidden actor that receives other actors' events for code outside actors. It has only built-in
+ * handlers.
+ */
 const listener: BehaviorValue = {
   name: LISTENER,
   version: 1,
@@ -60,7 +66,9 @@ const listener: BehaviorValue = {
 export class ThreadFeeds {
   readonly #core: FeedThread
   readonly #followings = new Map<number, Following>()
-  /** The local actors that follow other actors. */
+  /**
+   * The actors on this thread that subscribe to other actors' events, and whose subscriptions are renewed periodically.
+   */
   readonly #subscribingActors = new Set<Cell>()
   #lastToken = 0
   #listener: ActorRef | undefined
@@ -72,14 +80,14 @@ export class ThreadFeeds {
     this.#core = core
   }
 
-  /** The built-in feed methods that every actor has in addition to its own handlers. */
+  /** The built-in methods for event subscriptions, which every actor has in addition to its own handlers. */
   get methods(): readonly Method[] {
     return (this.#methods ??= Object.entries(handlers).map(([name, handler]) => {
       const id = this.#core.platform.methods.intern(name)
       return { id, name, handler, interleave: false, readonly: true, limit: undefined, hasCaller: false }
     }))
   }
-  /** Returns the method number of a built-in feed handler, or undefined for any other name. */
+  /** Returns the method number of a built-in handler for event subscriptions, or undefined for any other name. */
   methodNamed(name: string): number | undefined {
     return Object.hasOwn(handlers, name) ? this.#core.platform.methods.intern(name) : undefined
   }
@@ -116,8 +124,8 @@ export class ThreadFeeds {
   // ── programs ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Creates a program's subscription to an actor, starting at `first`. The caller must call `begin`. Throws
-   * SystemClosed.
+   * Creates a subscription to the events of the actor `to`, for code outside actors, starting at `first`. The caller
+   * must call its `begin`. Throws SystemClosed.
    */
   follow(
     to: ActorRef,
@@ -173,17 +181,22 @@ export class ThreadFeeds {
     const args = hearing.args.map(arg => cell.core.copyFor(arg, cell))
     follow(cell, { ...hearing, args })
   }
-  /** Registers a local actor that follows another, so that its subscriptions are renewed. */
+  /**
+   * Registers a local actor that subscribes to another's events, so that its subscriptions are renewed periodically.
+   */
   hears(cell: Cell): void {
     this.#subscribingActors.add(cell)
     this.#renewIn(RENEW_INTERVAL_MS)
   }
-  /** Ends the actor's subscriptions, because its incarnation has ended. */
+  /** Cancels an actor's subscriptions to other actors' events, because it has stopped or restarts. */
   stopHearing(cell: Cell): void {
     ;(cell.extra?.feed as Feed | undefined)?.lifeEnded()
     if (cell.extra?.subscriptions !== undefined) unsubscribeAll(cell)
   }
-  /** Restores the feed and the subscriptions of an actor that has moved here or been revived. */
+  /**
+   * Restores the recent events, subscribers and own subscriptions of an actor that has moved here, or was restarted
+   * here after its thread was lost.
+   */
   take(cell: Cell, [feed, hears]: readonly [FeedData | undefined, readonly SubscriptionData[]], isOld: boolean): void {
     if (feed !== undefined) cell.ensureExtra().feed = Feed.from(cell, feed, isOld)
     if (hears.length === 0) return

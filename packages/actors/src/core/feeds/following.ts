@@ -16,35 +16,44 @@ export interface FeedUpdate {
   readonly events: readonly FeedEvent[]
   /** True if events before these were missed. */
   readonly missed: boolean
-  /** True if the followed actor's state may have changed. Reported once for each call of `arm`. */
+  /** True if the publishing actor's state may have changed. Reported only once after each request for it (`arm`). */
   readonly changed: boolean
   /** The numbers of the pages (connected clients) that the actor has unsubscribed with `dismiss`. */
   readonly out: readonly number[]
-  /** Set after `dismiss`: the highest page (client) number that its test saw. Later pages have not been tested. */
+  /**
+   * Set after the actor called `dismiss(test)` to disconnect some subscribed clients: the highest client number that
+   * `test` saw. Clients that joined later have not been tested.
+   */
   readonly testedUpTo: number | undefined
 }
 
 export class Following {
-  /** The followed actor. */
+  /** The actor whose events this subscription receives. */
   readonly #to: ActorRef
   readonly #self: ActorRef
   readonly token: number
   readonly #onUpdate: (update: FeedUpdate) => void
-  /** Called with the error if the actor cannot be followed. */
+  /** Called with the error if subscribing to the actor's events fails. */
   readonly #onFailure: (error: Error) => void
   readonly #first: ResumePoint
   readonly #pages = new Map<number, Identity | undefined>()
   #isArmed = false
   #isBeginning = false
-  /** True once the subscribe request has been sent. Until then, changes are not sent, since that request has them. */
+  /**
+   * True once the subscribe request has been sent. Until then, client joins and leaves are not sent separately, since
+   * that request includes them.
+   */
   #hasBegun = false
   #isEnded = false
   /**
-   * True if the followed actor has stopped and all its events have arrived. The subscription then continues with the
-   * first event of the next actor of that key.
+   * True if the publishing actor has stopped and all its events have arrived. The subscription then continues with the
+   * first event of the next actor that is started for the same (sharding) key.
    */
   #awaitsSuccessor = false
-  /** True if the actor had lost this subscription, so it must be made again and a state change must be assumed. */
+  /**
+   * True if the publishing actor no longer knows this subscription. It must be made again, and the actor's state may
+   * have changed unnoticed.
+   */
   #wasLost = false
   /** The events received so far; undefined until the actor has answered. */
   history: History | undefined

@@ -8,10 +8,10 @@
 
 /** An event: its name and its data. */
 export type FeedEvent = readonly [name: string, data: unknown]
-/** A follower's starting point: the id of the last event that it received, or how many past events it wants. */
+/** Where a subscriber to an actor's events starts: after the event with this id, or this number of events back. */
 export type ResumePoint = string | number
 
-/** The number of recent events that an actor's feed retains for followers that reconnect. */
+/** The number of its recent events that an actor retains, to replay them to subscribers that reconnect. */
 export const MAX_RETAINED_EVENTS = 100
 
 export class History {
@@ -54,5 +54,8 @@ export function parseEventId(id: string): [born: string, number: number] {
   const dot = id.lastIndexOf('.')
   return [id.slice(0, dot), Number(id.slice(dot + 1))]
 }
-/** Returns the random prefix of a feed's event ids, which tells them from an earlier feed's. `random` is 0 to 1. */
+/**
+ * Returns a random prefix for the ids of an actor's events, so that they differ from the ids that it issued before it
+ * lost its event history. `random` is 0 to 1.
+ */
 export const newGeneration = (random: number): string => Math.floor(random * 36 ** 6).toString(36)

@@ -25,7 +25,10 @@ export function announce(
   }
 }
 
-/** Hashes a follower's id (FNV-1a) for use in a page id, which users may see and so must not reveal node names. */
+/**
+ * Hashes a subscriber's id (FNV-1a) for use in a connected client's id, which users may see and so must not reveal node
+ * names.
+ */
 function hashOf(text: string): string {
   let hash = 0x811c9dc5
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193)

@@ -10,7 +10,7 @@ export interface FeedThread extends OffloadThread {
   readonly feeds: ThreadFeeds
 }
 
-/** Returns the thread of an actor or of a non-actor scope, typed as a FeedThread. */
+/** Returns the per-thread runtime of an actor or a system, cast to the interface that event subscriptions need. */
 export function threadOf({ core }: { readonly core: object }): FeedThread {
   return core as FeedThread
 }

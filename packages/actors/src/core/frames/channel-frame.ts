@@ -73,12 +73,15 @@ export const GONE = 28
 export const HOLD = 29
 export const LET_GO = 30
 
-/** True if the operation is sent to the channel's home, and false if the home sends it. */
+/** True if the operation goes to the thread that holds the channel's buffer, and false if that thread sends it. */
 export function isToHome(op: number): boolean {
   return op < TAKEN
 }
 
-/** The flag of a channel frame for a case of a select. The frame then names the select's claim word (claims.ts). */
+/**
+ * The flag of a channel frame for a case of a select. The frame then names the shared-memory word on which threads race
+ * to complete that select (claims.ts).
+ */
 export const CLAIM = 1
 /** The flag of a frame whose value contains channel ends. */
 export const ENDS = 2

@@ -40,15 +40,21 @@ export const DEADLINE = 2
 export const CHAIN = 4
 export const TRACE = 8
 export const ROUTED = 16
-/** The flag of a call that targets an actor, and is forwarded to wherever the actor runs. */
+/**
+ * The frame flag of an internal request, such as a stop, that targets an actor rather than a thread, and so is
+ * forwarded to wherever the actor runs.
+ */
 export const ADDRESSED = 32
 export const ROUTED_WORDS = 2
-/** The index of the word with the target's move count as the sender knew it. It comes first, for fast forwarding. */
+/**
+ * The index of the frame word that holds how often the target actor had moved, as far as the sender knew. It directly
+ * follows the header, for fast forwarding.
+ */
 export const STAMP = 6
 export const FIRST_SENDER = 7
 /**
- * A STAMP value that marks a held frame as sent by this thread, so that it stays in order with this thread's messages,
- * even if it is another thread's forwarded ask.
+ * A special value of a buffered frame's STAMP word (normally the target's move count). It marks the frame as sent by
+ * this thread, so that it stays in order with this thread's messages, even if it is another thread's forwarded ask.
  */
 export const OWN = -1
 export const SENDER_WORDS = 3
@@ -158,7 +164,10 @@ export function wordsOf(held: Uint8Array): Int32Array {
   return new Int32Array(held.buffer, held.byteOffset, held.byteLength >> 2)
 }
 
-/** Copies a frame into a HeldFrame. If it has no ROUTED section, adds one with `from` as the original sender. */
+/**
+ * Copies a frame out of its transport buffer, to be held or forwarded. If it lacks the forwarding header (ROUTED), adds
+ * one with thread `from` as the original sender.
+ */
 export function routedCopy(bytes: Uint8Array, words: Int32Array, start: number, from: number): HeldFrame {
   const base = start >> 2
   const length = words[base]!
@@ -199,7 +208,10 @@ export class Parcel {
     this.end = end
   }
 }
-/** A Parcel that contains channel ends. If it is dropped without being decoded, the ends must be released. */
+/**
+ * An encoded value that contains channel senders or receivers. If it is dropped without being decoded, they must be
+ * released, or their channels are never garbage collected.
+ */
 export class EndsParcel extends Parcel {}
 
 const CHUNK_BYTES = 16 * 1024

@@ -27,11 +27,19 @@ export const COMMIT = 4
 export const CANCEL = 5
 /** Announces a moved actor's new thread to each thread that tracks its location. */
 export const MOVED = 6
-/** A ticket value in MOVED: the actor was revived after a thread loss, which overrides what its home thread knows. */
+/**
+ * A marker in a MOVED announcement: the actor was recreated after its thread died. This location overrides the one
+ * known to the actor's original thread, which is otherwise authoritative.
+ */
 export const REVIVED = 1
-/** From a moved actor's home thread to its current thread: acknowledges that the home knows the new location. */
+/**
+ * From a moved actor's original thread, which always tracks its location, to its current thread: acknowledges the new
+ * location.
+ */
 export const KNOWN = 7
-/** An ordering marker sent along the route of an actor's messages. FENCED confirms that it, and so they, arrived. */
+/**
+ * A marker that a thread sends behind its messages to an actor. The answer, FENCED, proves that they have all arrived.
+ */
 export const FENCE = 8
 export const FENCED = 9
 /** Announces to each thread that tracks a moved actor's location that the actor has ended. */
@@ -41,7 +49,10 @@ export const FLUSH = 11
 export const FLUSHED = 12
 /** To an actor's new thread: all messages that the actor sent from its old thread have been delivered. */
 export const SETTLED = 13
-/** Asks a moved actor's old thread to send a fence to a receiver, to confirm that its earlier messages arrived. */
+/**
+ * Asks a moved actor's old thread to send a marker (FENCE) behind that actor's earlier messages to one receiver. The
+ * answer confirms that they have arrived, so newer messages cannot overtake them.
+ */
 export const MARK = 14
 
 /**
@@ -72,10 +83,11 @@ export const BOUNCE = 19
  */
 export type FenceKind = 'way' | 'end' | 'mark'
 /**
- * The answer to a fence: its kind, or `gone` if the actor's home knows that it has ended, so its routes can be dropped.
+ * The answer to an ordering marker (fence) sent to an actor: the marker's kind, or `gone` if the actor is known to have
+ * ended, so that the sender can forget its location.
  */
 export type FenceAnswer = FenceKind | 'gone'
-/** The fence kinds, indexed by their numbers in frames. */
+/** The kinds of ordering marker (fence) and of its answer, indexed by their numbers in frames. */
 export const FENCE_KINDS: readonly FenceAnswer[] = ['way', 'end', 'mark', 'gone']
 
 /**
@@ -87,7 +99,10 @@ export interface PackedActor {
   readonly sealed: Uint8Array | undefined
   readonly state: Packed
 }
-/** Builds a fence frame in its own memory, because the scratch buffer may hold the frame that triggered the fence. */
+/**
+ * Builds a fence frame: a marker whose answer proves that thread `whose`'s earlier messages reached the actor. It gets
+ * its own memory, because the scratch buffer may hold the frame that triggered it.
+ */
 export function fenceFrame(of: ActorNumbers, kind: FenceKind, whose: number, ticket: number): Uint8Array {
   const words = new Int32Array(HANDOFF_WORDS)
   words[0] = HANDOFF_WORDS * 4

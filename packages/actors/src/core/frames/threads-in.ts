@@ -24,7 +24,7 @@ export function eachThread(words: Int32Array, base: number, visit: (thread: numb
   const end = at + 1 + words[at]! * frame.CHAIN_WORDS
   for (at++; at < end; at += frame.CHAIN_WORDS) visitAddressWord(words[at]!, visit)
 }
-/** Visits the home thread and the birth thread in an address word. */
+/** Visits both thread ids in an actor's packed address: the thread it was spawned on, and the one that spawned it. */
 function visitAddressWord(word: number, visit: (thread: number) => void): void {
   visit(frame.homeOf(word))
   visit(frame.birthOf(word))

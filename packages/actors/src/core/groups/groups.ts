@@ -20,7 +20,9 @@ import type { LiveRoute } from '../moving/live-route.ts'
 import { beginStopping, requestStop } from '../supervision/lifecycle.ts'
 import type { GroupThread } from './thread.ts'
 
-/** The pause between two checks on proxies that are to stop. */
+/**
+ * The pause between two checks whether this thread's group proxies (actors that forward keyed messages) have stopped.
+ */
 const POLL_INTERVAL_MS = 1
 
 /**
@@ -37,7 +39,10 @@ export class Group implements KeyedGroup {
   readonly #mayBeKey: boolean
   #proxy: Address | undefined = undefined
   #routers: readonly (GroupRouter | undefined)[] = []
-  /** The protocol last seen on a ref of this group, and the name of the behavior inside its outermost wrapper. */
+  /**
+   * The protocol (behavior name and handlers) last seen on a ref of this group, as a cache key; and the name of the
+   * behavior inside its outermost wrapper.
+   */
   #refs: Protocol | undefined = undefined
   #innerName: string | undefined = undefined
 
@@ -48,13 +53,16 @@ export class Group implements KeyedGroup {
     this.#mayBeKey = name.includes('/')
   }
 
-  /** Returns the actor to which messages for `key` are sent: its router if known, else the proxy. */
+  /**
+   * Returns the actor to which messages for `key` are sent: the router of the key's hash slot if known, else this
+   * thread's forwarding proxy for the group.
+   */
   firstHop(key: string): Address {
     const { length } = this.#routers
     const router = length === 0 ? undefined : this.#routers[slotOf(key, length)]
     if (router === undefined) return this.proxy
     if (router instanceof Group) return router.firstHop(key)
-    // If the router is gone, the proxy finds its successor.
+    // If the key's router actor is gone, send to the group's local proxy, which finds the new one.
     if (router.cell === undefined && this.core.unreachable(router) !== undefined) return this.proxy
     return router
   }
@@ -72,8 +80,9 @@ export class Group implements KeyedGroup {
     this.core.groups.layered.add(this)
   }
   /**
-   * Finds the group in which this group hosts one key: `accounts/ann` hosts the key `ann` of `accounts`. Only groups
-   * with a proxy on this thread count, since only then can an earlier message be in flight through them.
+   * Finds the keyed group of which this group implements one key: the group `accounts/ann` implements the key `ann` of
+   * `accounts`. Only groups with a proxy on this thread count, since only then can an earlier message be in flight
+   * through them.
    */
   outer({ name: behavior }: Protocol): Group | undefined {
     const { name, core } = this
@@ -88,7 +97,9 @@ export class Group implements KeyedGroup {
     const known = this.#proxy && this.core.directory.at(this.#proxy)
     return known !== undefined && known.status !== 'stopping'
   }
-  /** The group's proxy on this thread. It is spawned on demand. */
+  /**
+   * The actor on this thread that forwards the group's messages to wherever their key lives. It is spawned on demand.
+   */
   get proxy(): Address {
     if (this.#hasProxy) return this.#proxy!
     this.#routers = []
@@ -117,7 +128,10 @@ export function groupOf(group: KeyedGroup): Group {
 
 export class Groups {
   readonly #core: GroupThread
-  /** The groups by proxy protocol and name. Groups of one name with different protocols are distinct. */
+  /**
+   * The actor groups that this thread knows, by the behavior of their proxies and their name. Groups of one name with
+   * different behaviors are distinct.
+   */
   readonly #all = new Map<string, Group>()
   /** The names of the groups whose keys are chosen by users. */
   readonly #keyedNames = new Set<string>()
@@ -140,7 +154,7 @@ export class Groups {
     if (ownKeysOf(protocol.name) === undefined) this.#keyedNames.add(name)
     return group
   }
-  /** The key in `GROUP/KEY`, if this thread knows that group. */
+  /** Returns KEY from an id of the form `GROUP/KEY`, if this thread knows that keyed group. */
   keyIn(id: string): string | undefined {
     for (let at = id.indexOf('/'); at >= 0; at = id.indexOf('/', at + 1))
       if (this.#keyedNames.has(id.slice(0, at))) return id.slice(at + 1)
@@ -153,15 +167,15 @@ export class Groups {
     this.#routers.set(id, group)
   }
   /**
-   * True if the route leads to a keyed actor or to a group's router. Asks to those wait, rather than fail, while a move
-   * is in doubt.
+   * True if the route leads to a keyed (virtual) actor or to a router of such actors. Asks to those wait, rather than
+   * fail, while their move to an unreachable node is unconfirmed.
    */
   isKeyed({ address, cell }: LiveRoute): boolean {
     return cell?.extra?.as !== undefined || this.#routers.has(address.id)
   }
   /**
-   * Redirects a frame for a stopped or lost router to this thread's proxy, in arrival order. Returns false if the
-   * target is not a known router, or the frame is not a routed message.
+   * Redirects a keyed message whose router actor has stopped or is lost to the group's proxy on this thread, in arrival
+   * order. Returns false if the target is not a known router, or the frame is not such a message.
    */
   takeOver(to: Address, frame: HeldFrame): boolean {
     if (this.#routers.size === 0 || this.#core.closing) return false
@@ -173,13 +187,19 @@ export class Groups {
     this.#core.inbound.takeIn(frame, group.proxy.cell!)
     return true
   }
-  /** Like `takeOver`, for a frame from another thread. The bytes are borrowed, so the frame is copied. */
+  /**
+   * Redirects another thread's frame for a stopped or lost router actor to the group's local proxy, and returns true if
+   * it did. The bytes are borrowed, so the frame is copied.
+   */
   arrives(to: Address, bytes: Uint8Array, words: Int32Array, start: number, from: number): boolean {
     return (
       this.#routers.size > 0 && this.#routers.has(to.id) && this.takeOver(to, routedCopy(bytes, words, start, from))
     )
   }
-  /** Stops all proxies of this thread, as `endSettled` does, and resolves when they have stopped. */
+  /**
+   * Stops this thread's group proxies once they have forwarded their messages, or after a grace period. Resolves when
+   * all have stopped.
+   */
   async end(): Promise<void> {
     const { directory, platform } = this.#core
     const graceEnd = platform.now() + CLOSE_GRACE_MS

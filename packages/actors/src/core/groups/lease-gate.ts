@@ -7,7 +7,9 @@
 import type { Cell } from '../turns/cell.ts'
 import type { GroupThread } from './thread.ts'
 
-/** The pause between two checks whether this node holds its leases again. */
+/**
+ * The pause between two checks whether this node holds leases from a majority again, so that its paused actors may run.
+ */
 const LEASE_POLL_MS = 10
 
 export class LeaseGate {

@@ -80,7 +80,7 @@ export class Settled {
 
 // ── the actor ────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** The time and random seed that the host gives to a turn. */
+/** The time and random seed of one turn, supplied by the replication layer so that all replicas see the same. */
 export interface Moment {
   /** The time of the turn, in ms since 1970. */
   readonly time: number
@@ -94,7 +94,10 @@ export interface RecordedCall extends Moment {
   /** True if a caller waits for the reply. */
   readonly asked: boolean
 }
-/** An effect that a turn has requested. Effects are listed in the order of their requests. */
+/**
+ * A side effect that a replicated actor's turn has requested, recorded as data instead of performed. Effects are listed
+ * in the order of their requests.
+ */
 export type RecordedEffect =
   | { readonly do: 'tell'; readonly to: ActorRef; readonly method: string; readonly args: readonly unknown[] }
   /**
@@ -129,7 +132,7 @@ interface Watch {
   readonly args: readonly unknown[]
 }
 /**
- * The snapshot of a recorded actor. It is stored and sent, so its names are fixed. `made`: the last id of a timer or
+ * The snapshot of a replicated actor. It is stored and sent, so its names are fixed. `made`: the last id of a timer or
  * deferred reply. `origin`: the start time.
  */
 interface RecordedSnapshotWire {
@@ -138,9 +141,11 @@ interface RecordedSnapshotWire {
   readonly watches: readonly Watch[]
   readonly made: number
   readonly origin: number
-  /** The actor's emitted events and subscribers; absent if it never had a feed. */
+  /** The actor's emitted events and their subscribers; absent if it never had either. */
   readonly feed?: unknown
-  /** The objects of `state` that have no prototype, if there are any. */
+  /**
+   * The objects of `state` that have no prototype, if any. Serialization gives them one, which a restore removes again.
+   */
   readonly bare?: readonly object[]
   readonly recoveredAt?: number
 }
@@ -159,11 +164,11 @@ export class RecordedActor {
   readonly watches = new Map<ActorId, Watch>()
   /** The number of timers and deferred replies created so far, which is the last id. */
   made = 0
-  /** The value of `ctx.key`. The host sets it, because all replicas must see the same key. */
+  /** The value of `ctx.key`. The replication layer sets it, because all replicas must see the same key. */
   key: string
-  /** The actor's start, in the time that the host gives to turns. */
+  /** The actor's start time, in ms on the clock that all replicas share. */
   origin = 0
-  /** When the actor's group was last recovered from one disk, in the time that the host gives to turns. */
+  /** When the actor's replicas were last recovered from one disk, in ms on the clock that all replicas share. */
   recoveredAt: number | undefined = undefined
   effects: RecordedEffect[] = []
   #context!: RecordingContext
@@ -212,7 +217,7 @@ export class RecordedActor {
   isReadonly(method: string): boolean {
     return this.#behavior.options?.[handlerIn(method)]?.readonly === true
   }
-  /** When the first timer is due, in the time that the host gives to turns; Infinity if there is none. */
+  /** When the first timer is due, in ms on the clock that all replicas share; Infinity if there is none. */
   get due(): number {
     let due = Infinity
     for (const timer of this.timers.values()) due = Math.min(due, timer.due)

@@ -26,7 +26,9 @@ export class RecordingContext extends Context {
     this.#randomState = call.seed
   }
 
-  /** Turns of a recorded actor are synchronous; see `Settled`. */
+  /**
+   * Always true: handlers of a replicated actor must not wait, so that all replicas compute the same; see `Settled`.
+   */
   override get synchronous(): boolean {
     return true
   }
@@ -60,7 +62,8 @@ export class RecordingContext extends Context {
     return this.#call.time
   }
   /**
-   * Returns the ms since the actor's start. Unlike the time of the first call, the start is the same on all replicas.
+   * Returns the ms since the actor's start. It counts from the start, not from the first call of `elapsed`, because
+   * only the start is the same on all replicas.
    */
   override elapsed(): number {
     return this.now() - this.#recorded.origin

@@ -7,7 +7,10 @@ import { keyOf } from '../actors/keys.ts'
 import { Parcel } from '../frames/frame.ts'
 import type { GroupThread } from './thread.ts'
 
-/** Returns the method and key that the user sent a message to. `argument`: as a mailbox or a frame holds it. */
+/**
+ * Unwraps a message to a group's router or proxy, for error reports: returns the method and key that the user called.
+ * `argument`: as a mailbox or a frame holds it.
+ */
 export function userTargetOf(
   core: GroupThread,
   to: Address,

@@ -89,7 +89,8 @@ export class ValueHasher {
     if (value instanceof Error) return OPAQUE
     const kind = serializerOf(value)
     if (kind !== undefined) {
-      // Troupe's own kinds pack numbers that are valid only within one process, so only their tag is hashed.
+      // Troupe's own serializable types pack numbers that are valid only within one process, so only their type tag is
+      // hashed.
       const packed = kind.wire === undefined ? kind.pack(value, this.#core) : undefined
       return this.#items(OPAQUE, [kind.tag, packed])
     }

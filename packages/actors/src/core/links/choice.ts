@@ -15,7 +15,10 @@ interface Candidate<C> {
 }
 
 export interface Verdicts<C> {
-  /** Switches to `connection`. The callee must first destroy the previous one, then send GO with this generation. */
+  /**
+   * Makes `connection` the one in use between two nodes. The callee must first destroy the previous one, then tell the
+   * peer in a GO message with this generation.
+   */
   go(connection: C, generation: number, previous: C | undefined): void
   duplicate(connection: C): void
 }

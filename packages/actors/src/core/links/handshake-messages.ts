@@ -12,7 +12,7 @@ import { LinkFailed, REFUSALS, type LinkRefusal, type NodeIdentity, type Refusal
 export const MESSAGE_BYTES = 256
 const PROTOCOL_VERSION = 1
 export const NONCE_BYTES = 32
-const MAGIC = [0x9e, 0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0x0a] // · t r o u p e ⏎
+const MAGIC = [0x9e, 0x74, 0x72, 0x6f, 0x75, 0x70, 0x65, 0x0a] // a non-ASCII byte, "troupe" and a newline
 const TYPES = ['hello', 'proof', 'go', 'confirm', 'refuse'] as const
 const HAS_SECRET_FLAG = 1
 const MAX_TEXT_BYTES = 192
@@ -40,7 +40,10 @@ export interface LinkState {
 }
 export interface Proof extends LinkState {
   readonly type: 'proof'
-  /** Identifies the recovery from disk that the sender's data descends from (lineage.ts). Omitted if there was none. */
+  /**
+   * Identifies the last recovery of the cluster from one disk that the sender's data includes (lineage.ts). Omitted if
+   * there was none.
+   */
   readonly lineage?: number
   /** The sender's protocol release; 0 if the message does not state it. */
   readonly release: number

@@ -32,7 +32,10 @@ export interface LinkPeer extends NodeIdentity {
   readonly names: readonly string[]
   /** The peer's protocol release. */
   readonly release: number
-  /** The recovery that the peer's data descends from (lineage.ts). Omitted if there was none. */
+  /**
+   * Identifies the last recovery of the cluster from one disk that the peer's data includes (lineage.ts). Omitted if
+   * there was none.
+   */
   readonly lineage?: number
 }
 /**
@@ -45,7 +48,10 @@ export interface HandshakeDeps {
   readonly self: NodeIdentity
   /** The protocol release to speak; by default the current one. */
   readonly release?: Release | undefined
-  /** Returns the recovery from disk that this node's data descends from (lineage.ts), to be sent in its proof. */
+  /**
+   * Returns the id of the last recovery of the cluster from one disk that this node's data includes (lineage.ts), to be
+   * sent in the handshake.
+   */
   readonly lineage?: (() => number) | undefined
   /** The node that a dialer expects; by default any node. */
   readonly expects?: { readonly name: string; readonly incarnation?: number } | undefined
@@ -53,7 +59,9 @@ export interface HandshakeDeps {
   readonly credentials: Credentials
   /** Decides whether to accept an authenticated peer. Returns a refusal if not. */
   admit(peer: LinkPeer): LinkRefusal | undefined
-  /** Returns the counters that this node sends a peer in its proof, to tell a duplicate connection from a reconnect. */
+  /**
+   * Returns the counters that this node sends a peer in the handshake, to tell a duplicate connection from a reconnect.
+   */
   standing(peer: NodeIdentity): LinkState
   send(message: Uint8Array): void
 }

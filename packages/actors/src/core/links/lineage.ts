@@ -9,9 +9,15 @@
 // - A lineage is on disk before it is used.
 import type { LinkRefusal } from './errors.ts'
 
-/** The lineage of a cluster that was never recovered, and of all nodes of release 8. */
+/**
+ * The lineage (recovery id) of a cluster that was never recovered from one disk, and of all nodes of protocol release
+ * 8.
+ */
 export const NEVER_RECOVERED = 0
-/** The lineage of a node that has no data yet. Such a node adopts the lineage of the cluster that it joins. */
+/**
+ * The lineage (id of the last recovery from disk) of a node that has no data yet. Such a node adopts that of the
+ * cluster that it joins.
+ */
 export const BLANK = 1
 
 const REFUSAL = 'the cluster was recovered from one disk'
@@ -23,7 +29,10 @@ const REFUSAL = 'the cluster was recovered from one disk'
 export const isOutdated = (why: string): boolean => why.startsWith(REFUSAL)
 
 export interface LineageHost {
-  /** Stores the lineage on disk, with the fact that this node is no longer the only one that has it. */
+  /**
+   * Stores the lineage (the id of the cluster's last recovery from one disk), with the fact that this node is no longer
+   * the only one that has it.
+   */
   store(lineage: number): void
   /** Closes all connections, so that their handshakes are repeated. */
   reconnect(): void
@@ -43,15 +52,15 @@ export class Lineage {
     return this.#value
   }
   /**
-   * Called when this node becomes a member. If it has not adopted a recovered cluster's lineage by now, it counts as
-   * never recovered.
+   * Called when this node becomes a member. If it has not met a node of a cluster that was recovered from one disk by
+   * now, its data counts as never recovered.
    */
   settle(): void {
     if (this.#value === BLANK) this.#value = NEVER_RECOVERED
   }
   /**
-   * Returns a refusal if an authenticated peer's data predates this cluster's recovery. A node without data adopts the
-   * peer's lineage.
+   * Returns a refusal if an authenticated peer's data predates this cluster's recovery from one disk. A node without
+   * data adopts the peer's recovery id (`lineage`).
    */
   admit({ name, lineage = NEVER_RECOVERED }: { name: string; lineage?: number }): LinkRefusal | undefined {
     if (this.#value === BLANK) return lineage > BLANK ? this.#adopt(lineage) : undefined

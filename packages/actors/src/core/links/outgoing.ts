@@ -49,7 +49,7 @@ interface Cursor {
   at: number
 }
 
-/** The maximum size of a record that is built by `join`. */
+/** The maximum size of a record into which `join` batches several small messages. */
 const MAX_JOINED_BYTES = 32 * 1024
 
 export class LinkOutgoing {
@@ -66,12 +66,12 @@ export class LinkOutgoing {
   /** The number of unacknowledged bytes, and how many of them have been written. */
   #pending = 0
   #inFlight = 0
-  /** The last block of the chain; undefined until one is needed. */
+  /** The last block in the linked list of send buffers; undefined until one is needed. */
   #last: Block | undefined
   #retained: Cursor | undefined
   #ack: Cursor | undefined
   #write: Cursor | undefined
-  /** The offset of the last record's header while more parts may be joined to it; otherwise -1. */
+  /** The offset of the last record's header while more messages may be batched into that record; otherwise -1. */
   #open = -1
   #openKind = 0
 

@@ -10,9 +10,9 @@
 // - Sequence numbers count the LAST and MORE segments, from 1.
 
 export const HEADER_BYTES = 8
-/** Segment class: a whole record, or its last part. */
+/** The type of a segment (a chunk of a connection's byte stream) that holds a whole record, or its last part. */
 export const LAST = 0
-/** Segment class: a part of a record that continues in a later segment. */
+/** The type of a segment (a chunk of a connection's byte stream) whose record continues in a later segment. */
 export const MORE = 1
 /** Segment class: acknowledges all segments up to a sequence number, given as two words, low and high. */
 export const ACK = 2

@@ -24,8 +24,8 @@ export interface SessionLimits {
 
 const MiB = 1024 * 1024
 /**
- * The default limits of a link. `record` fits the largest message with its header, even with a chain of 1,000 calls.
- * `window` covers 40 ms at 100 MB/s.
+ * The default limits of a session between two nodes. `record` fits the largest message with its header, even with a
+ * chain of 1,000 nested asks. `window` covers 40 ms at 100 MB/s.
  */
 export const SESSION_LIMITS: SessionLimits = {
   record: MAX_REMOTE_FRAME_BYTES + 64 * 1024,

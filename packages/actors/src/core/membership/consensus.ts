@@ -40,7 +40,10 @@ export class MembershipConsensus {
   readonly #domainsOf: NonNullable<MembershipSettings['placesOf']>
   /** When this node last computed the next view. */
   #computedAt = 0
-  /** Since when this node has had no contact with a quorum; and from when on the silence of members counts. */
+  /**
+   * When this node lost contact with a quorum, if it has; and the time before which no member is removed for silence,
+   * so that members can reconnect after such an outage.
+   */
   #isolatedSince: number | undefined
   #silenceCountsFrom = 0
   /** Since when a reachable node has been waiting to be admitted; and when this node last checked for such nodes. */
@@ -110,8 +113,9 @@ export class MembershipConsensus {
     return least
   }
   /**
-   * Lists the silent members to report to a peer, with their silence in ms, including all that the peer has reported.
-   * Between voters, this covers only voters; silences.ts covers the others.
+   * Lists the members that this node has not heard lately, with their silence in ms, for a heartbeat to `peer`.
+   * Includes all that the peer has reported as silent. Between voters, this covers only voters; silences.ts covers the
+   * others.
    */
   ages(peer: MemberPeer, now: number): [NodeId, number][] {
     const ages: [NodeId, number][] = []
@@ -136,7 +140,10 @@ export class MembershipConsensus {
     return { quiet, wait: Math.max(0, ...quiet.map(left)) }
   }
 
-  /** The nodes whose leases delay the decision on `next`: all voters, and the members that it removes. */
+  /**
+   * The nodes whose leases may have to expire before the membership view `next` is decided: all voters, and the members
+   * that it removes.
+   */
   readonly #leaseHolders = (next: MembershipView): NodeId[] => {
     const stay = new Set(next.members)
     return this.view!.members.filter(id => this.isVoter(id) || !stay.has(id))
@@ -145,7 +152,7 @@ export class MembershipConsensus {
   mergeRound(round: PaxosRoundWire, now: number): boolean {
     return this.isVoter(this.self) && this.votes.merge(round, now, this.#granted(now))
   }
-  /** The record that this node must store before it can vote. Each record is returned once. */
+  /** The vote record that this node must write to disk before it can vote. Each record is returned once. */
   nextRecord(): VoteRecord | undefined {
     return this.isMember(this.self) ? this.#recorder?.next(this.view!, this.votes.pending) : undefined
   }
@@ -154,7 +161,10 @@ export class MembershipConsensus {
     this.#recorder?.stored(record)
     return this.votes.accept(now, this.#granted(now))
   }
-  /** Takes over the vote record of a voter that has ended. This node's view must be at least as new as the record's. */
+  /**
+   * Adopts the last Paxos vote of a voter that has ended, from its record on disk, so that the quorum can do without
+   * it. This node's view must be at least as new as the record's.
+   */
   takeOverVote({ id, roster: view, accepted }: VoteRecord, now: number): void {
     if (!this.isVoter(id) || this.quorum.isExcluded(id)) return
     if (accepted !== null && view?.number === this.number && this.isVoter(this.self))
@@ -240,8 +250,8 @@ export class MembershipConsensus {
       return broadcast()
     }
     if (round && now - since < this.#times.vote) return
-    // A proposal spreads by gossip. A new ballot would cost each voter another write, which slow disks might never
-    // finish.
+    // Do not restart a ballot whose proposal is spreading by gossip. A new one would cost each voter another disk
+    // write, which slow disks might never finish in time.
     if (round?.value && this.#recorder !== undefined) return
     // Choosing voters is expensive in a large cluster, and voters get many messages, so do it once per tick.
     if (this.isLed && now < this.#computedAt + this.#times.tick) return
@@ -278,9 +288,9 @@ export class MembershipConsensus {
     return peer !== undefined && peer.connected && peer.at >= 0 && !peer.detector.suspected
   }
   /**
-   * Chooses the voters. All members vote in a small cluster, or if an old or new member lacks `canBeLed`. A voter keeps
-   * its vote unless a failure domain has no voter, or it is leaving and can be replaced: a deployment may end all
-   * voters at once.
+   * Chooses the members that vote on membership. All do in a small cluster, or if an old or new member does not support
+   * non-voters (`canBeLed`). A voter keeps its vote unless a failure domain has no voter, or it is leaving and can be
+   * replaced: a deployment may end all voters at once.
    */
   #electVoters(members: readonly NodeId[]): readonly NodeId[] {
     const canBeLed = (id: NodeId): boolean => {
@@ -306,7 +316,8 @@ export class MembershipConsensus {
   get canHandOverVote(): boolean {
     if (!this.isLed || !this.isVoter(this.self)) return false
     const { members, voters } = this.view!
-    // Extra voters mean that the replacements already vote, and that the next view drops the leaving voters.
+    // More voters than the limit mean that successors of the leaving voters already vote, and that the next view drops
+    // the leaving ones.
     return voters.length > this.#maxVoters || members.some(id => this.#canReplaceVoter(id))
   }
   /**

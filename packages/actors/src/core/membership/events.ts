@@ -47,8 +47,8 @@ export interface MembershipSettings {
   /** This node founds a cluster only while it is in contact with this many nodes, itself included. Default: 1. */
   readonly expect?: number | undefined
   /**
-   * The vote records that earlier incarnations stored in this node's folder. The driver must be sure that those have
-   * ended. Undefined if this node has no folder, and stores no votes.
+   * The Paxos votes that this node's earlier incarnations stored in its `dataDir`. The caller must be sure that those
+   * have ended. Undefined if this node has no `dataDir`, and stores no votes.
    */
   readonly records?: readonly VoteRecord[] | undefined
   readonly about: Uint8Array
@@ -90,7 +90,7 @@ export type MembershipEvent =
   /** The host names in `join` have been resolved again, to these seed addresses. */
   | { readonly kind: 'seeds'; readonly join: readonly string[] }
   /**
-   * Confirms a `store` effect: the vote record is on disk, or the folder certainly has no record of this incarnation.
+   * Confirms a request to store a vote record: it is on disk, or `dataDir` certainly has no record of this incarnation.
    */
   | { readonly kind: 'stored'; readonly record: VoteRecord }
   /** This node's metadata has changed. */

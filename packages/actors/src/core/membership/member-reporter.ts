@@ -16,7 +16,10 @@ export class MemberReporter {
   readonly #consensus: MembershipConsensus
   /** The state last reported for each member. */
   readonly #reported = new Map<NodeId, MemberState>()
-  /** Whether a majority was last reported; undefined before the first report. */
+  /**
+   * True if this node last reported to the application that it has a quorum, false if that it has none; undefined
+   * before the first report.
+   */
   #majority: boolean | undefined
   /** When this node was admitted. */
   #since: number | undefined
@@ -47,7 +50,10 @@ export class MemberReporter {
     return state === 'up' && this.#peers.get(id)?.detector.suspected === true ? 'suspect' : state
   }
 
-  /** Yields the state changes since the last call. Only the table's `touched` members are checked. */
+  /**
+   * Yields the members' state changes since the last call. Only members that are flagged as changed (`touched`) are
+   * checked.
+   */
   *changes(now: number): Generator<MembershipEffect> {
     for (const id of this.#members.takeTouched()) {
       const record = this.#members.get(id)
@@ -70,7 +76,8 @@ export class MemberReporter {
   }
 
   /**
-   * Yields `majority` or `minority` if that has changed. A quorum that is about to expire is not reported as a new one.
+   * Yields a `majority` or `minority` event if this node has gained or lost its quorum. A quorum that is about to
+   * expire (`until`) is not reported as gained.
    */
   *quorum(until: number, now: number): Generator<MembershipEffect> {
     const has = until - now > (this.#majority ? 0 : 2 * this.#times.every)

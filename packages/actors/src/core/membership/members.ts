@@ -49,7 +49,7 @@ const NOTHING = new Uint8Array()
 
 interface Entry {
   record: MemberRecordWire
-  /** The sequence numbers of the entry's last change, and of its first. */
+  /** The member table's sequence numbers at this member's last change, and at its addition. */
   changed: number
   readonly added: number
 }
@@ -115,7 +115,7 @@ export class Members {
     }
     return { facts: records, version: this.changes }
   }
-  /** Returns the `touched` members in the order of `all`, and clears that set. */
+  /** Returns the members whose state must be rechecked, in the order in which they were added, and clears that set. */
   takeTouched(): NodeId[] {
     const positionOf = (id: NodeId): number => this.#entries.get(id)?.added ?? 0
     const ids = [...this.touched].toSorted((a, b) => positionOf(a) - positionOf(b))
@@ -124,8 +124,9 @@ export class Members {
   }
 
   /**
-   * Returns the first-hand changes after `seen`: this node's own record and, if `isAll`, the ends that it has observed.
-   * With `isAll`, the result also advances the peer's version as if these were all changes.
+   * Returns the member records to gossip first-hand, if changed after sequence number `seen`: this node's own and, if
+   * `isAll`, those of members whose end it has observed. With `isAll`, the returned version marks the peer as fully up
+   * to date.
    */
   firstHandSince(self: NodeId, seen: number, isAll: boolean): { facts: MemberRecordWire[]; version: number } {
     const version = isAll ? this.changes : seen

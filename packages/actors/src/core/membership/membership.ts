@@ -37,7 +37,7 @@ const MIN_TIMESTAMP_STEP_MS = 1 / 1_024
  */
 const MAX_PUSH_PEERS = 32
 
-/** The sender's status, which is the same in all heartbeats of one step. */
+/** The sender's quorum and founder choice, computed once for all heartbeats that one protocol step sends. */
 interface Status {
   readonly quorum: number
   readonly isStalled: boolean
@@ -131,7 +131,7 @@ export class Membership {
     const mayWait = objection?.isNameTaken && this.#consensus.isMember(this.id) && (!isRelease8 || this.#isStalled)
     return mayWait ? undefined : objection
   }
-  /** True if this node has a view, but no quorum. */
+  /** True if this node knows a cluster's membership, but has no quorum. */
   get #isStalled(): boolean {
     return this.#consensus.view !== undefined && !this.#left && this.quorumUntil(this.#now) <= this.#now
   }
@@ -285,8 +285,8 @@ export class Membership {
     if (this.#isExpelled || message.isNameTaken || this.#refusesName(peer)) return
     peer.trust(message, this.#now)
     this.#consensus.quorum.heard(peer, this.#now)
-    // A sender without `canBeLed` relays a view as if all members voted, which is correct only if it is a member
-    // itself.
+    // A sender that does not support non-voters relays a view as if all members voted, which is correct only if it is a
+    // member itself.
     const isWhole = message.canBeLed || message.roster?.members.includes(from) === true
     // Ignore views between non-members: joiners could keep the view of a dead cluster alive for ever.
     const isHearsay =
@@ -301,7 +301,7 @@ export class Membership {
       this.#urgent.add(this.#peers.get(by)?.connected === true ? by : from)
     }
   }
-  /** True if this node is waiting to join, and no cluster with a quorum can admit it now that `ended` has given up. */
+  /** True if this node is waiting to join, and no cluster with a quorum can admit it after node `ended` has quit. */
   #cannotBeAdmitted(ended: NodeId): boolean {
     const mayAdmit = (peer: MemberPeer): boolean =>
       peer.id !== ended && peer.connected && peer.cluster !== '' && !peer.isStalled
@@ -327,7 +327,7 @@ export class Membership {
     if (this.#isExpelled || !this.#consensus.isMember(this.id) || id === this.id || nameOf(id) !== nameOf(successor))
       return
     if (view !== null && view.cluster !== this.#consensus.view!.cluster) return
-    // A node that still answers has not ended, so the folder must be a clone of its disk.
+    // A node that still answers has not ended, so its vote record must come from a clone of its disk.
     const peer = this.#peers.get(id)
     if (peer !== undefined && peer.connected && !peer.detector.suspected) return
     if (view !== null) this.#adopt(view)
@@ -335,7 +335,7 @@ export class Membership {
     this.#consensus.takeOverVote(record, this.#now)
     if (this.#members.raise(id, 'down', `${successor} has started with its dataDir`, true)) this.#spread()
   }
-  /** Applies a voter's report on the members with which this node exchanges no heartbeats. */
+  /** Applies a voter's report of when it last heard the members that this node does not monitor itself. */
   #applyVoterReport({ number, silences, ages, quorum }: HeartbeatWire, voter: MemberPeer): void {
     const { view } = this.#consensus
     if (this.#consensus.isVoter(this.id)) {
@@ -373,7 +373,7 @@ export class Membership {
       : ''
     this.#effects.push({ kind: 'expelled', by, why: `${why}${hint}` })
   }
-  /** Tells waiting joiners to restart. They know of this node's cluster, so they would never found another. */
+  /** Tells waiting joiners to restart as this node quits: they know of its cluster, so would never found another. */
   #releaseJoiners(): void {
     const why = `node ${nameOf(this.id)} has ended without a majority, before it could admit this node`
     for (const { id, connected } of this.#peers.values()) {
@@ -545,8 +545,8 @@ export class Membership {
     return heard.flatMap(id => (sent.some(member => member.id === id) ? [] : (this.#members.get(id) ?? [])))
   }
   /**
-   * Filters what a non-member relays: ended members, and the addresses of connected nodes. Anything more could outlive
-   * its cluster, and keep a name taken in the next one.
+   * Filters the member records that a joining node relays: only ended members, and the addresses of connected nodes.
+   * Anything more could outlive its cluster, and keep a node name taken in the next one.
    */
   #vouchedFor(member: MemberRecordWire): MemberRecordWire[] {
     if (member.id === this.id || hasEnded(member.state)) return [member]

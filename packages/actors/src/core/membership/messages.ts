@@ -36,7 +36,7 @@ export interface HeartbeatWire {
    */
   readonly heard: number
   readonly echo: number
-  /** The remaining time of the sender's quorum, in ms. */
+  /** How much longer the sender holds leases from a quorum of voters, in ms; 0 if other nodes may not rely on them. */
   readonly quorum: number
   /**
    * `facts` are the member records that changed in the sender's table after sequence number `since`, up to `version`.
@@ -56,11 +56,11 @@ export interface HeartbeatWire {
   readonly motion: PaxosRoundWire | null
   /** True if the sender wants the receiver to found the cluster. Release 8 sends none of the fields from here on. */
   readonly supports?: boolean | undefined
-  /** True if the sender has a view, but no quorum. */
+  /** True if the sender knows a cluster's membership, but has no quorum. */
   readonly isStalled?: boolean | undefined
   /**
-   * True if another node has the receiver's name in the sender's cluster. The view then serves only to compare
-   * clusters.
+   * True if another node has the receiver's name in the sender's cluster. The membership view in this heartbeat then
+   * serves only to decide which of two clusters survives.
    */
   readonly isNameTaken?: boolean | undefined
   /**
@@ -174,7 +174,7 @@ function record<T extends object>(fields: { [K in keyof T]: Check<T[K]> }): Chec
 const ids = distinct(id, item => item)
 const why = text(LIMITS.why)
 interface ViewWire extends Omit<MembershipView, 'members'> {
-  /** The voters, if only some members vote. The field `voters` lists all members. */
+  /** The real voters, if only some members vote. On the wire, the field `voters` lists all members despite its name. */
   readonly few: readonly NodeId[] | undefined
 }
 const viewShape = record<ViewWire>({

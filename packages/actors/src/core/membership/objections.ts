@@ -40,8 +40,9 @@ export function objectionTo(id: NodeId, self: NodeId, members: Members): Objecti
 }
 
 /**
- * Returns an objection if a heartbeat comes from another cluster that must yield to this one, or from a removed member
- * with an outdated view. `isStalled`: this node has no quorum, so it expels no node of a cluster that has one.
+ * Returns the reason to expel a heartbeat's sender, if it is in a separately founded cluster that must yield to this
+ * one, or is a removed member with an outdated view. `isStalled`: this node has no quorum, so it expels no node of a
+ * cluster that has one.
  */
 export function objectionToHeartbeat(
   from: NodeId,

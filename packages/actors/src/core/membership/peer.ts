@@ -29,7 +29,7 @@ export class MemberPeer {
   /** The timestamp of the peer's newest heartbeat, on its clock; and when that arrived here. */
   at = -1
   #receivedAt = 0
-  /** True if the peer's newest heartbeat has been granted a lease. */
+  /** True if this node has granted the peer a lease in answer to its newest heartbeat. */
   #grants = false
   /** When this node sent the newest heartbeat that the peer has received. */
   reached: number
@@ -39,12 +39,13 @@ export class MemberPeer {
   lease = 0
   granted = 0
   /**
-   * When the peer's quorum expires, by this node's clock; 0 if it has none. This node may rely on that quorum until
-   * then.
+   * When the majority of leases that the peer holds expires, by this node's clock; 0 if it has none. Until then, this
+   * node may count the peer's quorum as its own.
    */
   quorum = 0
   /**
-   * The sequence numbers of the peer's changes that this node has merged, and of this node's changes that the peer has.
+   * Gossip progress: the last of the peer's member table changes that this node has merged, and the last of this node's
+   * that the peer has, as sequence numbers.
    */
   mergedVersion = 0
   ackedVersion = 0
@@ -60,7 +61,7 @@ export class MemberPeer {
   ages: ReadonlyMap<NodeId, number> = NO_AGES
   /** True if the peer supports views in which only some members vote. */
   canBeLed = false
-  /** True if the peer has a view, but no quorum. */
+  /** True if the peer knows a cluster's membership, but has no quorum. */
   isStalled = false
   /** True once the peer has been notified that its name is taken. */
   wasRefused = false
@@ -128,7 +129,8 @@ export class MemberPeer {
     this.number = beat.number
     this.cluster = beat.cluster
     this.founds = beat.founds
-    this.supports = beat.supports ?? true // release 8 does not choose a founder
+    // a node of protocol release 8 backs no particular founder, so it counts for any
+    this.supports = beat.supports ?? true
     this.lists = beat.lists
     this.knows ||= beat.heard >= 0
     this.ages = beat.ages.length === 0 ? NO_AGES : new Map(beat.ages)
@@ -172,7 +174,10 @@ export class MemberPeer {
   get isNeeded(): boolean {
     return this.#neededSince !== undefined
   }
-  /** Records the lease and the quorum that a heartbeat from this node's own cluster grants. */
+  /**
+   * Records, from the heartbeat of a peer in this cluster, the lease that it grants this node, and how long its own
+   * quorum lasts.
+   */
   trust({ echo, heard, quorum }: HeartbeatWire, now: number): void {
     if (echo >= 0) this.lease = Math.max(this.lease, Math.min(echo, now) + this.#times.lease)
     this.quorum = quorum > 0 && heard >= 0 ? Math.min(heard, now) + quorum : 0
@@ -211,8 +216,8 @@ export class MemberPeer {
     return Math.max(this.detector.silence(now), this.#unreached(now))
   }
   /**
-   * The ms of silence by which the peer is suspected. Unlike `silence`, it includes the time in which a peer with
-   * unacknowledged data has not answered this node, even if others reach it.
+   * The ms of silence that the failure detector judges the peer by. Unlike `silence`, it includes the time in which a
+   * peer with unacknowledged data has not answered this node, even if others reach it.
    */
   absence(now: number): number {
     const unanswered =

@@ -22,8 +22,8 @@ export class Quorum {
   readonly #known = new Set<NodeId>()
   #lastEnd = -Infinity
   /**
-   * The peers that recently reported a quorum, on which this node may rely while it holds their lease. There are only a
-   * few.
+   * The peers that recently reported having a quorum. While this node holds a lease from one, it counts as having a
+   * quorum too. There are only a few.
    */
   readonly #lenders = new Set<MemberPeer>()
 
@@ -51,8 +51,8 @@ export class Quorum {
     })
   }
   /**
-   * True if this node holds the leases of a quorum in all these views. An accepted view may already be decided, even
-   * one that removes this node.
+   * True if this node itself holds leases from a quorum of voters in all `views`: the current one, and any proposed
+   * next one that it has accepted. That may already be decided, even if it removes this node.
    */
   #hasDirectQuorum(views: readonly MembershipView[], at: number): boolean {
     return this.votes(views) && views.every(view => this.test(view, id => this.holds(id, at), at))
@@ -63,7 +63,7 @@ export class Quorum {
     return views.every(({ voters }) => voters.includes(this.#self))
   }
 
-  /** Records a heartbeat from a peer, whose quorum this node may be able to borrow. */
+  /** Records a heartbeat from a peer. If the peer has a quorum, a lease from it gives this node a quorum too. */
   heard(peer: MemberPeer, now: number): void {
     if (peer.quorum <= now || this.#lenders.has(peer)) return
     for (const one of this.#lenders) if (one.quorum <= now) this.#lenders.delete(one)
@@ -95,8 +95,8 @@ export class Quorum {
     return this.#ends.has(id)
   }
   /**
-   * Switches to a new view, and forgets ended voters that it no longer has. Non-voters may still rely on the quorum of
-   * a former voter, so its removal starts the same wait as an end.
+   * Switches to a new membership view, and forgets ended voters that it no longer has. Non-voters may still hold leases
+   * from a former voter, so its removal starts the same wait for their expiry as a voter's end.
    */
   begin(view: MembershipView, before: MembershipView | undefined, now: number): void {
     const isNext = before?.number === view.number - 1

@@ -109,7 +109,7 @@ export class Seeds {
     const [first, longest] = this.#times.retry
     const backoff = Math.min(longest, seed.backoff === 0 ? first : 2 * seed.backoff)
     Object.assign(seed, { id: undefined, dialing: false, absent, reason, backoff, retryAt: now + backoff })
-    seed.isForeign ||= why !== 'unreachable' // this node would have answered at its own address
+    seed.isForeign ||= why !== 'unreachable' // a refusal shows that the seed is not this node's own address
   }
 
   /**
@@ -131,12 +131,12 @@ export class Seeds {
     if (this.isEligible) return true
     return now - this.#start < this.#times.found && [...this.#seeds.values()].some(({ isForeign }) => !isForeign)
   }
-  /** True if no other node has founded the cluster, and none has a better claim to do so. */
+  /** True if this node may found a cluster now: no other node has founded one, and no older node is a candidate. */
   mayFound(peers: ReadonlyMap<NodeId, MemberPeer>, ended: (id: NodeId) => boolean, now: number): boolean {
     if (!this.isEligible) return false
     for (const peer of peers.values()) {
       if (ended(peer.id)) continue
-      // A peer that lists this node, and is listed by it, is about to learn that it may found a cluster.
+      // A peer that has this node as a seed, and is a seed of this node, is about to learn that it may found a cluster.
       const founds = peer.founds || (peer.lists && this.has(peer.id))
       if (peer.cluster !== '' || (founds && compareIds(peer.id, this.#self) < 0)) return false
     }

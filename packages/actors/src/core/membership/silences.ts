@@ -7,7 +7,10 @@ import type { MemberPeer } from './peer.ts'
 import type { NodeId } from './membership-view.ts'
 
 const STEP_MS = 10
-/** The largest encoded value: the member has been silent at least this long, or its silence is unknown. */
+/**
+ * The largest value of the byte that encodes a member's silence: it has been silent at least this many steps, or its
+ * silence is unknown.
+ */
 const MAX_STEPS = 255
 
 export function packSilences(

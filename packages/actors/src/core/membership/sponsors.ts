@@ -16,7 +16,7 @@ export class Sponsors {
    */
   readonly #timeout: number
   #chosen: NodeId[] = []
-  /** By sponsor: when the oldest unanswered request was sent. */
+  /** By sponsor (a voter that this non-voter polls for leases): when the oldest unanswered request was sent. */
   readonly #asked = new Map<NodeId, number>()
   /** By voter: when it last failed to answer a poll, or answered without a quorum. Recent failures are chosen last. */
   readonly #failed = new Map<NodeId, number>()

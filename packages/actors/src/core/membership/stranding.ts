@@ -33,8 +33,8 @@ export class Stranding {
   readonly #expect: number
   #checkedAt = 0
   /**
-   * How long each reason to give up has applied since this node lost its quorum, in ms. Separate periods add up,
-   * because the nodes that wait to join may restart in between.
+   * How long each reason to give up (end this node, so that it restarts) has applied since it lost its quorum, in ms.
+   * Separate periods add up, because the nodes that wait to join may restart in between.
    */
   readonly #heldMs = new Map<Grounds, number>()
 
@@ -52,9 +52,12 @@ export class Stranding {
     this.#expect = expect
   }
 
-  /** Returns why this node must give up now; undefined if it continues. `isStalled`: it has a view, but no quorum. */
+  /**
+   * Returns why this node must end itself now, so that a new cluster can form; undefined if it continues. `isStalled`:
+   * it knows the membership, but has no quorum.
+   */
   check(isStalled: boolean, now: number): StrandedVerdict | undefined {
-    // A pause of this process does not count.
+    // A pause of this process does not count as time without a quorum.
     const elapsed = Math.min(now - this.#checkedAt, this.#times.every)
     this.#checkedAt = now
     if (!isStalled) this.#heldMs.clear()
@@ -85,7 +88,10 @@ export class Stranding {
     const grounds = this.#canRecover(waiting) ? this.#weigh(waiting, heard.length) : 'hopeless'
     return grounds && { grounds, why: CANNOT_RECOVER }
   }
-  /** Finds stranded voters of release 8, which never give up. They have no quorum, yet do not report `isStalled`. */
+  /**
+   * Finds voters of protocol release 8 that have lost their quorum for good. They neither report that nor end
+   * themselves.
+   */
   #findStuck(heard: readonly NodeId[]): StrandedVerdict | undefined {
     const peers = heard.filter(id => this.#consensus.isVoter(id)).map(id => this.#peers.get(id)!)
     const stuck = peers.filter(({ isStalled }) => !isStalled).map(({ id }) => id)
@@ -99,8 +105,8 @@ export class Stranding {
     return peer !== undefined && peer.connected && peer.at >= 0 && !peer.detector.suspected && !this.#members.ended(id)
   }
   /**
-   * True if a quorum is possible in the best case: each silent voter answers again, and each ended one returns with its
-   * record.
+   * True if the lost quorum can be regained in the best case: each silent voter answers again, and each ended one
+   * restarts with its stored votes.
    */
   #canRecover(waiting: ReadonlySet<string>): boolean {
     const { view, quorum } = this.#consensus
@@ -112,8 +118,8 @@ export class Stranding {
     )
   }
   /**
-   * Returns the reason to give up if the nodes waiting to join could form a majority with the `heardCount` members
-   * still reachable; otherwise undefined.
+   * Returns the reason for this node without a quorum to end itself, if the nodes waiting to join could form a majority
+   * with the `heardCount` members still reachable; otherwise undefined.
    */
   #weigh(waiting: ReadonlySet<string>, heardCount: number): Grounds | undefined {
     const { voters } = this.#consensus.view!

@@ -22,17 +22,21 @@ export interface MembershipTimes {
   readonly vote: number
   /** The time after which a silent seed counts as absent, so that a cluster can be founded without it. */
   readonly found: number
-  /** The times after which a node without a quorum gives up in favor of waiting nodes (stranding.ts). */
+  /**
+   * How long a node without a quorum waits before it ends itself, so that the nodes waiting to join can form a new
+   * cluster (stranding.ts).
+   */
   readonly stranded: {
-    /** How long a node without a quorum waits before it gives up, if the quorum can never be restored. */
+    /** How long a node without a quorum waits before it ends itself, if the quorum can never be restored. */
     readonly hopeless: number
     /**
-     * The wait before giving up if new nodes wait to take the missing voters' places, or another cluster has a quorum.
+     * How long a node without a quorum waits before it ends itself, if new nodes wait to take the missing voters'
+     * places, or another cluster has a quorum.
      */
     readonly replaced: number
     /**
-     * The wait before giving up if joining nodes form a majority with the remaining members, but do not replace the
-     * missing voters.
+     * How long a node without a quorum waits before it ends itself, if joining nodes form a majority with the remaining
+     * members, but do not replace the missing voters.
      */
     readonly outnumbered: number
   }

@@ -46,7 +46,10 @@ export class VoteRecorder {
     this.#self = self
   }
 
-  /** The record that this member must store now, if any. `pending`: the proposal that it wants to accept. */
+  /**
+   * The vote record that this member must write to disk now, if any. `pending`: the proposed membership view that it
+   * wants to accept.
+   */
   next(view: MembershipView, pending: Proposal | null): VoteRecord | undefined {
     const last = this.#requested
     if (last !== undefined && (pending === null || isSame(last.accepted, pending))) return undefined

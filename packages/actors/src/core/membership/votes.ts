@@ -21,15 +21,15 @@ export interface Proposal {
 export interface Acceptance {
   readonly by: NodeId
   /**
-   * The nodes whose leases from this acceptor expire within `wait` ms. For all others, a full lease must be waited out
-   * before the view is decided.
+   * The nodes whose leases from this Paxos acceptor expire within `wait` ms of its acceptance. For all others, a full
+   * lease must be waited out before the new membership view is decided.
    */
   readonly quiet: readonly NodeId[]
   readonly wait: number
 }
 /** The state of one Paxos round, as heartbeats carry it. The wire fixes its field names and those of its parts. */
 export interface PaxosRoundWire {
-  /** The number of the view whose voters vote. */
+  /** The number of the current membership view, whose voters decide the next one in this Paxos round. */
   readonly base: number
   readonly ballot: Ballot
   readonly promised: readonly NodeId[]

@@ -20,7 +20,7 @@ export interface SystemCall<Thread> {
   readonly by: 'hub' | 'node' | 'all'
   /** Executes the call with its decoded arguments. `from` is the calling thread. */
   readonly run: (core: Thread, args: never, from: number) => unknown
-  /** True if the reply must stay behind the messages that were sent before it. */
+  /** True if this internal RPC's reply must not overtake actor messages sent before it, as replies otherwise may. */
   readonly repliesInOrder?: boolean
 }
 
@@ -40,7 +40,10 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   ask(thread: number, operation: Name, args: unknown, ordered = false): Promise<unknown> {
     return new Promise(resolve => resolve(this.begin(thread, operation, args, ordered)))
   }
-  /** Like `ask`, but throws synchronously if the call cannot be sent. The result is decoded for the actor `by`. */
+  /**
+   * Sends an internal RPC like `ask`, but throws synchronously if it cannot be sent. Refs in the result belong to the
+   * actor `by`.
+   */
   begin(thread: number, operation: Name, args: unknown, ordered: boolean, by?: Address): Promise<unknown> {
     const { core } = this
     const send = (number: number): boolean => core.outbound.call(thread, this.#number(operation), number, args, ordered)
@@ -129,7 +132,10 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   send(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, false)
   }
-  /** Sends a one-way call behind the earlier messages to that thread. It is never refused. */
+  /**
+   * Sends a one-way internal RPC that does not overtake earlier actor messages to that thread. A full queue never
+   * refuses it.
+   */
   sendInOrder(thread: number, operation: Name, args: unknown): void {
     this.core.outbound.call(thread, this.#number(operation), -1, args, true, true)
   }
@@ -140,7 +146,10 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
   protected sendActor(to: Address, operation: Name, args: unknown): void {
     this.core.outbound.callActor(this.core.routes.of(to), this.#number(operation), -1, args, false)
   }
-  /** Sends a one-way control call to an actor after all earlier messages, even those a just moved `sender` holds. */
+  /**
+   * Sends a one-way internal RPC to an actor behind all earlier messages to it, including those that `sender` still
+   * buffers because it has just changed threads.
+   */
   protected sendBehindMessages(address: Address, operation: Name, args: unknown, sender: LiveActor | undefined): void {
     const { routes, outbound } = this.core
     const to = routes.of(address)
@@ -151,7 +160,10 @@ export abstract class Calls<Name extends string, Thread extends MessagingThread>
     return this.#names.indexOf(operation)
   }
 
-  /** True if the thread `from` may invoke the operation. `from` delivered the frame; its claimed origin is ignored. */
+  /**
+   * True if the thread `from` may invoke this internal RPC. `from` is the thread that delivered it: the original sender
+   * that the message names is not trusted.
+   */
   allows(operation: number, from: number): boolean {
     const by = this.#calls[operation]?.by // An unknown operation is allowed here, and fails in `receive`.
     return by === 'hub' ? from === HUB : by !== 'node' || from < FIRST_REMOTE_THREAD

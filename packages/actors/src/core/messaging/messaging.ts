@@ -46,7 +46,8 @@ export abstract class Messaging implements RefReceiver {
   // ── values ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Copies a value for `to`, or for this thread if `to` is undefined. `root` names the value in a NotSendable error.
+   * Deep-copies a value for the receiving actor `to`, or for code outside actors if that is undefined. `root` names the
+   * value in a NotSendable error.
    */
   copyFor(value: unknown, to: RefReceiver | undefined, root?: string): unknown {
     try {
@@ -88,7 +89,10 @@ export abstract class Messaging implements RefReceiver {
     }
     cell.accept(head, owner === undefined ? undefined : owner.address, argument, bytes)
   }
-  /** Queues a tell for a local actor in the outbox, until the sender's checkpoint is written. */
+  /**
+   * Holds a tell to a local actor in the sender's outbox until the sender's checkpoint is written, so that no effect of
+   * a turn is seen before its state is saved.
+   */
   #tellLater(
     outbox: ActorOutbox,
     to: Address,
@@ -150,7 +154,10 @@ export abstract class Messaging implements RefReceiver {
     const copier = this.#copier
     return shape === MANY_ARGUMENTS ? copier.copyArguments(argument as unknown[], cell) : copier.copy(argument, cell)
   }
-  /** The UNBOUND flag if the last copy has no class instances such as refs, so it can be forwarded uncopied; else 0. */
+  /**
+   * Returns the message flag UNBOUND if the last copied argument has no class instances such as refs, which are tied to
+   * their receiver. Such a message can be forwarded without another copy. Otherwise returns 0.
+   */
   get #unbound(): number {
     return this.#copier.kinds === 0 ? UNBOUND : 0
   }
@@ -254,7 +261,10 @@ export abstract class Messaging implements RefReceiver {
     if (holder !== undefined) holder.hold(to, held)
     else if (!this.routes.dispatch(to, held, false)) this.undeliverable(to, head, from, 'full', argument)
   }
-  /** Retargets a local ask that another thread has forwarded, so that it fails if the new target's thread is lost. */
+  /**
+   * Records that an ask made on this thread was forwarded to the actor `to`, so that it fails if that actor's thread is
+   * lost.
+   */
   forwarded(number: number, to: Address): void {
     const ask = this.asks.find(number)
     if (ask === undefined) return

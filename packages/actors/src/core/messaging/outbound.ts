@@ -29,9 +29,14 @@ import { failForwarded } from './remote-ask.ts'
 import type { MessagingThread } from './thread.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 
-/** The size of the scratch buffer: room for the longest call chain and the maximum number of primitive arguments. */
+/**
+ * The size of the reused buffer in which outgoing messages are encoded: room for the longest chain of nested asks (sent
+ * for deadlock detection) and the maximum number of primitive arguments.
+ */
 const SCRATCH_BYTES = 64 * 1024
-/** A scratch buffer that has grown beyond this size is replaced after use. */
+/**
+ * If a large message has grown the reused encoding buffer beyond this size, the buffer is replaced to free the memory.
+ */
 const MAX_KEPT_SCRATCH_BYTES = 1024 * 1024
 const MAX_PRIMITIVE_ARGUMENTS = 24 // Longer argument lists go through the codec.
 
@@ -43,7 +48,10 @@ export class Outbound {
   protected at = 0
   protected count = 0
   protected encoding = frame.PRIMITIVES
-  /** The high bits of the target actor's serial, kept until `finish` writes the frame's header word. */
+  /**
+   * The high bits of the target actor's serial number (its id), kept until `finish` writes them into the message
+   * header.
+   */
   protected high = 0
   /**
    * True if the arguments are probably for another node, and so use the wire encoding. Any thread can decode either
@@ -54,12 +62,14 @@ export class Outbound {
   #isLent = false
   /** By thread id: 1 if a frame for an actor has been sent there since the last `takeAddressed`. */
   readonly #addressed = new Uint8Array(65_536)
-  /** The key of the channel that was last sent to. The next three fields cache its encoded header words. */
+  /**
+   * The id of the Go-style channel that was last sent to. The next three fields cache its encoded form for the header.
+   */
   #key = -1
   #keyBirth = 0
   #keyLow = 0
   #keyHigh = 0
-  /** True if the value of the current channel frame contains channel ends. */
+  /** True if the value being sent over a Go-style channel itself contains sending or receiving ends of channels. */
   #ends = false
   /** The arguments of the current broadcast, and their cached encoding. */
   #common: { readonly args: unknown; readonly isRemote: boolean; readonly packed: Packed | undefined } | undefined =
@@ -69,7 +79,10 @@ export class Outbound {
     this.core = core
   }
 
-  /** Sends a tell, or gives its frame to `holder` if it must wait. Returns false if the frame is refused. */
+  /**
+   * Sends a tell to another thread, or gives the encoded message to `holder`, which buffers it, if it must wait.
+   * Returns false if it is refused because the queue is full.
+   */
   tell(
     to: Address,
     sender: Address | undefined,
@@ -118,7 +131,10 @@ export class Outbound {
     if ((flags & frame.DEADLINE) !== 0) this.words[at++] = Math.ceil(asker!.until)
     if (asker?.chain !== undefined) this.#writeChain(at, asker.chain)
   }
-  /** True if a frame needs a ROUTED section, because it may be held or may not go to the actor's home thread. */
+  /**
+   * True if a message needs the extra header for forwarding (ROUTED), because it may be buffered, or may go to another
+   * thread than the one on which its actor was spawned.
+   */
   #isRouted({ route, home }: Address, holder?: FrameHolder): boolean {
     return route !== undefined || holder !== undefined || this.core.retirements.concern(home)
   }
@@ -151,7 +167,10 @@ export class Outbound {
     return this.copy()
   }
 
-  /** Sends a reply, which is never refused. With `inOrder`, it stays behind earlier user frames. */
+  /**
+   * Sends the reply to an ask; a full queue never refuses it. With `inOrder`, it does not overtake earlier actor
+   * messages.
+   */
   reply(thread: number, number: number, value: unknown, inOrder = false): void {
     this.argumentsTo(thread, frame.HEADER_WORDS * 4, 1, value)
     this.#answer(thread, number, frame.REPLY, inOrder)
@@ -162,7 +181,10 @@ export class Outbound {
     this.#answer(thread, number, frame.FAILURE, inOrder)
   }
 
-  /** Sends a control call to a thread. An ordered call stays behind earlier user frames, and may be refused. */
+  /**
+   * Sends an internal RPC to a thread. An `ordered` one does not overtake earlier actor messages, and is refused
+   * (false) if the queue is full.
+   */
   call(
     thread: number,
     operation: number,
@@ -179,7 +201,10 @@ export class Outbound {
     return this.#post(thread, frame.CALL, 0, !ordered, false, mustDeliver)
   }
 
-  /** Sends a control call for an actor along the route of its messages. */
+  /**
+   * Sends an internal RPC to the thread that currently runs an actor, forwarded in the same way as the actor's
+   * messages.
+   */
   callActor(
     to: Address,
     operation: number,
@@ -239,7 +264,10 @@ export class Outbound {
     this.shrink()
   }
 
-  /** Encodes the value for the next channel frame, if `has` is true. `channel` then posts it. Throws NotSendable. */
+  /**
+   * Encodes the value, if `has` is true, for the next operation on a Go-style channel of another thread. The method
+   * `channel` then sends it. Throws NotSendable.
+   */
   value(has: boolean, claims: boolean, value: unknown): void {
     const at = (CHANNEL_WORDS + (claims ? CLAIM_WORDS : 0)) * 4
     this.#ends = value instanceof EndsParcel
@@ -373,7 +401,7 @@ export class Outbound {
     if (this.bytes.length > MAX_KEPT_SCRATCH_BYTES) this.resize(SCRATCH_BYTES)
   }
 
-  /** Writes arguments that are still encoded, without decoding them. */
+  /** Copies arguments that arrived serialized into the outgoing message as they are, without decoding them. */
   protected parcel(at: number, { bytes, start, end }: Parcel, count: number): void {
     this.core.channels.entries.begin() // Reset the tracking: a parcel contains no channel ends of this thread.
     this.reserve(at + end - start)
@@ -480,12 +508,18 @@ export class Outbound {
     }
   }
 
-  /** Sends a frame that was held back. Returns false if the queue is full, unless `system` or `mustDeliver` is set. */
+  /**
+   * Sends an encoded message that was buffered earlier. Returns false if the queue to the thread is full, unless
+   * `system` or `mustDeliver` is set.
+   */
   send(to: number, held: HeldFrame, stamp: number, system: boolean, mustDeliver = true): boolean {
     wordsOf(held)[frame.STAMP] = stamp
     return this.#postHeld(to, held, held, system, mustDeliver)
   }
-  /** Posts a held frame. If it cannot be encoded for another node, the original sender is notified asynchronously. */
+  /**
+   * Sends a buffered message to the thread `to`. If it cannot be encoded for another node, it becomes a dead letter and
+   * its ask fails, instead of a throw.
+   */
   #postHeld(to: number, held: HeldFrame, bytes: Uint8Array, system: boolean, mustDeliver: boolean): boolean {
     this.#addressed[to] = 1
     try {
@@ -496,7 +530,10 @@ export class Outbound {
       return true
     }
   }
-  /** Sends a held frame through the scratch buffer. Copying is cheaper than creating a typed view of each frame. */
+  /**
+   * Sends a buffered message by copying it into the reused send buffer, which is cheaper than creating a typed view of
+   * it.
+   */
   resend(thread: number, held: HeldFrame, stamp: number): void {
     this.reserve(held.length)
     this.bytes.set(held)
@@ -517,11 +554,17 @@ export class Outbound {
     this.core.platform.post(thread, this.bytes, length, true)
     this.shrink()
   }
-  /** Flags that a frame for an actor was sent to the thread. A main thread is flushed after a move only if flagged. */
+  /**
+   * Flags that an actor on `thread` was sent a message. After an actor moves away from here, a main thread must confirm
+   * the receipt of earlier messages only if it is flagged.
+   */
   markAddressed(thread: number): void {
     this.#addressed[thread] = 1
   }
-  /** Returns and clears the flag that a frame for an actor was sent to the thread, so that it needs a flush. */
+  /**
+   * Returns and clears the flag that an actor on `thread` was sent a message, whose receipt must be confirmed after a
+   * move.
+   */
   takeAddressed(thread: number): boolean {
     const was = this.#addressed[thread] === 1
     this.#addressed[thread] = 0

@@ -82,7 +82,9 @@ export function failOriginalAsk(core: MessagingThread, words: Int32Array, base: 
   )
 }
 
-/** Reports a dead letter, and fails the original ask, for a frame that could not be encoded for another node. */
+/**
+ * Reports a dead letter, and fails the original ask, for a relayed message that could not be encoded for another node.
+ */
 export function failForwarded(core: MessagingThread, held: HeldFrame, error: NotSendable): void {
   const words = wordsOf(held)
   const to = core.inbound.target(words, 0)

@@ -10,21 +10,27 @@ import type { TurnThread } from '../turns/thread.ts'
 export interface MessagingThread extends TurnThread {
   readonly core: MessagingThread
   readonly outbound: Outbound
-  /** Fails the ask with this number on a thread. With `inOrder`, the failure stays behind earlier messages. */
+  /**
+   * Rejects the pending ask `number` that `thread` has made. With `inOrder`, the failure does not overtake earlier
+   * messages.
+   */
   failTo(thread: number, number: number, error: Error, inOrder?: boolean): void
   readonly inbound: TurnThread['inbound'] & {
     /** Returns the address of the actor that a frame targets. */
     target(words: Int32Array, base: number): Address
-    /** Decodes a frame that was held back, and delivers it to a local actor. */
+    /** Decodes a message that was buffered, for example while its actor moved, and delivers it to that local actor. */
     takeIn(held: HeldFrame, cell: LiveActor): void
   }
   readonly routes: TurnThread['routes'] & {
     /**
-     * Handles a message for a moved actor that is not sent to another thread now: delivers it if the actor is local,
-     * and otherwise holds it. Returns false if too many frames are held, unless `mustDeliver` is set.
+     * Handles a message for a moved actor that cannot be passed to another thread now: delivers it if the actor is on
+     * this thread, and otherwise buffers it. Returns false if the buffer is full, unless `mustDeliver` is set.
      */
     deliverOrHold(known: ActorLocation, threadId: number, held: HeldFrame, mustDeliver: boolean): boolean
-    /** Sends a frame to the actor's home thread, or to that thread's replacement. */
+    /**
+     * Sends an encoded message to the thread named in the actor's address, where it was spawned, or to that thread's
+     * replacement.
+     */
     toHome(to: Address, held: HeldFrame): boolean
   }
   readonly nodes: TurnThread['nodes'] & {
@@ -32,11 +38,17 @@ export interface MessagingThread extends TurnThread {
     meet(thread: number): boolean
   }
   readonly retirements: {
-    /** True if the thread responsible for `home` is retiring or unknown, so its actors' frames need a route lookup. */
+    /**
+     * True if the thread that answers for the actors spawned on thread `home` is leaving the cluster or unknown, so
+     * messages to them need a location lookup.
+     */
     concern(home: number): boolean
   }
   readonly channels: {
-    /** Tracks the channel ends that a value transfers while it is packed. Call `undo` if the value is not sent. */
+    /**
+     * Tracks the ends of Go-style channels that are handed over while a value is serialized. Call `undo` if the value
+     * is not sent.
+     */
     readonly entries: { begin(): void; readonly gave: boolean; undo(): void }
   }
 }

@@ -29,11 +29,13 @@ interface Arrival {
   readonly epoch: number
   cell: Cell | undefined
   /**
-   * The threads to notify of the actor's moves. Set by the commit, after which only the source's confirmation is
-   * awaited.
+   * The threads to notify of the arriving actor's moves. Undefined until the source's commit, which carries the list,
+   * has arrived.
    */
   subscribers: number[] | undefined
-  /** Calls and fences that arrived during the move. They are delivered once the actor is live. */
+  /**
+   * System calls and ordering markers that reached the actor during its move. They are delivered once it is live here.
+   */
   readonly waiting: HeldFrame[]
 }
 
@@ -108,7 +110,8 @@ export class Arrivals {
   }
 
   /**
-   * Queues a call or fence for an arriving actor, whose copy accepts only messages. Returns false if none is arriving.
+   * Queues a system call or ordering marker for an actor that is moving here, until it is live. Returns false if the
+   * actor is not arriving.
    */
   defers(route: LiveRoute, frame: () => HeldFrame): boolean {
     return this.#arrivals.get(route)?.waiting.push(frame()) !== undefined
@@ -121,7 +124,10 @@ export class Arrivals {
     for (const frame of arrival?.waiting ?? []) this.#core.inbound.undeliverable(frame)
   }
 
-  /** Handles a COMMIT. The copy becomes live as soon as the source can no longer undo the commit. */
+  /**
+   * Handles the source's COMMIT of a move. The actor's copy here becomes live as soon as the source can no longer undo
+   * it.
+   */
   committed({ address, from, ticket, epoch, value }: HandoffFrame): void {
     const core = this.#core
     const route = routeOf(core.routes.of(address))

@@ -181,7 +181,7 @@ export class Departures {
     cell.pinned ??= true
     await this.request(cell, to, until)
   }
-  /** Moves an actor for automatic balancing. Rejects if the actor is pinned or is a goroutine. */
+  /** Moves an actor for automatic balancing. Rejects if the actor is pinned or is a goroutine (a Go-style task). */
   async shift({ id }: Address, cell: Cell | undefined, to: number, until: number): Promise<void> {
     if (!isAlive(cell)) throw new ActorStopped(`${inMessage(id)} has stopped`, { actor: id, method: 'move' })
     if (!isMovable(cell)) throw moveFailure(cell.address, 'pinned', 'it is pinned, so balancing does not move it')
@@ -418,7 +418,8 @@ export class Departures {
   }
 
   /**
-   * Handles a HANDOFF frame that its destination never read. An unread commit is undone, as that copy was never live.
+   * Handles a move's control message that its destination never read. An unread commit is undone, as the actor never
+   * became live there.
    */
   returned(address: Address, op: number, ticket: number): void {
     const route = routeOf(this.#core.routes.of(address))
@@ -456,7 +457,10 @@ export class Departures {
       else routes.flush(route)
     }
   }
-  /** True if a returned frame belongs to a mailbox that was sent ahead, so the source still has a copy of it. */
+  /**
+   * True if a bounced frame belongs to the mailbox that a moving actor sent to its target. This thread still has a copy
+   * of such a frame.
+   */
   isKept(address: Address, stamp: number): boolean {
     const route = routeOf(address)
     return route !== undefined && route.phase === 'given' && stamp === route.epoch && this.#departures.has(route)

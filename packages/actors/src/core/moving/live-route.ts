@@ -17,8 +17,8 @@ export class LiveRoute extends Route<HeldFrame> implements ActorLocation {
   /** The actor's cell, while the actor is live on this thread or arriving. */
   cell: Cell | undefined = undefined
   /**
-   * The ticket of the barrier that this thread sent behind all frames it forwarded, or 0. Its answer proves their
-   * delivery.
+   * The id of the barrier (an ordering marker) that this thread sent behind all frames that it forwarded to the actor,
+   * or 0. The answer to the barrier proves their delivery.
    */
   barrierTicket = 0
   /** The cell that accepts frames: the live actor, or its arriving copy. */

@@ -26,7 +26,10 @@ export interface HandoffFrame {
   readonly value: () => unknown
 }
 
-/** Decodes the HANDOFF frame that starts at word `base`. The bytes are borrowed, so `value` must be called at once. */
+/**
+ * Decodes the control message of an actor's move that starts at word `base`. The bytes are borrowed, so `value` must be
+ * called at once.
+ */
 export function readHandoff(
   core: MovingThread,
   address: Address,
@@ -101,7 +104,8 @@ export class Handoffs {
       case moveFrame.KNOWN:
         return routeOf(routes.of(address))?.recordOriginEpoch(epoch)
       case moveFrame.FENCED:
-        // This answers a resent fence, which subscribed this thread again. Only a route can unsubscribe, so create one.
+        // A resent ordering marker has subscribed this thread to the actor's moves again, after its route was deleted.
+        // Only a route can unsubscribe, so create one.
         if (kind === 'way' && routes.of(address).route === undefined) return this.#onMoved({ ...message, ticket: 0 })
         return routes.answered(address, kind, ticket, about, epoch)
       case moveFrame.ENDED:
@@ -140,12 +144,13 @@ export class Handoffs {
     if (!local) {
       const home = peers.lastReplacement(canonical.home)
       if (!this.#core.peers.hasLost(home)) return outbound.handoff(home, canonical, moveFrame.WHERE, 0, epoch, asker)
-      // The origin is lost, so only this thread can answer: it replaces the actor's last known thread.
+      // The actor's spawning thread is lost, so only this thread can answer: it replaces the actor's last known thread.
       if (route === undefined && takeover.isSettled && !this.#core.retirements.isReplacement)
         reply(moveFrame.ENDED, 0, 0)
       return
     }
-    // The route points at the asker, which does not have the actor: it stopped there while its origin was lost.
+    // The route points at the asking thread, which does not have the actor. So the actor stopped there, and the notice
+    // was lost with its spawning thread.
     const back = route?.phase === 'away' && route.threadId === asker && route.epoch === epoch && takeover.isSettled
     if (!back && !routes.isGone(canonical)) return
     reply(moveFrame.ENDED, 0, 0)
@@ -159,7 +164,7 @@ export class Handoffs {
     this.senders.marked(ticket)
   }
 
-  /** Handles a HANDOFF frame that was returned because its destination thread is lost. */
+  /** Handles a control message of an actor's move that was returned because its destination thread is lost. */
   returned(words: Int32Array, base: number): void {
     const { inbound, nodes } = this.#core
     const op = words[base + 4]! & 0xffff
@@ -173,11 +178,12 @@ export class Handoffs {
     const canonical = routes.of(address)
     if (location === platform.thread) return routeOf(canonical)?.outdated(epoch)
     if (takeover.hasEndedElsewhere(canonical)) return
-    // Ignore the update if this thread is the origin of a stopped actor, or hosts the actor itself.
+    // Ignore the location update if this thread spawned the actor and knows that it has stopped, or hosts it.
     if ((!revived && routes.isGone(canonical)) || (canonical.route === undefined && canonical.cell !== undefined))
       return
     const route = routes.routeTo(canonical)
-    // Third parties may repeat the location of a pending commit. Only the target can confirm that its copy is live.
+    // Other threads may repeat the target of an unconfirmed move. Only the target itself can confirm that the actor is
+    // live there.
     if (route.phase === 'given' && route.epoch === epoch && from !== location) return
     if (epoch > route.epoch) this.#core.retirements.moved(canonical, epoch, location)
     route.updateLocation(location, epoch)

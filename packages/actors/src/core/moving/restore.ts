@@ -145,7 +145,10 @@ async function load(
   }
 }
 
-/** Restores an actor's timers, watches, feed and pending self-calls. `isOld` is true if the data may be stale. */
+/**
+ * Restores an actor's timers, watches, published events and pending self-calls. `isOld` is true if the data may be
+ * stale.
+ */
 export function restoreRuntimeState(
   cell: Cell,
   { heard, timers, watching, calls, origin }: RuntimeStateWire,

@@ -46,9 +46,12 @@ export const steps: Readonly<Record<RoutePhase, Partial<Record<RouteStep, RouteP
 
 /** An action that a route requests from its thread. The thread performs effects in the order of their emission. */
 export type RouteEffect =
-  /** Send a fence to the stream's next hop, after all frames of the stream. */
+  /**
+   * Send a fence (an ordering marker) to thread `to`, behind all frames sent that way for the actor. The answer to the
+   * fence proves their delivery.
+   */
   | { do: 'fence'; to: number; stamp: number; kind: FenceKind; ticket: number }
-  /** Send the actor's location and epoch to a thread that may not know them. */
+  /** Send the actor's location and epoch (move count) to a thread that may not know them. */
   | { do: 'tell'; to: number; place: number; epoch: number }
   /**
    * Sent by the origin (the spawning thread): notify the actor's thread that the origin now sends frames there
@@ -75,7 +78,8 @@ export type RouteEffect =
 //   that the actor has stopped: the actor may have moved on, and notified only its origin.
 
 /**
- * Routing results that are not thread ids. HOLD: the frame must wait behind a fence. NOWHERE: the actor has stopped.
+ * Routing results that are not thread ids. HOLD: the frame must wait, as earlier frames to the moved actor may still be
+ * in transit. NOWHERE: the actor has stopped.
  */
 export const HOLD = -1
 export const NOWHERE = -2
@@ -85,50 +89,72 @@ export class Route<Held = unknown> {
   /** The thread that always knows the actor's location: the thread that spawned it, or that thread's replacement. */
   origin: number
   phase: RoutePhase = 'away'
-  /** The highest known epoch. The next field is the actor's thread in that epoch, which may have been lost since. */
+  /**
+   * The actor's highest known epoch (move count). The next field is its thread in that epoch, which may have been lost
+   * since.
+   */
   epoch: number
   threadId: number
   /**
-   * True if the actor is known to have moved, but not where to. Frames then go to the origin, which knows the location.
+   * True if the actor is known to have moved, but not where to. Frames then go to the thread that spawned it, which
+   * tracks its location.
    */
   guessed = false
-  /** The stream's next hop (this thread while the actor is here). `stamp` is the epoch by which it was chosen. */
+  /**
+   * The thread to which this thread sends the actor's frames (itself while the actor is here). `stamp` is the actor's
+   * move count when that hop was chosen.
+   */
   via: number
   stamp: number
-  /** True if all frames sent to `via` are known to have been delivered. */
+  /**
+   * True if all frames sent to the next hop (`via`) are known to have reached the actor, so that changing the hop
+   * cannot reorder them.
+   */
   clean: boolean
-  fence = 0 // the ticket of the unanswered fence, or 0
+  fence = 0 // the id of the unanswered ordering marker, or 0
   readonly held: Held[] = []
-  /** True if frames from other threads were forwarded since the stream was last known to be clean. */
+  /** True if this thread has forwarded other threads' frames to the actor, and their delivery is not confirmed yet. */
   hasForwarded = false
   /** The lost thread on the way to the actor, or -1. While set, frames are held until a new next hop is known. */
   blockedByLossOf = -1
-  /** True if the move was committed to an unreachable node. All frames are held until the outcome is known. */
+  /**
+   * True if the actor's move was committed to a node that is now unreachable. Frames for the actor are held until it is
+   * known whether the move succeeded.
+   */
   doubted = false
   used = false // true if a frame was routed since the last sweep for unused routes
   /**
-   * True if this thread replaced the origin and has yet to check that the actor is alive. The old origin may have
-   * received the only notice that the actor stopped.
+   * True if this thread replaced the one that spawned the actor, and has yet to check that the actor is alive. The old
+   * thread may have received the only notice that the actor stopped.
    */
   needsLivenessCheck = false
   /**
    * The epoch (move count) at which the actor last answered this route's fence, which confirmed its location; or -1.
    */
   confirmedEpoch = -1
-  /** The threads that have sent a fence and are notified of each move. The list moves with the actor. */
+  /**
+   * The threads that are notified of each move of the actor. A thread subscribes by sending the actor a fence (an
+   * ordering marker). The list moves with the actor.
+   */
   subscribers: number[] = []
   fences = 0
-  /** The epoch that the arriving actor will have. Frames stamped with this epoch belong to its mailbox. */
+  /**
+   * The epoch (move count) that the arriving actor will have here. Frames stamped with this epoch go into its mailbox.
+   */
   arrivingEpoch = 0
   /**
-   * The highest epoch by which the origin is known to route. The route is kept until this reaches the current epoch.
+   * The actor's latest move, by move count, that its spawning thread is known to route by. This route is kept until
+   * that thread has caught up with the current move.
    */
   originEpoch = 0
   /** By thread: the epoch of the last location update sent to it, so that no update is sent twice. */
   readonly notifiedEpochs = new Map<number, number>()
   readonly #emit: (effect: RouteEffect, of: Route<Held>) => void
 
-  /** Creates the route of a thread that knows nothing about the actor: any earlier frames went through the origin. */
+  /**
+   * Creates the routing state for an actor whose location this thread does not know. Any earlier frames went through
+   * `origin`, the thread that spawned the actor.
+   */
   constructor(self: number, origin: number, emit: (effect: RouteEffect, of: Route<Held>) => void) {
     this.self = self
     this.origin = origin
@@ -141,12 +167,16 @@ export class Route<Held = unknown> {
   get resident(): boolean {
     return this.phase === 'here' || this.phase === 'leaving'
   }
-  /** True if the origin is lost and has no replacement, or none yet, so no thread is sure to know the location. */
+  /**
+   * True if the thread that spawned the actor is lost and has no replacement, or none yet, so no thread is sure to know
+   * the actor's location.
+   */
   get isOrphan(): boolean {
     return this.origin < 0 || this.awaitsReplacement(this.origin)
   }
   /**
-   * True if none of this thread's frames is still in transit back to the actor here. The actor can move on only then.
+   * For an actor that has moved here: true once no frame that this thread sent to its old location is still on the way
+   * back. Only then can the actor move again.
    */
   get settled(): boolean {
     return this.via === this.self && this.fence === 0
@@ -155,8 +185,9 @@ export class Route<Held = unknown> {
   get target(): number {
     return this.resident ? this.self : this.threadId
   }
-  // A route queries the replacement instead of sending frames to it. Frames would join the replacement's stream, which
-  // may be waiting for this stream, whereas a query waits for nothing.
+  // A route asks a lost thread's replacement for the actor's location instead of sending frames through it. Frames
+  // could
+  // deadlock, as each thread may hold them until the other's are delivered; a query waits for nothing.
   /**
    * True if the actor's last known thread is lost and another thread has replaced it, so the location must be queried.
    */
@@ -165,7 +196,8 @@ export class Route<Held = unknown> {
     return !this.resident && self !== origin && ![threadId, self].includes(this.replacementOf(threadId))
   }
   /**
-   * For an actor that has arrived here, switches to local delivery, after a fence if earlier frames may be in transit.
+   * For an actor that has moved here, switches to local delivery. If frames sent to its old location may be in transit,
+   * first sends a fence (an ordering marker) behind them.
    */
   settle(): void {
     if (!this.resident || this.fence !== 0 || this.via === this.self || this.blockedByLossOf >= 0) return
@@ -181,11 +213,15 @@ export class Route<Held = unknown> {
 
   // ── the stream ──────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Returns the next hop for a frame from this thread: another thread, this thread (deliver it locally), or HOLD. */
+  /**
+   * Returns the next hop for a frame that this thread sends to the actor: another thread, this thread (deliver it
+   * locally), or HOLD (buffer it for now).
+   */
   send(): number {
     if (this.fence !== 0 || this.blockedByLossOf >= 0 || this.doubted) return HOLD
     const to = this.target
-    // A replacement may know only that the actor was about to move to the lost thread.
+    // The actor's location is unknown: its thread is lost, or this thread replaces a lost one that the actor was only
+    // about to move to.
     if (this.isLost(to) || (to === this.self && !this.resident)) {
       this.blockedByLossOf = to
       this.ask()
@@ -193,7 +229,8 @@ export class Route<Held = unknown> {
     }
     const retires = to !== this.self && this.isRetiring(to, this.confirmedEpoch === this.epoch)
     if (retires || this.via !== to || this.stamp !== this.epoch) {
-      // If the actor was on a retiring thread, the answer to the fence gives its current location.
+      // Send an ordering marker along the old hop first. Its answer proves delivery of the earlier frames, and gives
+      // the actor's location if its thread is shutting down.
       if (!this.clean || retires) {
         this.#sendFence('way')
         return HOLD
@@ -205,14 +242,17 @@ export class Route<Held = unknown> {
     return to
   }
 
-  /** Like `send`, for a frame received from thread `from`, which routed it by the epoch `stamp`. May return NOWHERE. */
+  /**
+   * Returns the next hop for a frame received from thread `from`, which routed it by the actor's move count `stamp`.
+   * HOLD: buffer the frame. NOWHERE: the actor has stopped.
+   */
   forward(stamp: number, from: number): number {
-    // The actor's thread would not send the frame back to the origin, so the actor stopped there while its origin was
-    // lost.
+    // A frame that comes back from the actor's thread to its spawning thread (`origin`) shows that the actor has
+    // stopped, and that the notice was lost with an earlier origin.
     const cameBack = this.self === this.origin && this.phase === 'away' && from === this.threadId
     if (cameBack && stamp === this.epoch) return NOWHERE
-    // Without an origin, routes are kept until the actor stops. A stamp newer than this route thus means that it has
-    // stopped.
+    // Once an actor's spawning thread is lost for good, routes are kept until the actor stops. So a frame routed by a
+    // later move than this route knows means that it has stopped.
     if (this.origin < 0 && this.phase === 'away' && stamp > this.epoch) return NOWHERE
     if (this.resident ? stamp >= this.epoch : this.phase === 'arriving' && stamp === this.arrivingEpoch)
       return this.self
@@ -235,22 +275,23 @@ export class Route<Held = unknown> {
     this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind, ticket: this.fence }, this)
   }
   #notifyLocation(to: number): void {
-    // `to` is negative if a lost origin has no replacement. An unconfirmed commit may fail, so it is not announced.
+    // `to` is negative if the actor's spawning thread is lost for good. An unconfirmed move may fail, so it is not
+    // announced.
     if (to < 0 || to === this.self || this.phase === 'given' || this.notifiedEpochs.get(to) === this.epoch) return
     this.notifiedEpochs.set(to, this.epoch)
     this.#emit({ do: 'tell', to, place: this.threadId, epoch: this.epoch }, this)
   }
 
   /**
-   * Handles a fence from thread `from` that has reached the actor, so all frames before it have been delivered. Returns
-   * the kind of the answer. An `end` fence is answered as `way` while the origin still routes by an older epoch.
-   * Otherwise frames could loop from the fencing thread to the origin and back.
+   * Handles a fence (an ordering marker) from thread `from` that has reached the actor, and returns the kind of the
+   * answer: `way` subscribes `from` to the actor's moves, `end` unsubscribes it. `end` is answered as `way` while the
+   * actor's spawning thread still routes to an older location. Otherwise frames could loop between the two.
    */
   answerFence(kind: FenceKind, from: number): FenceKind {
     if (kind === 'mark' || from === this.self) return kind
     if (kind === 'end' && (this.isOrphan || !this.#originFollows)) return 'way'
     if (kind === 'end') this.#unsubscribe(from)
-    // The origin is notified of each move anyway, and would never unsubscribe.
+    // The actor's spawning thread is notified of each move anyway, and would never unsubscribe.
     else if (from !== this.origin && !this.isLost(from) && !this.subscribers.includes(from)) this.subscribers.push(from)
     return kind
   }
@@ -258,7 +299,7 @@ export class Route<Held = unknown> {
     const at = this.subscribers.indexOf(thread)
     if (at >= 0) this.subscribers.splice(at, 1)
   }
-  /** Records that the origin routes its stream by this epoch. */
+  /** Records that the actor's spawning thread now sends frames to where the actor is after move number `epoch`. */
   recordOriginEpoch(epoch: number): void {
     if (epoch > this.originEpoch) this.originEpoch = epoch
   }
@@ -266,7 +307,10 @@ export class Route<Held = unknown> {
     return (this.self === this.origin ? this.stamp : this.originEpoch) >= this.epoch
   }
 
-  /** Handles the answer to this stream's fence, which carries the actor's location and epoch. */
+  /**
+   * Handles the answer to this route's fence (an ordering marker): all earlier frames have reached the actor, which is
+   * on thread `location` after `epoch` moves.
+   */
   answered(ticket: number, kind: FenceKind, location: number, epoch: number): void {
     if (ticket !== this.fence) return
     this.fence = 0
@@ -304,8 +348,8 @@ export class Route<Held = unknown> {
     if (doubted) this.#emit({ do: 'flush' }, this) // send the held frames before any later frame
   }
   /**
-   * Handles a sign that the actor was on this thread in an epoch that this route does not know. The actor has stopped
-   * or moved on since, and its route was deleted. This route is older still, so it asks the origin.
+   * Handles evidence that the actor was on this thread after a move (`epoch`) that this route does not know. The actor
+   * has stopped or moved on since, so the route asks the spawning thread where it is.
    */
   outdated(epoch: number): void {
     const { phase, self, origin } = this
@@ -317,13 +361,16 @@ export class Route<Held = unknown> {
     this.ask()
   }
   /**
-   * True if `ticket` is this stream's fence, which has looped back to this thread while the actor is elsewhere. All
-   * frames before the fence have then come back too.
+   * True if `ticket` identifies this route's fence (an ordering marker), which has looped back to this thread while the
+   * actor is elsewhere. All frames sent before it have then come back too.
    */
   isBack(ticket: number): boolean {
     return this.phase === 'away' && this.fence === ticket
   }
-  /** Switches the stream to the latest known location, after a fence if the stream is not clean. */
+  /**
+   * Redirects the actor's frames to its latest known location. If earlier frames may be in transit on the old hop,
+   * first sends an ordering marker behind them.
+   */
   #followLocation(): void {
     if (this.phase !== 'away' || this.fence !== 0 || this.stamp === this.epoch || this.isLost(this.threadId)) return
     if (this.awaitsReplacement(this.via)) return // frames returned from the lost thread go first
@@ -353,7 +400,8 @@ export class Route<Held = unknown> {
       if (this.subscribers.length === 0) this.#emit({ do: 'forget' }, this)
       return false
     }
-    // The origin and its designated replacement keep the route, once they are sure that the actor is alive.
+    // The actor's spawning thread and its designated replacement keep the route, once they are sure that the actor is
+    // alive.
     const isOrigin = this.self === this.origin
     if (this.takesOver(this.origin) || (isOrigin && !this.needsLivenessCheck)) return false
     if (isOrigin) {
@@ -372,10 +420,13 @@ export class Route<Held = unknown> {
   ask(): void {
     const { self, epoch, guessed, blockedByLossOf, needsLookup } = this
     const to = this.replacementOf(this.threadId)
-    // A replacement does not query itself: it waits for the reports of all other threads.
+    // A lost thread's replacement does not ask itself where the actor is: it waits for the other threads' reports.
     if (to !== self && (guessed || (blockedByLossOf >= 0 && needsLookup))) this.#emit({ do: 'ask', to, epoch }, this)
   }
-  /** Resumes a stream that waits because of a lost thread, if the location or the replacement is now known. */
+  /**
+   * Resumes sending the frames that wait because a thread on their way was lost, if the actor's location or that
+   * thread's replacement is now known.
+   */
   #resumeAfterLoss(): void {
     if (this.blockedByLossOf < 0) return
     const { target, via } = this
@@ -419,7 +470,10 @@ export class Route<Held = unknown> {
     this.#switchTo(to)
     this.subscribers = []
   }
-  /** On the source: the target was lost before it read the commit, so the local copy is live again, one epoch later. */
+  /**
+   * On the source of a move: the target was lost before it read the commit, so the actor is live here again. This
+   * counts as one more move.
+   */
   returned(): void {
     this.#step('returned')
     this.doubted = false
@@ -431,14 +485,17 @@ export class Route<Held = unknown> {
     this.#notifyLocation(this.origin)
   }
 
-  /** On the target: accepts an offer. Returns false if the offer is stale. */
+  /** On the target of a move: accepts the source's offer of the actor. Returns false if the offer is stale. */
   offered(epoch: number): boolean {
     if (this.phase !== 'away' || epoch <= this.epoch) return false
     this.#step('offered')
     this.arrivingEpoch = epoch
     return true
   }
-  /** On the target: the actor is now live here. Notifies the source, the origin and the subscribers. */
+  /**
+   * On the target of a move: the actor is now live here. Notifies the source, the thread that spawned the actor, and
+   * the threads that subscribe to its moves.
+   */
   committed(epoch: number, subscribers: readonly number[], source: number): void {
     this.#step('committed')
     this.guessed = false
@@ -469,7 +526,10 @@ export class Route<Held = unknown> {
     }
     if (this.via === thread || this.target === thread) this.blockedByLossOf = thread
   }
-  /** Resends the outstanding fence, which may have been lost with a thread. */
+  /**
+   * Resends the unanswered fence (an ordering marker behind this thread's frames), which may have been lost with a
+   * thread.
+   */
   resendFence(): void {
     if (this.fence === 0) return
     this.#emit({ do: 'fence', to: this.via, stamp: this.stamp, kind: 'way', ticket: this.fence }, this)
@@ -479,26 +539,27 @@ export class Route<Held = unknown> {
     if (this.origin === thread) {
       this.origin = replacement
       this.needsLivenessCheck = replacement === this.self
-      this.#unsubscribe(replacement) // the origin is notified anyway
+      this.#unsubscribe(replacement) // the spawning thread's replacement is notified of moves anyway
       const { self, via, stamp, epoch } = this
       if (replacement === self && via !== self && stamp === epoch) this.#emit({ do: 'known', to: via, epoch }, this)
     }
     this.#resumeAfterLoss()
   }
   /**
-   * Asks the origin after the actor's last known thread was lost without a replacement, as the actor may have left it
-   * earlier. Returns false if there is no origin to ask.
+   * Asks the actor's spawning thread for its location, after its last known thread was lost without a replacement: the
+   * actor may have left earlier. Returns false if there is no such thread to ask.
    */
   askOriginAfterLoss(): boolean {
     const { self, origin } = this
     if (this.phase !== 'away' || origin === self || origin < 0 || this.isLost(origin)) return false
-    this.#notifyLocation(origin) // the origin may not know of the latest move
+    this.#notifyLocation(origin) // the spawning thread may not know of the latest move
     this.guessed = true
     this.#askOrigin(this.epoch)
     return true
   }
   /**
-   * Handles the loss of the origin without a replacement. Frames sent through the origin have been returned or lost.
+   * Handles the loss, without a replacement, of the thread that spawned the actor. Frames sent through that thread have
+   * been returned or lost.
    */
   orphaned(): void {
     const { origin } = this
@@ -519,7 +580,7 @@ export class Route<Held = unknown> {
   }
   /**
    * True if the thread is shutting down gracefully, so frames must take another route. The second argument is true if
-   * the actor has answered a fence from that thread.
+   * the actor has confirmed that it is on that thread.
    */
   protected isRetiring(_thread: number, _isConfirmed: boolean): boolean {
     return false

@@ -27,7 +27,10 @@ import { LiveRoute, routeOf } from './live-route.ts'
 import type { MovingThread } from './thread.ts'
 import { type RouteEffect, HOLD, NOWHERE, type Route } from './route.ts'
 
-/** The maximum number of frames held for one actor, in addition to those in its lane. */
+/**
+ * The maximum number of frames buffered for one moved actor while its next hop is unsettled, in addition to those in
+ * the queue between the threads.
+ */
 const MAX_HELD_FRAMES = 65_536
 /** The interval between sweeps for unused routes. */
 const SWEEP_INTERVAL_MS = 1_000
@@ -36,8 +39,8 @@ export class Routes extends MovedAddresses {
   declare protected readonly core: MovingThread
   readonly #all = new Set<LiveRoute>()
   /**
-   * The routes that may have forwarded frames in transit, held frames or an unanswered fence. A flush sends a barrier
-   * along each, and removes the idle ones.
+   * The routes to moved actors that may have undelivered frames: forwarded, held, or ahead of an unanswered ordering
+   * marker. A flush confirms delivery along each, and removes the idle ones.
    */
   readonly busy = new Set<LiveRoute>()
   #isSweepScheduled = false
@@ -60,7 +63,8 @@ export class Routes extends MovedAddresses {
     if (this.core.peers.hasNoReplacement(address.home)) route.orphaned()
     else if (this.core.peers.awaitsReplacement(route.target)) route.lost(route.target)
     if (cell !== undefined) route.begin((route.cell = cell).extra?.epoch ?? 0)
-    // A replacement of the origin knows the actor only from reports, so it must check that the actor is alive.
+    // A thread that replaces the actor's spawning thread knows the actor only from reports, so it must check that it is
+    // alive.
     else route.needsLivenessCheck = route.origin === route.self && address.home !== route.self
     this.scheduleSweep()
     return route
@@ -108,8 +112,8 @@ export class Routes extends MovedAddresses {
     return true
   }
   /**
-   * Holds a frame until its route is open. If the actor's move to an unreachable node is unconfirmed, an ask fails at
-   * once instead, unless it is for a keyed actor or its router.
+   * Buffers a frame until the moved actor's next hop is known. If its move to an unreachable node is unconfirmed, an
+   * ask fails at once instead, unless it is for a keyed (virtual) actor or its router.
    */
   #hold(route: LiveRoute, heldFrame: HeldFrame): void {
     if (route.doubted && !this.core.groups.isKeyed(route) && frame.kindIn(wordsOf(heldFrame)[1]!) === frame.ASK)
@@ -188,7 +192,8 @@ export class Routes extends MovedAddresses {
   }
 
   /**
-   * Sends a barrier to the actor. Thread `to` receives `ticket` once this thread's earlier frames have been delivered.
+   * Sends a barrier (an ordering marker) to the actor. Thread `to` receives `ticket` once this thread's earlier frames
+   * to the actor have been delivered.
    */
   sendBarrier(anyAddress: Address, to: number, ticket: number): void {
     const route = routeOf(this.of(anyAddress))
@@ -196,13 +201,17 @@ export class Routes extends MovedAddresses {
     this.dispatch(anyAddress, fenceFrame(anyAddress, 'mark', to, ticket))
   }
 
-  /** Answers a fence that has reached its actor, or the thread on which the actor stopped. */
+  /**
+   * Answers a fence (an ordering marker from thread `fencer`) that has reached its actor, or the thread on which the
+   * actor stopped. The answer confirms delivery of all frames before it.
+   */
   answerFence(address: Address, kind: FenceKind, fencer: number, ticket: number): void {
     const route = routeOf(address)
     const core = this.core
     const self = core.platform.thread
     const ended = route === undefined && address.cell === undefined && kind !== 'mark'
-    // If the actor has no origin, the fencing thread must stay subscribed: it could not find the actor again.
+    // If the actor's spawning thread is lost, the sender must stay subscribed to its moves: it could not find the actor
+    // again.
     const defaultAnswer = kind === 'end' && this.isOrphan(address) ? 'way' : kind
     const answer: FenceAnswer = ended ? 'gone' : (route?.answerFence(kind, fencer) ?? defaultAnswer)
     if (answer === 'end') this.scheduleSweep()
@@ -210,7 +219,10 @@ export class Routes extends MovedAddresses {
     if (fencer !== self) core.outbound.handoff(fencer, address, FENCED, ticket, epoch, self, { kind: answer })
     else this.answered(address, answer, ticket, self, epoch)
   }
-  /** Handles this thread's own fence when it has looped back while the actor is elsewhere. Returns true if it has. */
+  /**
+   * Handles this thread's own fence (an ordering marker) if it has looped back while the actor is elsewhere. Returns
+   * true if it has.
+   */
   isBack(address: Address, kind: FenceKind, fencer: number, ticket: number): boolean {
     const route = routeOf(address)
     if (fencer !== this.core.platform.thread || kind === 'mark' || route?.isBack(ticket) !== true) return false
@@ -245,7 +257,10 @@ export class Routes extends MovedAddresses {
     held.splice(0, sentCount) // in one step, as there may be very many
   }
 
-  /** Lets local sends go directly into the mailbox if the route is settled and holds no frames. */
+  /**
+   * Lets local sends go directly into the mailbox of an actor that has moved here, once no earlier frame of this thread
+   * is held or in transit.
+   */
   settled(route: LiveRoute): void {
     if (!route.resident || !route.settled || route.held.length > 0) return
     route.address.cell = route.cell
@@ -279,11 +294,14 @@ export class Routes extends MovedAddresses {
     this.settled(route)
   }
 
-  /** Handles the end of an actor on this thread: notifies its origin and its subscribers. */
+  /**
+   * Handles the end of an actor on this thread: notifies the thread that spawned it, and those that subscribe to its
+   * moves.
+   */
   finished(address: Address): void {
     const { local } = address
     const route = routeOf(address)
-    // An actor revived from a lost thread has a canonical address even without a route.
+    // An actor revived from a lost thread has an entry in the table of moved addresses even without a route.
     if (route === undefined && local) return this.removeCanonical(address)
     const { takeover, nodes, peers } = this.core
     takeover.endedHere(address)
@@ -293,8 +311,8 @@ export class Routes extends MovedAddresses {
     this.ended(address)
   }
   /**
-   * Handles another thread's report that the actor has stopped, and returns true if it has. If the actor is live here,
-   * its origin wrongly considers it lost, and is corrected.
+   * Handles another thread's report that the actor has stopped, and returns true if it has. If the actor is in fact
+   * live here, corrects the thread responsible for it, which considers it lost.
    */
   endedElsewhere(anyAddress: Address): boolean {
     const address = this.of(anyAddress)

@@ -15,17 +15,26 @@ import { FLUSH, FLUSHED, MARK, SETTLED } from '../frames/move-frame.ts'
 import type { HeldFrame } from '../frames/frame.ts'
 import type { MovingThread } from './thread.ts'
 
-/** The answers that are outstanding for one flush: a round of this thread, or a request from another thread. */
+/**
+ * The outstanding answers of one flush, which confirms that a thread's earlier frames have been delivered. This thread
+ * or another may have started it.
+ */
 interface PendingFlush {
   readonly threads: Set<number>
-  /** The number of outstanding barriers. It is negative if barriers are answered before they have been counted. */
+  /**
+   * The number of unanswered barriers (ordering markers) of this flush. It is negative if some are answered before they
+   * have been counted.
+   */
   barriers: number
   counted: boolean
-  /** The ticket of the barriers, if they were resent after a thread was lost. */
+  /** The new id of this flush's barriers (ordering markers), if they were resent after a thread was lost. */
   resentTicket?: number
   /** The thread that requested the flush, and its ticket. Undefined if this thread started the flush. */
   readonly to: { readonly thread: number; readonly ticket: number } | undefined
-  /** The completion callback of a single flush that is not part of a round. */
+  /**
+   * Called when the frames sent to one thread have been delivered. Set only for a single flush, which is not part of a
+   * round over all threads.
+   */
   readonly end?: () => void
 }
 
@@ -36,8 +45,8 @@ export interface FlushPort<Actor> {
   askFlush(thread: number, ticket: number): void
   answerFlush(thread: number, ticket: number): void
   /**
-   * Sends a barrier on each stream that has forwarded frames in transit, or held frames, and returns the count.
-   * `includeOwn` adds the streams with an outstanding fence of this thread.
+   * Sends a barrier (an ordering marker) to each actor for which this thread has held or forwarded frames undelivered,
+   * and returns the count. `includeOwn` adds the actors to which its own frames are still being confirmed.
    */
   mark(ticket: number, includeOwn: boolean): number
   /**
@@ -50,7 +59,9 @@ export class FlushRounds<Actor> {
   readonly #port: FlushPort<Actor>
   readonly pendingFlushes = new Map<number, PendingFlush>()
   tickets = 0
-  /** Maps the ticket of barriers resent after a thread loss to the ticket of their flush. */
+  /**
+   * Maps the new id of ordering markers that were resent after a thread loss to the id of the flush that awaits them.
+   */
   #resentTickets: Map<number, number> | undefined = undefined
   round = 0
   leaving: [Actor, number][] = []
@@ -60,7 +71,10 @@ export class FlushRounds<Actor> {
     this.#port = port
   }
 
-  /** Adds an actor that has moved to thread `to` to the next round, and starts that round if none is running. */
+  /**
+   * Adds an actor that has moved to thread `to` to the next flush round, which confirms delivery of the messages that
+   * it sent from here. Starts that round if none is running.
+   */
   left(actor: Actor, to: number): void {
     this.next.push([actor, to])
     if (this.round === 0) this.#startRound()
@@ -84,7 +98,7 @@ export class FlushRounds<Actor> {
     this.#port.askFlush(thread, ticket)
   }
 
-  /** Handles a flush request from another thread. */
+  /** Handles another thread's request to confirm that all frames it has sent here have reached their actors. */
   asked(thread: number, requestTicket: number): void {
     const ticket = ++this.tickets
     const pending: PendingFlush = {
@@ -115,7 +129,8 @@ export class FlushRounds<Actor> {
     this.#check(ticket, pending)
   }
   /**
-   * Handles the loss of a thread: stops waiting for it, drops its requests, and resends barriers that it may have held.
+   * Handles the loss of a thread: stops waiting for it, drops its flush requests, and resends the ordering markers that
+   * may have been lost with it.
    */
   lost(thread: number): void {
     for (const [ticket, pending] of [...this.pendingFlushes]) {
@@ -164,14 +179,17 @@ export class SenderFence<Target, Held> {
   readonly #ask: (target: Target, ticket: number) => void
   readonly #release: (target: Target, held: Held[]) => void
   readonly held = new Map<number, { target: Target; held: Held[]; after: (() => void)[] }>()
-  /** By target (`keyOf`): the ticket of the barrier whose answer releases the frames held for that target. */
+  /**
+   * By recipient (`keyOf`): the id of the ordering marker that the moved actor's old thread sends it. The answer
+   * releases the frames held for that recipient.
+   */
   readonly tickets = new Map<unknown, number>()
   readonly #keyOf: (target: Target) => unknown
   last = 0
 
   /**
-   * `ask` requests a barrier to a target. `release` sends the frames held for a target. `keyOf` must return the same
-   * key for all values that denote the same target.
+   * `ask` has the moved actor's old thread send an ordering marker to a recipient. `release` sends the frames held for
+   * a recipient. `keyOf` must return the same key for all values that denote the same recipient.
    */
   constructor(
     from: number,
@@ -186,7 +204,8 @@ export class SenderFence<Target, Held> {
   }
 
   /**
-   * True if frames to the target must be passed to `hold`, because earlier ones from the old thread may be in transit.
+   * True if a moved actor's frames to `target` must be passed to `hold`, because earlier ones from its old thread may
+   * be in transit.
    */
   holds(target: Target): boolean {
     const ticket = this.tickets.get(this.#keyOf(target))
@@ -196,8 +215,8 @@ export class SenderFence<Target, Held> {
     this.#heldFor(target).held.push(frame)
   }
   /**
-   * Calls `run` after all frames to the target that are held or in transit from the old thread. Requires
-   * `holds(target)`.
+   * Calls `run` after all of a moved actor's frames to `target` that are held, or in transit from its old thread.
+   * Requires `holds(target)`.
    */
   after(target: Target, run: () => void): void {
     this.#heldFor(target).after.push(run)
@@ -213,7 +232,10 @@ export class SenderFence<Target, Held> {
     return this.held.get(ticket)!
   }
 
-  /** Releases the frames held for a target, which has now received all frames sent from the old thread. */
+  /**
+   * Releases a moved actor's held frames for one recipient, which has now received all that the actor sent from its old
+   * thread.
+   */
   marked(ticket: number): void {
     const found = this.held.get(ticket)
     if (found === undefined) return
@@ -238,12 +260,18 @@ type Fence = SenderFence<Address, HeldFrame>
 export class SenderFences {
   readonly #core: MovingThread
   readonly #rounds: FlushRounds<Address>
-  /** For each outstanding barrier ticket, the sender fence and the target that it belongs to. */
+  /**
+   * By id of an unanswered ordering marker: the moved actor's buffer of outgoing frames, and the recipient whose frames
+   * the answer releases.
+   */
   readonly #barriers = new Map<
     number,
     { readonly senderFence: Fence; readonly ticket: number; readonly target: Address }
   >()
-  /** The actors that have moved here and are not yet settled. Some may have stopped since. */
+  /**
+   * The actors that have moved here, and whose messages from their old thread may still be in transit. Some may have
+   * stopped since.
+   */
   readonly #fences = new Map<ActorId, { readonly senderFence: Fence; readonly cell: Cell }>()
   #tickets = 0
 
@@ -251,7 +279,8 @@ export class SenderFences {
     this.#core = core
     const { routes, outbound } = core
     this.#rounds = new FlushRounds<Address>({
-      // A main thread may be blocked for ever, so it is asked only if it was sent a message since the last round.
+      // A main thread may be blocked for ever, so it is asked to confirm delivery only if it was sent a message since
+      // the last flush.
       others: () =>
         [...core.others(), ...core.nodes.met].filter(to => !core.threadIds.isMain(to) || outbound.takeAddressed(to)),
       askFlush: (thread, ticket) => {
@@ -284,7 +313,10 @@ export class SenderFences {
     })
   }
 
-  /** The number of outstanding flushes, fences and barriers; 0 once all moved actors are settled. */
+  /**
+   * The number of outstanding delivery confirmations for actors that moved to or from this thread; 0 once all may send
+   * freely.
+   */
   get pending(): number {
     return this.#rounds.pendingFlushes.size + this.#fences.size + this.#barriers.size
   }
@@ -338,8 +370,7 @@ export class SenderFences {
   }
 
   /**
-   * Calls `then` once the frames that this recently moved actor has sent, and that its sender fence holds, have gone
-   * out.
+   * Calls `then` once the messages of this recently moved actor that are held back to keep their order have been sent.
    */
   afterHeld({ address }: Cell, then: () => void): void {
     const held = [...(this.#fences.get(address.id)?.senderFence.held.values() ?? [])]
@@ -362,14 +393,15 @@ export class SenderFences {
     const { senderFence, cell } = found
     this.#fences.delete(id)
     cell.extra!.senderFence = undefined
-    // A barrier may have been lost with a thread, and would stay pending for ever.
+    // An ordering marker may have been lost with a thread, and would stay pending for ever.
     for (const [mark, barrier] of this.#barriers) if (barrier.senderFence === senderFence) this.#barriers.delete(mark)
     senderFence.settled()
     this.#core.handoffs.departures.tryStartMove(cell)
   }
 
   /**
-   * Handles the loss of a thread: requests the outstanding barriers again, and settles the actors that came from it.
+   * Handles the loss of a thread: requests the unanswered ordering markers again, and lets the actors that moved here
+   * from it send freely.
    */
   lost(thread: number): void {
     this.#rounds.lost(thread)

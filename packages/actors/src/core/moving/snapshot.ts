@@ -23,7 +23,7 @@ import { Moment } from '../values/local-numbers.ts'
 import { METHOD_SHIFT, TIMED } from '../frames/message.ts'
 import { threadOf } from './thread.ts'
 
-/** A pending call of an actor to itself: a due timer, the end of a watched actor, or the result of a pipe. */
+/** A pending call of an actor to itself: a due timer, the end of a watched actor, or the result of a piped promise. */
 type CallData = [timer: number] | [watched: ActorRef] | [method: string, args: unknown[]]
 
 /**
@@ -35,7 +35,7 @@ export interface RuntimeStateWire {
   readonly timers: TimerData[]
   readonly watching: WatchData[]
   readonly calls: CallData[]
-  /** The moment from which the actor measures elapsed time. */
+  /** The actor's start time, from which `ctx.elapsed()` counts. */
   readonly origin: Moment | undefined
 }
 
@@ -82,7 +82,7 @@ export function pack(cell: Cell, { to, isAutomatic }: MoveRequest): PackedActor 
     if (isAutomatic) refuseLoss(cell)
     return snapshot
   } catch (error) {
-    entries.undo() // the move has failed, so take back the channel ends that were serialized
+    entries.undo() // the move has failed, so take back the ends of Go-style channels that were serialized
     throw error
   }
 }
@@ -177,8 +177,8 @@ export function runtimeStateOf(cell: Cell): RuntimeStateWire {
 }
 
 /**
- * Encodes the actor's feed and subscriptions as a call to a reserved method name. Release 8 accepts such a call, and
- * has no other field that could hold the data.
+ * Encodes the actor's published events and its subscriptions as a call to a reserved method name. Nodes of protocol
+ * release 8 accept such a call, and have no other field that could hold the data.
  */
 function feedOf(extra: Cell['extra']): CallData[] {
   if (extra?.feed === undefined && extra?.subscriptions === undefined) return []

@@ -26,7 +26,7 @@ export interface MovingThread extends SupervisionThread {
   checkClosed(): void
   /** Returns all other live threads of this node. */
   others(): number[]
-  /** Records that another thread has forwarded an ask of this thread to the actor `to`. */
+  /** Records that another thread has forwarded this thread's pending ask, with id `number`, to the actor `to`. */
   forwarded(number: number, to: Address): void
 
   readonly checkpoints: SupervisionThread['checkpoints'] & {
@@ -39,7 +39,10 @@ export interface MovingThread extends SupervisionThread {
     returned(cell: Cell): void
   }
   readonly feeds: SupervisionThread['feeds'] & {
-    /** Restores an arriving actor's feed and its subscriptions to other feeds. */
+    /**
+     * Restores an arriving actor's feed (the events that it publishes, and their subscribers) and its subscriptions to
+     * other actors' feeds.
+     */
     take(cell: Cell, data: never, isOld: boolean): void
   }
   readonly names: SupervisionThread['names'] & {
@@ -50,8 +53,8 @@ export interface MovingThread extends SupervisionThread {
   }
   readonly stalls: SupervisionThread['stalls'] & {
     /**
-     * Flags the remote threads involved in a move that the hub did not see, so that the hub allows for them if their
-     * node fails.
+     * On a main thread: tells the hub (the node's networking thread) that an actor related to these threads' nodes
+     * moves in or out. If such a node fails, the hub then cannot answer in this thread's place.
      */
     noteGuest(...threads: number[]): void
   }
@@ -67,7 +70,7 @@ export interface MovingThread extends SupervisionThread {
     bind(cell: Cell): void
   }
   readonly groups: SupervisionThread['groups'] & {
-    /** True if the route leads to a keyed actor or to a router of keyed actors. */
+    /** True if the route leads to a keyed actor (a virtual actor, addressed by key) or to a router of such actors. */
     isKeyed(route: LiveRoute): boolean
   }
   readonly calls: SupervisionThread['calls'] & {
@@ -84,7 +87,10 @@ export interface MovingThread extends SupervisionThread {
     readonly met: readonly number[]
     /** All other threads in the cluster that may host actors. */
     readonly everywhere: readonly number[]
-    /** `bounced` handles the hub's marker that every frame this thread sent to a lost node has come back. */
+    /**
+     * `bounced` handles the networking thread's notice that it has returned every frame that this thread sent to a lost
+     * node.
+     */
     readonly losses: { bounced(ticket: number): void }
   }
   readonly takeover: SupervisionThread['takeover'] & TakeoverForMoves
@@ -105,7 +111,7 @@ interface TakeoverForMoves {
   endedHere(address: Address): void
   endedElsewhere(address: Address): void
   hasEndedElsewhere(address: Address): boolean
-  /** True if this thread knows of no takeover in progress that could revive an actor. */
+  /** True if this thread knows of no lost thread whose actors may still be revived by its replacement. */
   readonly isSettled: boolean
 }
 
@@ -113,15 +119,18 @@ interface TakeoverForMoves {
 interface RetirementsForMoves {
   has(thread: number): boolean
   /**
-   * True if the thread's node was already leaving when first seen. Messages then go only to actors confirmed to be
-   * there.
+   * True if the thread's node was already leaving the cluster when this thread learned of it. Messages then go there
+   * only for actors that are confirmed to be there.
    */
   isStrange(thread: number): boolean
   /**
    * True if the thread is retiring or its node is leaving, so an actor must be located before a message is sent there.
    */
   avoids(thread: number): boolean
-  /** True if this thread will replace `thread` as an origin, and so must keep the routes of actors spawned there. */
+  /**
+   * True if this thread will replace `thread` when that shuts down, and so must track the locations of the actors
+   * spawned there.
+   */
   inherits(thread: number): boolean
   readonly isReplacement: boolean
   /**

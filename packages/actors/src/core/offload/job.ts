@@ -24,7 +24,7 @@ export interface Job {
    * sent separately in `beside` appear here as undefined.
    */
   readonly args: readonly unknown[] | PackedBytes
-  /** True if the packed value is the only argument rather than a list. */
+  /** True if the serialized `args` hold the call's only argument itself, rather than a list of arguments. */
   readonly single: boolean
   readonly beside: readonly ByteArgument[]
   /** The number of bytes copied for the job's arguments, which counts against the limit of the pool's queue. */
@@ -64,7 +64,10 @@ export function jobOf({ url, name }: OffloadValue, callerArgs: readonly unknown[
   return { url, name, args: packed ?? args, single, beside, bytes }
 }
 
-/** Removes the MovedBytes arguments from the list, and returns them with their indices. */
+/**
+ * Returns the arguments that the caller marked with `moved()` for zero-copy transfer, with their indices, and sets them
+ * to undefined in `args`.
+ */
 function extractMoved(args: unknown[]): TransferredArgument[] {
   const found: TransferredArgument[] = []
   for (let at = 0; at < args.length; at++) {
@@ -134,7 +137,7 @@ export function packedError(error: unknown, codec: FrameCodec): PackedBytes {
   }
 }
 
-/** Returns the caller's result from an outcome, or throws the outcome's error. */
+/** Decodes what a pool thread sent back: returns the offloaded function's result, or throws its error. */
 export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): unknown {
   switch (outcome.kind) {
     case 'value':
@@ -150,7 +153,7 @@ export function resultOf(outcome: JobOutcome, name: string, codec: FrameCodec): 
   }
 }
 
-/** Returns the buffers of a job or an outcome, as a transfer list. */
+/** Returns the ArrayBuffers in a message to or from a pool thread, as the transfer list for `postMessage`. */
 export function buffersOf(message: Job | JobOutcome): ArrayBuffer[] {
   if ('args' in message) {
     const beside = message.beside.map(({ buffer }) => buffer)

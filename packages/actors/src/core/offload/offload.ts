@@ -37,7 +37,10 @@ export function defineOffload(url: string, name: string, work: Work): OffloadVal
   return value
 }
 
-/** Returns this thread's definition, or undefined if the module has not defined it. Throws if it is defined twice. */
+/**
+ * Returns the function that the module `url` has declared with `offload()` under `name` on this thread, if any. Throws
+ * if it is declared twice.
+ */
 export function definedOffload({
   url,
   name,

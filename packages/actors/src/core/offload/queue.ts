@@ -9,7 +9,7 @@ import { MailboxFull } from '../errors.ts'
 import type { Job, JobOutcome } from './job.ts'
 import type { FrameCodec, SystemLimits } from '../platform.ts'
 
-/** The platform's thread pool for offloaded functions. */
+/** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
 export interface Offloading {
   /** The codec for arguments and results. Pool threads have no actor system, so it rejects refs and channel ends. */
   readonly codec: FrameCodec
@@ -25,7 +25,7 @@ export interface Offloading {
 export class QueuedRun {
   readonly job: Job
   readonly outcome: Promise<JobOutcome>
-  /** Aborts the active run; undefined while the run is queued. */
+  /** Aborts the function call while a pool thread executes it; undefined while the call still waits in the queue. */
   abort: AbortController | undefined = undefined
   before: QueuedRun | undefined = undefined
   behind: QueuedRun | undefined = undefined
@@ -42,7 +42,9 @@ export class QueuedRun {
       this.reject = reject
     })
   }
-  /** Cancels the run: removes it from the queue, or terminates its thread. Later calls do nothing. */
+  /**
+   * Cancels the offloaded call: removes it from the queue, or terminates the pool thread that executes it. Idempotent.
+   */
   end(error: Error): void {
     if (this.#isEnded) return
     this.#isEnded = true
@@ -67,7 +69,8 @@ export class RunQueue {
   }
 
   /**
-   * Starts or queues a job. Throws MailboxFull. The outcome rejects with ThreadLost, or with the error passed to `end`.
+   * Starts a function call on a pool thread, or queues it if all are busy. Throws MailboxFull if the queue is full. The
+   * outcome rejects with ThreadLost, or with the error passed to `end`.
    */
   add(job: Job): QueuedRun {
     const run = new QueuedRun(this, job)
@@ -113,7 +116,7 @@ export class RunQueue {
     this.#count++
     this.#bytes += bytes
   }
-  /** Removes a waiting run from the queue. */
+  /** Removes an offloaded call from the queue of calls that wait for a pool thread. */
   remove(run: QueuedRun): void {
     const { before, behind } = run
     if (before === undefined) this.#first = behind

@@ -22,9 +22,14 @@ class Run {
   readonly promise: Promise<unknown>
   /** The promise that was returned to user code. */
   userPromise: Promise<unknown>
-  /** The run's entry in the pool's queue. Set only on thread 0. */
+  /**
+   * This offloaded call's entry in the thread pool's queue. Set only for calls made on thread 0, which owns the pool.
+   */
   queued: QueuedRun | undefined = undefined
-  /** The sets of open runs, of the thread and of the owning actor, from which this run is removed when it settles. */
+  /**
+   * The sets of pending offloaded calls, the thread's and the calling actor's, from which this one is removed when it
+   * settles.
+   */
   readonly #lists: readonly Set<Run>[]
   #settled = false
   #resolve!: (value: unknown) => void
@@ -42,7 +47,7 @@ class Run {
     for (const list of lists) list.add(this)
   }
 
-  /** Settles the run with the value that `result` returns, or the error that it throws. */
+  /** Settles the offloaded call's promise with the value that `result` returns, or the error that it throws. */
   settle(result: () => unknown): void {
     if (this.#settled) return
     try {
@@ -67,7 +72,7 @@ class Run {
 class RemoteCaller {
   newest = 0
   readonly open = new Map<number, QueuedRun>()
-  /** The numbers of runs whose cancellation arrived before the run. */
+  /** The ids of offloaded calls whose cancellation overtook the request, which is then rejected on arrival. */
   readonly cancelled = new Set<number>()
 }
 
@@ -86,9 +91,9 @@ export class Offloads {
   }
 
   /**
-   * Runs the function on a pool thread. The run is cancelled when the incarnation of `owner` ends. Moved bytes are
-   * transferred at once, whatever the outcome. Rejects with the function's error, NotSendable, MailboxFull, ThreadLost,
-   * BehaviorUnavailable, ActorStopped, SystemClosed or InvalidCall.
+   * Runs a blocking function on a pool thread. The call is cancelled when the actor `owner` stops or restarts.
+   * Arguments marked with `moved()` are transferred at once, whatever the outcome. Rejects with the function's error,
+   * NotSendable, MailboxFull, ThreadLost, BehaviorUnavailable, ActorStopped, SystemClosed or InvalidCall.
    */
   run(work: unknown, args: readonly unknown[], owner: Cell | undefined): Promise<unknown> {
     try {
@@ -120,7 +125,7 @@ export class Offloads {
     return await run.queued.outcome
   }
 
-  /** Returns the open runs of an actor's current incarnation, which are cancelled when it ends. */
+  /** Returns the set of an actor's pending offloaded calls, which are cancelled when it stops or restarts. */
   #runsOf(owner: Cell, name: string): Set<Run> {
     const context = (owner.context ??= owner.core.contextOf(owner, undefined))
     const { signal } = context
@@ -166,7 +171,10 @@ export class Offloads {
     return caller
   }
 
-  /** Queues a run that thread `from` requested, and resolves with its outcome. */
+  /**
+   * On thread 0: queues for the thread pool a function call that thread `from` requested, and resolves with its
+   * outcome.
+   */
   async receive(number: number, job: Job, from: number): Promise<JobOutcome> {
     if (this.#closed) throw closedError(job.name)
     const caller = this.#remoteCaller(from)
@@ -186,14 +194,17 @@ export class Offloads {
     else caller.open.get(number)?.end(cancelledError())
   }
 
-  /** Cancels the runs that a lost thread had requested. */
+  /** Cancels the thread pool's queued and running calls that a lost thread had requested. */
   lostThread(thread: number): void {
     const caller = this.#remoteCallers.get(thread)
     this.#remoteCallers.delete(thread)
     for (const run of caller?.open.values() ?? []) run.end(cancelledError())
   }
 
-  /** Rejects the remaining runs after the last actor has stopped, and resolves when the pool's threads have ended. */
+  /**
+   * At shutdown, after the last actor has stopped: rejects the remaining offloaded calls, and resolves when the pool's
+   * threads have ended.
+   */
   async close(): Promise<void> {
     this.#closed = true
     for (const run of this.#open) this.#end(run, closedError(run.name))

@@ -18,7 +18,7 @@ export interface NodeInfo {
   readonly zone?: string
   /** The node's protocol release (release.ts); 0 until this node has been connected to it. */
   readonly release: number
-  /** True if the node's main thread is blocked, as its hub last reported. */
+  /** True if the node's main thread is blocked, as its networking thread last reported. */
   readonly computes?: boolean
 }
 
@@ -36,9 +36,9 @@ export type CertificateSource = Certificates | (() => Certificates | Promise<Cer
 
 /** Carries a cluster over a server, in place of sockets between the nodes: what `nats()` returns, for `node.over`. */
 export interface NodeTransport {
-  /** The URL of the module that implements the transport. The hub's thread loads it. */
+  /** The URL of the module that implements the transport. The node's networking thread loads it. */
   readonly module: string
-  /** Plain data for that module. */
+  /** The options for the transport's module, as plain data. */
   readonly options: unknown
 }
 
@@ -78,8 +78,8 @@ export interface NodeSettings {
   /** The node's failure zone; empty if it has none. */
   readonly zone: string
   /**
-   * Identifies the recovery from disk that this node's data descends from, so that nodes with diverged data do not join
-   * each other (core/links/lineage.ts). Omitted if the node has no data.
+   * Identifies the last recovery of the cluster from one disk that this node's data includes, so that nodes with
+   * diverged data do not join each other (core/links/lineage.ts). Omitted if the node has no data.
    */
   readonly lineage?: number
   /**
@@ -91,22 +91,22 @@ export interface NodeSettings {
 /** A node's id, and the number of bytes queued or in flight to that node that it has not acknowledged. */
 export type Unconfirmed = readonly [id: string, bytes: number]
 
-/** A command from the main thread to the hub. */
+/** A command from the main thread to the hub (the node's networking thread). */
 export type HubCommand =
   | { readonly kind: 'behaviors'; readonly behaviors: readonly string[] }
   | { readonly kind: 'leave' }
   /**
-   * Asks the hub to flush before a leave. It answers `said` once peers have received everything sent, and another
-   * member has taken over this node's vote.
+   * Asks the node's networking thread to flush before a leave. It answers `said` once peers have received everything
+   * sent, and another member has taken over this node's vote.
    */
   | { readonly kind: 'say' }
-  /** Asks for the unacknowledged bytes of each link. The hub answers `unconfirmed`. */
+  /** Asks the networking thread for the unacknowledged bytes sent to each node. It answers `unconfirmed`. */
   | { readonly kind: 'measure' }
   | { readonly kind: 'left' }
   /** Replaces the certificates for new connections. */
   | { readonly kind: 'certificates'; readonly tls: Certificates }
   | { readonly kind: 'close' }
-/** A notification from the hub to the main thread. */
+/** A notification from the hub (the node's networking thread) to the main thread. */
 export type HubNotification =
   | { readonly kind: 'open'; readonly addresses: readonly string[] }
   | { readonly kind: 'failed'; readonly error: Error }
@@ -118,7 +118,7 @@ export type HubNotification =
   | { readonly kind: 'unconfirmed'; readonly links: readonly Unconfirmed[] }
   | MemberNotification
 
-/** A membership notification from the hub to its process. */
+/** A notification about cluster membership, from the node's networking thread to its process. */
 export type MemberNotification =
   | {
       readonly kind: 'changed'

@@ -14,7 +14,10 @@ interface GoneThreadRecord {
   replacement: number | undefined
   /** True once the replacement has finished reviving the thread's actors. */
   revived: boolean
-  /** True if the current thread is responsible for the actors that were spawned there. */
+  /**
+   * True if the current thread has replaced the gone thread, and so is responsible for the actors that were spawned on
+   * it.
+   */
   mine: boolean
 }
 
@@ -98,13 +101,16 @@ export class Peers {
   successor(thread: number): number {
     return this.hasEnded(thread) ? this.lastReplacement(thread) : thread
   }
-  /** True if the current thread has taken over the actors that were spawned on `home`. */
+  /**
+   * True if the current thread has replaced thread `home`, and so is responsible for the actors that were spawned
+   * there.
+   */
   answersFor(home: number): boolean {
     return this.#someMine && this.#all.get(home)?.mine === true
   }
   /**
-   * True if the current thread has taken over from `home` after a crash, so an actor not found here may have been lost
-   * rather than stopped.
+   * True if the current thread has replaced thread `home` after a crash, so an actor spawned there and not found here
+   * may have been lost rather than stopped.
    */
   answersForLost(home: number): boolean {
     return this.answersFor(home) && !this.hasEnded(home)

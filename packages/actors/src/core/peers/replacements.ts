@@ -15,8 +15,8 @@ export class Replacements {
   }
 
   /**
-   * Resolves with the result of `target` as soon as that thread is alive or will not be replaced, or at the deadline
-   * `until`.
+   * Waits out the replacement of a lost thread: resolves with the thread that `target` returns, as soon as that is
+   * alive or will not be replaced, or at the deadline `until`.
    */
   async settled(target: () => number, until: number): Promise<number> {
     const { platform } = this.#core

@@ -22,7 +22,10 @@ export class ThreadIds {
   /** This node's identity; undefined if the process is not a cluster node. */
   readonly #self: LocalNode | undefined
   readonly #texts = new Map<number, string>()
-  /** By node id: the numbers of its threads, for the first `#indexed` entries of the shared table. */
+  /**
+   * By node id: this process's numbers for the node's threads. It caches the first `#indexed` entries of the shared
+   * table of remote thread ids.
+   */
   readonly #nodes = new Map<string, number[]>()
   #indexed = 0
 
@@ -40,7 +43,7 @@ export class ThreadIds {
     return this.#self?.zone ?? ''
   }
 
-  /** Returns the cluster-wide text of a thread id. */
+  /** Returns the cluster-wide form of a thread id: `name~incarnation/thread`. */
   text(thread: number): string {
     const known = this.#texts.get(thread)
     if (known !== undefined) return known
@@ -53,7 +56,10 @@ export class ThreadIds {
     this.#texts.set(thread, text)
     return text
   }
-  /** Returns the local thread id for a validated cluster-wide text. Throws InvalidCall if the table of ids is full. */
+  /**
+   * Converts a validated `name~incarnation/thread` to this process's number for that thread. Throws InvalidCall if the
+   * table of ids is full.
+   */
   number(text: string): number {
     const at = text.lastIndexOf('/')
     if (text.slice(0, at) === this.self) return Number(text.slice(at + 1))

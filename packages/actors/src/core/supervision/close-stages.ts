@@ -22,9 +22,15 @@ export type CloseRequest =
   | { readonly stage: 'stop'; readonly rank: number; readonly graceMs: number }
   /** The thread replies once the given threads have received all of its frames. */
   | { readonly stage: 'flush'; readonly threads: readonly number[] }
-  /** Replies once the messages from the stopped behaviors `senders` are handled; with true if there were any. */
+  /**
+   * A shutdown stage: the thread replies once its actors have handled what the behaviors `senders` sent while stopping.
+   * The reply is true if there were such messages.
+   */
   | { readonly stage: 'settle'; readonly senders: readonly string[] }
-  /** The thread replies once its group proxies have forwarded the messages that they accepted. */
+  /**
+   * A shutdown stage: the thread replies once its proxies for sharded or replicated groups have forwarded their
+   * messages.
+   */
   | { readonly stage: 'passOn' }
   /** The thread replies once all actors that earlier `stop` stages selected have stopped. */
   | { readonly stage: 'await' }
@@ -37,8 +43,8 @@ export class CloseStages {
   readonly #core: SupervisionThread
   readonly #hooked = new Set<Cell>()
   /**
-   * The actors that had a pending hook at `begin`. Only their stops count as progress, because traffic may start and
-   * stop other actors for ever.
+   * The actors whose `stopping` hook was still to run when the system began to close. Only their stops count as
+   * progress, because traffic may start and stop other actors for ever.
    */
   #hookedAtBegin = new WeakSet<Cell>()
   /** The actors that the `stop` stage is waiting for. */
@@ -65,7 +71,7 @@ export class CloseStages {
   }
   /** Starts to track an actor's `stopping` hook, once the actor has a state on this thread. */
   track(cell: Cell): void {
-    // Ignore a group proxy's hook: each thread creates proxies on demand, so they have nothing to save.
+    // A closing system does not wait for the `stopping` hook of a group's proxy: proxies have no state to save.
     if (cell.loaded!.behavior.stopping === undefined || cell.extra?.group !== undefined) return this.untrack(cell)
     this.#hooked.add(cell)
     this.#core.platform.publishHooks?.(this.#hooked.size)
@@ -132,7 +138,7 @@ export class CloseStages {
     this.#hookedAtBegin = new WeakSet(this.#hooked)
     this.#messages = new HookMessages(this.#core, () => this.#progress++)
     for (const cell of [...this.#core.directory]) {
-      // Stop root goroutines first, because a turn may be waiting for one.
+      // When the system closes, stop top-level goroutines first, because an actor's handler may be waiting for one.
       if (cell.extra?.run !== undefined && cell.parent === undefined) requestStop(cell, false)
     }
     const senders = new Map<string, Ranked>()
@@ -194,7 +200,10 @@ export class CloseStages {
   }
 }
 
-/** A behavior with a `stopping` hook, and the rank at which its actors stop. */
+/**
+ * A behavior with a `stopping` hook, and its position in the order in which a closing system stops actors (highest
+ * first).
+ */
 export type Ranked = readonly [rank: number, behavior: string]
 
 /**

@@ -105,8 +105,8 @@ class Close {
   /** For each thread, how long its answer to a progress query has been outstanding. */
   readonly #silentMs = new Map<number, number>()
   /**
-   * The time without progress. It is counted in poll intervals, so time in which this thread was blocked is not
-   * included.
+   * How long the system's close has made no progress, in ms. It is counted in poll intervals, so time in which this
+   * thread was blocked is not included.
    */
   #stalledMs = 0
 
@@ -202,7 +202,7 @@ class Close {
     for (const thread of threads) {
       void this.#send(thread, request)
         .then(answer => answers.set(thread, answer as Answer))
-        .catch(() => {}) // the thread is lost, and its hook count shows whether that matters
+        .catch(() => {}) // the thread has died; its count of unfinished `stopping` hooks is reported later
         .then(() => waiting.delete(thread) && waiting.size === 0 && wake())
     }
     for (let waitedMs = PROGRESS_INTERVAL_MS; waiting.size > 0; waitedMs += PROGRESS_INTERVAL_MS) {

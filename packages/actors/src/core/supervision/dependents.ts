@@ -9,7 +9,10 @@ import { type SupervisionThread, threadOf } from './thread.ts'
 
 export interface Dependents {
   readonly watches: [Cell, Address][]
-  /** Watches of actors on other remote threads. The lost thread may have been forwarding the watch or its notice. */
+  /**
+   * Local actors' watches of actors on third threads, neither this nor the dead one. They are renewed too, since the
+   * dead thread may have been forwarding the watch or its notice.
+   */
   readonly otherWatches: [Cell, Address][]
   readonly parentless: Cell[]
   readonly children: [Cell, Address][]
@@ -53,7 +56,8 @@ export function recheckRelatives(cell: Cell, isFromRemoteNode: boolean): void {
 }
 
 /**
- * Rechecks the dependents of a lost thread that has no replacement. Watchers are notified, and orphaned children stop.
+ * After a thread has died for good: notifies the local watchers of its actors, removes its actors from their parents'
+ * children, and stops their local children.
  */
 export function notifyDependents(
   core: SupervisionThread,

@@ -11,17 +11,23 @@ import type { SupervisionThread } from './thread.ts'
 
 const MAX_CHECK_INTERVAL_MS = 64
 /**
- * A group proxy that stays busy for this long is serving other traffic or cannot reach its group, so the close moves
- * on.
+ * How long a closing system waits for proxies of sharded or replicated groups to forward their messages, while none
+ * finishes. They then serve other traffic or cannot reach their group, so the close moves on.
  */
 const PROXY_TIMEOUT_MS = 2_000
 
 export class HookMessages {
   readonly #core: SupervisionThread
   readonly #onProgress: () => void
-  /** For each actor: the number of its last turn for messages from before the close, which are not waited for. */
+  /**
+   * For each actor: the turn count at which it will have handled the messages that were queued before the system began
+   * to close. The close does not wait for those.
+   */
   readonly #backlog = new WeakMap<Cell, number>()
-  /** The actors that `handled` is waiting for, each with the last turn number that can hold a hook's message. */
+  /**
+   * The actors that a closing system waits for because a `stopping` hook sent them a message, each with the turn count
+   * by which it must have handled that message.
+   */
   #receivers = new Map<Cell, number>()
 
   constructor(core: SupervisionThread, onProgress: () => void) {
@@ -36,7 +42,8 @@ export class HookMessages {
    */
   async handled(senders: ReadonlySet<string>): Promise<boolean> {
     const cells = [...this.#core.directory].filter(cell => this.#hasMessageFrom(cell, senders))
-    // An actor's timers and notices take turns between its messages, so allow KINDS turns per message.
+    // Timers and notices are served round-robin with messages, so each queued message may take up to KINDS turns to
+    // reach.
     const receivers = new Map(cells.map(cell => [cell, cell.turns + KINDS * waitingFor(cell)]))
     this.#receivers = receivers
     for (let pause = 1; receivers.size > 0 && this.#receivers === receivers; pause = nextPause(pause)) {
@@ -52,8 +59,8 @@ export class HookMessages {
   }
 
   /**
-   * Waits until the group proxies have forwarded their messages. A proxy has a timer or a pipe while it holds a
-   * message.
+   * During a close: waits until the proxies of sharded or replicated groups have forwarded their messages. A proxy
+   * counts as busy while it has a timer or a pending `ctx.pipe`.
    */
   async passedOn(): Promise<void> {
     const { directory, platform } = this.#core
@@ -71,7 +78,10 @@ export class HookMessages {
     }
   }
 
-  /** Stops waiting for the hooks' messages, and returns the actors that have not handled theirs. */
+  /**
+   * Stops waiting for the messages that `stopping` hooks sent during the system's close, and returns the receivers that
+   * have not handled theirs.
+   */
   giveUp(): Cell[] {
     const cells = [...this.#receivers.keys()]
     this.#receivers = new Map()

@@ -96,7 +96,8 @@ export function stopIfIdle(cell: Cell | undefined): Promise<boolean> {
 }
 
 /**
- * Resolves a pending `stopIfIdle`, or returns true if a timer's or watch's turn must end first. No turn starts then.
+ * Decides a pending request to stop the actor if it is idle. Returns true if the decision must wait for a running timer
+ * or watch handler; no other handler may start meanwhile.
  */
 export function decideIdleStop(cell: Cell): boolean {
   const extra = cell.extra!

@@ -106,7 +106,10 @@ function begin(cell: Cell, why: Started): void {
     error => (error === undefined ? hasStarted(cell, why) : startFailed(cell, why, error)),
   )
 }
-/** False if `init` cannot change and is already the actor's own: a primitive, or a ref such as its parent's. */
+/**
+ * True if the spawn argument must be copied for each start, so that a restart sees it unchanged. A primitive, or a ref
+ * that already belongs to this actor, needs no copy.
+ */
 function needsCopy(init: unknown, cell: Cell): boolean {
   return typeof init === 'object' && !(init instanceof ActorRef && init.owner === cell)
 }
@@ -230,7 +233,8 @@ function act(cell: Cell, decision: SupervisionDecision, error: unknown, method: 
       return beginStopping(cell, 'faulted', core.failures.fault(error, address, method))
     case 'escalate': {
       const failure = core.failures.fault(error, address, method)
-      core.checkpoints.gone(cell) // flushes its outbox, so that the fault cannot overtake its messages
+      // sends the actor's held-back messages, so that the fault report to its parent cannot overtake them
+      core.checkpoints.gone(cell)
       if (cell.parent !== undefined) core.calls.childFault(cell.parent, failure, cell)
       return beginStopping(cell, 'faulted', failure)
     }
@@ -375,7 +379,10 @@ export function beginStopping(cell: Cell, why: 'stopped' | 'faulted', error: Tro
   else finishStopping(cell, why, error)
 }
 
-/** True if the actor has no open turn, no feed and no `stopping` hook, which allows the fast path for stops. */
+/**
+ * True if stopping the actor can take the fast path: it has no handler in progress, no event publishing (feed) and no
+ * `stopping` hook.
+ */
 function hasPlainEnd({ turn, extra, loaded }: Cell): boolean {
   if (turn !== undefined || loaded!.behavior.stopping !== undefined) return false
   return extra === undefined || (!extra.concurrentTurns?.size && extra.feed === undefined)

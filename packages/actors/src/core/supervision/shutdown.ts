@@ -99,7 +99,8 @@ export function failAsks(core: SupervisionThread, asks: readonly Ask[], thread: 
 export function loseThread(core: SupervisionThread, thread: number, reason: unknown, inOrder = false): void {
   if (!inOrder) loseChannels(core.channels, thread)
   const asks = [...core.asks].filter(({ target }) => core.routes.threadIdOf(target) === thread)
-  // A thread that shut down gracefully has forwarded the asks to actors, so those still arrive.
+  // A thread that shut down gracefully has forwarded the asks for its actors, so fail only those addressed to the
+  // thread itself (serial 0).
   failAsks(core, inOrder ? asks.filter(({ target }) => target.serial === 0) : asks, thread, reason)
   core.calls.retryPending()
   for (const cell of [...core.directory]) {

@@ -15,13 +15,18 @@ export interface SupervisionThread extends ChannelThread {
   /** Removes a stopped actor from the thread. */
   removed(cell: Cell): void
   readonly closeStages: CloseStages
-  /** On the main thread: the actors whose `stopping` hooks `leave` ended early. The following `close` reports them. */
+  /**
+   * On the main thread: the actors whose `stopping` hooks were aborted when the node left the cluster. The following
+   * `system.close` reports them.
+   */
   cutOffByLeave: readonly CutOff[]
   /** Refuses new actors from now on. Resolves when the last actor has stopped. */
   lastStopped(): Promise<void>
   sleep(ms: number): Promise<void>
   readonly offloads: {
-    /** True if the actor is waiting for an offloaded job. */
+    /**
+     * True if the actor is waiting for a function that it passed to `ctx.run`, which runs outside the actors' threads.
+     */
     has(cell: Cell): boolean
   }
   readonly replacements: Replacements
@@ -63,7 +68,7 @@ export interface SupervisionThread extends ChannelThread {
     }
   }
   readonly feeds: ChannelThread['feeds'] & {
-    /** Ends the actor's feed subscriptions, because its incarnation has ended. */
+    /** Ends the actor's subscriptions to other actors' events, because it is stopping or restarting. */
     stopHearing(cell: Cell): void
   }
   readonly nodes: ChannelThread['nodes'] & {
@@ -113,7 +118,9 @@ interface SupervisionCalls {
    */
   parented(child: Address, parent: Address): void
   orphaned(parent: Address, child: Cell): void
-  /** Repeats the pending calls that may have been lost with a thread. */
+  /**
+   * Resends this thread's unanswered idempotent requests to actors, which may have been lost with a dead thread.
+   */
   retryPending(): void
 }
 

@@ -21,7 +21,10 @@ export class WaitingResidents {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Delays the actor's stop and returns true if it is pinned to this node, has no parent, and watches live actors. */
+  /**
+   * During a close: delays the actor's stop, and returns true, if it is a top-level, node-pinned actor that watches
+   * live actors. It may be serving them, as a store serves its replicas.
+   */
   add(cell: Cell): boolean {
     const waits = cell.parent === undefined && cell.extra?.resident === true && this.#watchedBy(cell).length > 0
     if (waits) this.#waiting.add(cell)

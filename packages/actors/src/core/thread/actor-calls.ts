@@ -34,12 +34,16 @@ import { ended, lostWith, watched } from '../supervision/death-watch.ts'
 /** Wraps an address in a ref, so that it can be sent as an argument of a call. */
 const ref = (address: Address): ActorRef => new ActorRef(address, undefined)
 
-/** Returns the cell of a call's target actor, or undefined if it has ended. The call has already been routed here. */
+/**
+ * Returns the cell (runtime record) of the actor that an internal RPC targets, or undefined if the actor has ended. The
+ * RPC has already been routed to the actor's thread.
+ */
 const cellOf = (core: CalledThread, { address }: ActorRef): Cell | undefined =>
   core.directory.at(core.routes.of(address))
 
 /**
- * All control calls. A call's position is its number in frames, and is fixed across releases: add new ones at the end.
+ * All internal RPCs between threads. An entry's position is its number on the wire, and is fixed across releases: add
+ * new ones at the end.
  */
 const calls = {
   ...threadCalls,
@@ -68,18 +72,23 @@ const calls = {
     if (isAlive(cell)) (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),
-  /** Checks that a child is still running. If it is not, its parent is notified and removes it. */
+  /** Sent for a parent to its child's thread: if the child no longer runs, the parent is notified and removes it. */
   parented: byAll(['ref', 'ref'], (core, [child, parent]: [ActorRef, ActorRef]) => {
     if (!isAlive(cellOf(core, child))) core.calls.childLost(parent.address, child.address)
   }),
-  /** Reattaches a child after its parent's thread was lost. The child stops unless the parent kept its state. */
+  /**
+   * Reattaches a child to its parent, whose thread was lost. The child stops unless the parent was revived with its
+   * state.
+   */
   orphaned: byAll(['ref', 'ref'], (core, [parent, child]: [ActorRef, ActorRef]) => {
     const cell = cellOf(core, parent)
     if (isAlive(cell) && cell.extra?.revivedFresh !== true)
       (cell.ensureExtra().remoteChildren ??= new Map()).set(child.id, child.address)
     else stopChild(core, child)
   }),
-  /** Checks that a named actor is still running, and confirms or releases its name. */
+  /**
+   * Checks that a named actor is still running: confirms its name in the name registry if so, and otherwise frees it.
+   */
   named: byAll(['ref', 'text'], (core, [ref, name]: [ActorRef, string]) => {
     if (isAlive(cellOf(core, ref))) core.names.confirm(name, ref.address)
     else void core.names.release(name, ref.address)
@@ -124,8 +133,8 @@ const calls = {
    */
   path: byAll([], (core, _, from) => core.platform.path?.(from)),
   /**
-   * Tells the coordinator that the sending thread knows of a node's loss. Once all have, the coordinator sends
-   * `allPresent` (core/cluster/roll-call.ts).
+   * Tells the coordinating thread that the sending thread knows of a node's loss. Once all threads have reported, the
+   * coordinator sends them `allPresent` (core/cluster/roll-call.ts).
    */
   present: byAll(
     ['text', 'text', list('thread')],
@@ -135,7 +144,7 @@ const calls = {
   allPresent: byAll(['text', list('thread')], (core, [id, tellers]: [string, ThreadNumber[]], from) =>
     core.nodes.losses.allPresent(id, numbersOf(tellers), from),
   ),
-  // The calls from here on are for release 9 and later.
+  // Only nodes of protocol release 9 or later understand the calls from here on.
   hasWork: byAll(['ref'], (core, [ref]: [ActorRef]) => {
     const cell = cellOf(core, ref)
     return cell !== undefined && hasWork(cell)
@@ -144,9 +153,9 @@ const calls = {
   openAsks: byAll([list('whole')], (core, [numbers]: [number[]]) =>
     numbers.filter(number => core.asks.find(number) !== undefined),
   ),
-  /** Replies once the key's router has forwarded all messages that this thread has sent to the key. */
+  /** Replies once all messages that this thread has sent to a keyed (sharded) actor have passed that actor's router. */
   flushKey: byAll(['routed'], (_core, [key]: [RoutedRef]) => key.askUnknown(FLUSH, [])),
-  /** Shares the eager balancer's measurements of a behavior between the threads of one process. */
+  /** Shares load-balancing hints, such as a handler's measured turn duration, between the threads of one process. */
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
   ...stallCalls,
   hasEnded: byAll(['ref'], (core, [ref]: [ActorRef]) => hasStopped(cellOf(core, ref))),
@@ -173,7 +182,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     return this.core.routes.of(to).cell !== undefined
   }
 
-  /** Makes a one-way call on an actor: at once if it is local and not about to leave, and otherwise along its route. */
+  /**
+   * Sends a one-way internal RPC about an actor. It runs at once if the actor is on this thread and not about to move,
+   * and otherwise travels like a message to the actor's thread.
+   */
   #tell(to: Address, name: CallName, ...args: readonly unknown[]): void {
     const { cell, gone } = this.#locate(to)
     if (cell === undefined && !gone) return this.sendActor(to, name, [ref(to), ...args])
@@ -192,14 +204,14 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     calls[name].run(core, [ref(to), notice] as never, core.platform.thread)
   }
 
-  /** True if the thread supports the calls that release 9 added. */
+  /** True if the thread's node runs protocol release 9 or later, and so understands the internal RPCs added in it. */
   #isRelease9(thread: number): boolean {
     return thread < FIRST_REMOTE_THREAD || this.core.nodes.releaseOf(thread) >= RELEASE_9
   }
 
   /**
-   * Resolves when the messages from `thread` to a key have arrived. They take a longer route, through a proxy and a
-   * router. Returns undefined if there is nothing to wait for.
+   * Resolves when the messages that `thread` has sent to the keyed (sharded) actor `ref` have arrived. They pass a
+   * proxy and a router, so a direct notice could overtake them. Returns undefined if there is nothing to wait for.
    */
   #flushKey(thread: number, ref: RoutedRef | undefined): Promise<unknown> | undefined {
     const { core } = this
@@ -224,8 +236,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     })
   }
   /**
-   * Resolves when earlier messages from `thread` have reached `cell`, so that its awaited stop of an actor there cannot
-   * overtake them.
+   * Resolves when earlier messages from `thread` have reached the actor `cell`. So when `cell` awaits the stop of an
+   * actor on that thread, it gets that actor's last messages first.
    */
   async afterMessagesFrom(thread: number, cell: Cell): Promise<void> {
     if (isAlive(cell)) await this.#flushKey(thread, cell.extra?.as)
@@ -248,8 +260,8 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     return (await this.askActor(address, 'hasEnded', [ref(address)], false, retry).catch(() => false)) === true
   }
   /**
-   * Stops the actor if it is idle, and resolves with true if so. It is not idle while the sender `by` has just moved
-   * and still holds back messages for it.
+   * Stops the actor if it is idle, and resolves with true if so. It does not count as idle while the requesting actor
+   * `by`, which has just changed threads, still buffers messages for it.
    */
   async stopIfIdle(address: Address, by: Cell | undefined): Promise<boolean> {
     const { cell, gone } = this.#locate(address)
@@ -260,7 +272,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
     const retry = (): Promise<boolean> => this.stopIfIdle(address, by)
     return (await this.askActor(address, 'stopIfIdle', [ref(address)], true, retry).catch(() => false)) === true
   }
-  /** True if all nodes that a call may pass through run release 9. A call follows a moving actor to any node. */
+  /**
+   * True if every node that an internal RPC to this actor may reach runs protocol release 9 or later. The RPC follows a
+   * moving actor to any node.
+   */
   #reachesRelease9(address: Address): boolean {
     return this.core.routes.threadIdOf(address) < FIRST_REMOTE_THREAD || this.#areAllRelease9
   }
@@ -343,7 +358,10 @@ export class ActorCalls extends Calls<CallName, CalledThread> {
   ended(watcher: Address, how: Ended, sender?: Cell): void {
     this.#tellBehindMessages(watcher, 'ended', how, sender)
   }
-  /** Registers a goroutine as a child of its starter's parent. Stops the goroutine if that parent has stopped. */
+  /**
+   * Makes a goroutine a child of `parent`, the parent of whoever started it. Stops the goroutine if `parent` has
+   * stopped.
+   */
   childAdopted(parent: Address, child: Cell): void {
     const { core } = this
     const { cell, gone } = this.#locate(parent)
@@ -396,7 +414,7 @@ function hasStopped(cell: Cell | undefined): boolean {
   return cell === undefined || cell.status === 'stopped'
 }
 
-/** Stops a child whose parent has ended. During a close, the child's own thread stops it. */
+/** Stops a child whose parent has ended. Does nothing during system shutdown, when the child's own thread stops it. */
 function stopChild(core: CalledThread, { address }: ActorRef): void {
   if (!core.closing) void core.stop(address, false)
 }

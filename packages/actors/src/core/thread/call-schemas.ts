@@ -36,7 +36,7 @@ export type CallSchema =
   | { readonly either: readonly CallSchema[] }
   | (() => CallSchema)
 
-/** The thread interface that the handlers of control calls use. */
+/** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
 export interface CalledThread extends BalanceThread {
   readonly calls: BalanceThread['calls'] & {
     childLost(parent: Address, child: Address): void
@@ -44,7 +44,7 @@ export interface CalledThread extends BalanceThread {
   }
 }
 
-/** A control call, with the schema of its arguments if other nodes may make it. */
+/** An internal RPC between threads, with the schema that validates its arguments if other nodes may send it. */
 export interface CoreCall extends SystemCall<CalledThread> {
   readonly schema: CallSchema | undefined
 }
@@ -58,18 +58,21 @@ export function byAll<Args>(items: readonly CallSchema[], run: Run<Args>, least 
 export const endingCall = (call: CoreCall): CoreCall => ({ ...call, repliesInOrder: true })
 /** Defines a call that only threads of this node may make. */
 export const byNode = <Args>(run: Run<Args>): CoreCall => ({ by: 'node', schema: undefined, run })
-/** Defines a call that only this process's hub may make. */
+/** Defines an internal RPC that only this process's hub (its networking thread) may send. */
 export const byHub = <Args>(run: Run<Args>): CoreCall => ({ by: 'hub', schema: undefined, run })
 
 const items = (...schemas: CallSchema[]): CallSchema => ({ items: schemas })
 export const list = (schema: CallSchema): CallSchema => ({ list: schema })
 const optional = (schema: CallSchema): CallSchema => ({ either: ['none', schema] })
 
-/** The schema of a NamedSource (core/behaviors/by-name.ts). */
+/** The schema of a NamedSource: a behavior's name, with the names and options of any wrappers around it. */
 const named: CallSchema = {
   either: [{ fields: { name: 'text' } }, { fields: { name: 'text', options: list('any'), inner: () => named } }],
 }
-/** The schema of a RemoteBehavior: a named source and its protocol. */
+/**
+ * The schema of a behavior as another node describes it: its name and wrappers, then its protocol (version and handler
+ * names) as text.
+ */
 export const behaviorSchema = items(named, 'protocol')
 export const spawnSchemas = [
   behaviorSchema,
@@ -112,7 +115,7 @@ export const snapshotSchema: CallSchema = {
 }
 /** The schema of the list of threads that track a moving actor's location. */
 export const subscribersSchema: CallSchema = list('thread')
-/** The schema of a PackedError (core/errors.ts). */
+/** The schema that validates a serialized error from another node (PackedError in core/errors.ts). */
 export const errorSchema: CallSchema = {
   fields: {
     ...{ kind: { oneOf: ['troupe', 'refusal', 'not-sendable', 'move-failed'] }, code: 'text', message: 'text' },

@@ -109,16 +109,22 @@ export class Core extends Messaging implements BalanceThread {
   spare = new Turn()
   readonly closeStages = new CloseStages(this)
   cutOffByLeave: readonly CutOff[] = []
-  /** True once the last stage of the close has started. No actor may start after that. */
+  /** True once system shutdown has reached its last stage. No actor may start after that. */
   closing = false
   /** True once the system is closed, so no further reply can arrive. */
   isClosed = false
   /** True while this node leaves the cluster: it accepts no actors from other nodes. Once `retired`, it starts none. */
   leaving = false
   retired = false
-  /** The number of unsettled promises piped on this thread. Their actors may have moved since. */
+  /**
+   * The number of unsettled promises passed to `ctx.pipe` (like Akka's pipeTo) on this thread. Their actors may have
+   * moved since.
+   */
   piping = 0
-  /** Called when the thread may end: after a close, or with `inOrder` after a replacement has taken over. */
+  /**
+   * Called when the thread may exit: after system shutdown, or with `inOrder` true after it has handed its actors to a
+   * replacement thread.
+   */
   onEnd: (inOrder: boolean) => void = () => {}
   #closed: (() => void) | undefined = undefined
 
@@ -144,7 +150,10 @@ export class Core extends Messaging implements BalanceThread {
     return new Handoffs(this)
   }
 
-  /** Returns this core, so that it can be the receiver of a decoded value. Refs in such a value belong to no actor. */
+  /**
+   * Returns this per-thread runtime itself, so that it can stand in for an actor as the receiver of a decoded value.
+   * Refs in such a value belong to no actor.
+   */
   get core(): Core {
     return this
   }
@@ -166,7 +175,7 @@ export class Core extends Messaging implements BalanceThread {
     return new Address(protocol, home, birth, serial)
   }
 
-  /** Returns the pseudo-address of a thread's core, the target of calls to that thread. */
+  /** Returns the pseudo-address that stands for a thread itself, not an actor, as the target of internal RPCs. */
   systemOf(thread: number): Address {
     let address = this.#systems.get(thread)
     if (address === undefined)
@@ -246,12 +255,15 @@ export class Core extends Messaging implements BalanceThread {
     }
     this.checkClosed()
   }
-  /** Registers an actor that has moved here. Messages do not go straight into its mailbox yet. */
+  /**
+   * Registers an actor that has moved to this thread. Local senders may not use its mailbox directly yet, as they could
+   * overtake messages that are still in flight.
+   */
   arrived(cell: Cell): void {
     this.directory.add(cell)
     cell.address.cell = undefined
   }
-  /** Completes a pending close if no actor is left on this thread, or arriving at it. */
+  /** Lets a pending system shutdown proceed if no actor is left on this thread, or is moving to it. */
   checkClosed(): void {
     if (this.closing && this.directory.size === 0 && this.handoffs.arrivals.size === 0) this.#closed?.()
   }
@@ -266,8 +278,8 @@ export class Core extends Messaging implements BalanceThread {
   }
 
   /**
-   * Handles the end of another thread. `reason` is the cause, if known. `inOrder` means that the thread had handed off
-   * all its work. Frames for the thread wait until its replacement is known.
+   * Handles the end of another thread. `reason` is the cause, if known. `inOrder` means a graceful end, after the
+   * thread had handed off all its work. Messages for the thread wait until its replacement is known.
    */
   lostThread(thread: number, reason?: unknown, inOrder = false): void {
     while (this.barriers.raised?.has(thread) === true) this.barriers.lift(thread)

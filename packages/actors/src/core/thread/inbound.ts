@@ -23,7 +23,10 @@ export class Inbound {
   readonly #core: Core
   readonly #parcels = new Parcels()
   readonly #channelFrame = new ChannelFrame()
-  /** The target of the last frame. The next three fields hold its address words, for a quick comparison. */
+  /**
+   * A cache of the actor address that the last incoming message was for. The next three fields hold its encoded form,
+   * for a quick comparison.
+   */
   #last: Address | undefined = undefined
   #lastAddressWord = 0
   #lastLow = 0
@@ -76,11 +79,13 @@ export class Inbound {
     return address.local || routes.routeIncoming(address, bytes, words, start, from)
   }
 
-  /** Delivers a held frame to a local actor. */
+  /** Decodes a message that was buffered, for example while its actor moved, and delivers it to that local actor. */
   takeIn(held: HeldFrame, cell: LiveActor): void {
     this.#dispatchHeld(held, cell.address, cell)
   }
-  /** Handles a held frame whose actor has stopped, or was lost with its thread. */
+  /**
+   * Handles a buffered message whose actor has stopped, or was lost with its thread. It normally becomes a dead letter.
+   */
   undeliverable(held: HeldFrame, reason: Undelivered = 'stopped'): void {
     const to = this.target(wordsOf(held), 0)
     if (!this.#core.groups.takeOver(to, held)) this.#dispatchHeld(held, to, undefined, reason)
@@ -174,8 +179,8 @@ export class Inbound {
   }
 
   /**
-   * Handles a frame that came back because its thread is lost. A message becomes a dead letter. This thread's own asks
-   * have already failed.
+   * Handles a frame (an encoded message) that was returned undelivered because its target thread is lost. A message
+   * becomes a dead letter. This thread's own asks have already failed.
    */
   returned(words: Int32Array, start: number): void {
     const base = start >> 2
@@ -274,7 +279,7 @@ export class Inbound {
     const low = words[base + 3]!
     const high = frame.targetHigh(words[base + 1]!)
     const last = this.#last
-    // Most frames come in runs to the same actor.
+    // Consecutive messages are mostly for the same actor, so reuse the last decoded address.
     const isLast = addressWord === this.#lastAddressWord && low === this.#lastLow && high === this.#lastHigh
     if (isLast && last !== undefined && last.cell !== undefined) return last
     const core = this.#core
@@ -306,7 +311,10 @@ export class Inbound {
   }
 }
 
-/** Returns the arguments of a message that has several, for its dead letter. They are valid as long as the frame. */
+/**
+ * Reads a message's arguments for its dead letter; undefined if it has fewer than two. The result may point into the
+ * receive buffer, and is valid only as long as that is.
+ */
 function argumentsOf(words: Int32Array, base: number): Parcel | unknown[] | undefined {
   const head = words[base + 1]!
   const count = (head >>> 2) & 63
@@ -318,7 +326,7 @@ function argumentsOf(words: Int32Array, base: number): Parcel | unknown[] | unde
   return new Parcel(bytes, at * 4, base * 4 + words[base]! - frame.unusedIn(head))
 }
 
-/** True if a call frame targets an actor rather than a thread. */
+/** True if the encoded internal RPC at `base` is addressed to an actor rather than to a thread. */
 function addressedTo(words: Int32Array, base: number): boolean {
   return (words[base + 1]! & (frame.ADDRESSED << 8)) !== 0
 }

@@ -6,14 +6,16 @@ import type { Loader } from '../behaviors/thread.ts'
 import type { Offloading } from '../offload/queue.ts'
 import type { Platform } from '../platform.ts'
 
-/** The full platform of a thread: the common services, code loading, and the thread pool for `run`. */
+/**
+ * All that a thread needs from its environment: clock and messaging, code loading, and the pool for blocking functions.
+ */
 export interface ThreadPlatform extends Platform, Loader {
   readonly offloading: Offloading
 }
 
 /**
- * The parts of a core that its platform uses to deliver frames, report lost threads, run timers and turns, and check
- * for pending work.
+ * The parts of a thread's actor runtime that the platform layer calls to deliver messages, report lost threads, run
+ * timers and turns, and check for pending work.
  */
 export type ServedThread = Pick<
   Core,

@@ -7,21 +7,21 @@ import { byAll, byNode, list } from './call-schemas.ts'
 
 export const stallCalls = {
   /**
-   * Asks whether a main thread is stalled and need not be awaited. Its hub intercepts and answers; the thread ignores
-   * the call.
+   * Asks whether a node's main thread is blocked, so that the caller need not wait for it. That node's hub (its
+   * networking thread) intercepts the call and answers; the main thread ignores it.
    */
   vouch: byAll(['whole', list('text'), 'flag'], () => {}),
   vouched: byAll(['whole', list('thread')], (core, [ticket, threads]: [number, ThreadNumber[]], from) =>
     core.stalls.vouched(ticket, from, numbersOf(threads)),
   ),
   /**
-   * Tells this process's hub about names and moved actors, so that it can answer for a stalled main thread. No thread
-   * receives it.
+   * Tells this process's hub (its networking thread) about actor names and moved actors, so that it can answer for a
+   * blocked main thread. No other thread receives it.
    */
   hubNotice: byNode(() => {}),
   /**
-   * From a moved actor's old thread to its new one, when a stalled main thread has not answered a flush: send that main
-   * thread a barrier, so that it keeps the actor's messages in order.
+   * Sent by a moved actor's old thread to its new one, when a blocked main thread has not confirmed the actor's earlier
+   * messages: send that main thread a barrier, so that it handles the later ones after them.
    */
   sendBarrier: byAll(['thread', 'whole'], (core, [main, ticket]: [ThreadNumber, number], from) =>
     core.barriers.send(main.number, from, ticket),
@@ -29,7 +29,7 @@ export const stallCalls = {
   barrier: byAll(['thread', 'whole'], (core, [source, ticket]: [ThreadNumber, number], from) =>
     core.barriers.raise(from, source.number, ticket),
   ),
-  /** Sent by the name registry while it still waits for this process to report its names. */
+  /** Sent by the cluster's registry of actor names while it still waits for this process to list its named actors. */
   reportNames: byAll([], (core, _, from) => core.names.reportAgain(from)),
   /** Sent by the main thread: the index of the modules that define the program's behaviors. */
   sourceIndex: byNode((core, [index]: [SourceIndex]) => core.sources.learn(index)),

@@ -36,12 +36,18 @@ export const threadCalls = {
     await (isRemoteBehavior(from) ? core.upgrades.take(found, known) : core.upgrades.load(found, known))
     core.handoffs.arrivals.sources.set(known, found)
   }),
-  /** Returns the local module of a behavior that another node has named. */
+  /**
+   * Asks the main thread for the URL of this node's module that defines a behavior, which another node knows only by
+   * name.
+   */
   sourceOf: byNode((core, [from]: [NamedSource]) => findSourceOnMain(core, from)),
   claim: byAll(['text', 'ref', 'flag'], (core, [name, ref, isNew]: [string, ActorRef, boolean], from) =>
     core.names.claimBy(name, ref.address, isNew, from),
   ),
-  /** To the name registry: the sending process has claimed all the names that its actors already had. */
+  /**
+   * To the cluster's registry of actor names: the sending process has registered all the names that its actors already
+   * had.
+   */
   claimed: byAll([], (core, _, from) => core.names.claimedBy(from)),
   release: byAll(['text', 'ref'], (core, [name, ref]: [string, ActorRef], from) =>
     core.names.releaseBy(name, ref.address, from),
@@ -61,7 +67,10 @@ export const threadCalls = {
   cancelRun: byNode((core, [number]: [number], from) => core.offloads.cancel(number, from)),
   sample: byNode(core => sample(core)),
   adopt: byNode((core, state: ChannelState, from) => core.channels.adopt(state, from)),
-  /** From the thread that this one replaces: the new homes of the channels that it used to host. */
+  /**
+   * Sent by the thread that this one replaces: for each Go-style channel whose buffer has moved away from it, the
+   * thread that now holds the buffer.
+   */
   formerly: byNode((core, all: ForwardingRecord[]) => {
     for (const entry of all) core.channels.entries.takeOverForwarding(entry)
   }),
@@ -71,15 +80,15 @@ export const threadCalls = {
     void leave(core)
     return moved
   }),
-  /** Moves all movable actors to other nodes. */
+  /** Moves all movable actors of the receiving thread to other nodes, by the deadline `until`. */
   drain: byNode((core, [until, last]: [number, boolean]) => new Drain(core, until, last).run()),
   /** On a leaving node: stops the actors that could not be moved off the receiving thread. */
   empty: byNode((core, [until, noticeEnd]: [number, number]) => core.retirements.empty(until, noticeEnd)),
   /** On a leaving node: has all remote threads disconnect from the receiving thread, and resolves when they have. */
   retire: byNode((core, [replacement, until]: [number, number]) => core.retirements.retire(replacement, until)),
   /**
-   * From a retiring remote thread, which names its replacement: disconnect from it. Resolves once everything sent to it
-   * has been delivered.
+   * Sent by a thread of a node that leaves the cluster, with the thread that replaces it. The receiver stops sending to
+   * it, and replies once everything sent before has been delivered.
    */
   retires: byAll(
     ['thread', list('thread'), 'text'],
@@ -88,11 +97,11 @@ export const threadCalls = {
     2,
   ),
   /**
-   * From a leaving node: asks this thread to replace the listed threads. Throws NodeRefused if this node is leaving
-   * too.
+   * Sent by a node that leaves the cluster: asks this thread to answer for the actors of the listed threads from then
+   * on. Throws NodeRefused if this node is leaving too.
    */
   standIn: byAll([list('thread')], (core, [threads]: [ThreadNumber[]]) => core.retirements.agree(numbersOf(threads))),
-  /** Resolves when the receiving thread has loaded the code of all upgrades. */
+  /** Resolves when the receiving thread has loaded the new behavior versions of all hot code upgrades. */
   upgraded: byNode(core => core.upgrades.ready),
   emit: byNode((core, [event, data]: [string, unknown]) => core.platform.emit(event, data)),
   /**
@@ -103,8 +112,8 @@ export const threadCalls = {
     core.takeover.onReport(from, numbersOf(lost), numbersOf(done)),
   ),
   /**
-   * From a replacement: it has revived the actors of the listed lost threads. The second list has the actor names that
-   * stay taken.
+   * Sent by the thread that took over from the listed lost threads: it has restarted their actors. The second list has
+   * the actor names that stay registered.
    */
   revived: byAll([list('thread'), list('text')], (core, [lost, names]: [ThreadNumber[], string[]], from) => {
     core.takeover.revived(numbersOf(lost))
@@ -130,7 +139,8 @@ export const threadCalls = {
     },
   ),
   /**
-   * From a remote thread: the nodes that departed before this thread knew them, with the replacements of their threads.
+   * Sent by a remote thread: lists the nodes that left the cluster before this thread learned of them, their threads,
+   * and the thread that took over from each.
    */
   goneBefore: byAll(
     [list('text'), list('thread'), list('thread')],

@@ -23,13 +23,13 @@ export interface ActorFeed {
   discard(turn?: Turn, count?: number): void
   /** Notifies the feed that its actor has started or restarted, so the state that subscribers see is new. */
   onStarted(): void
-  /** Ends the feed because its actor has ended. */
+  /** Ends all subscriptions to the actor's events and state, because the actor has ended. */
   end(): void
   /** Returns the identities of the current subscribers of the given identity kind. */
   subscribersOf(kind: string): Identity[]
   /** At the end of the turn, unsubscribes the subscribers whose identity passes `test`. */
   dismiss(turn: Turn | undefined, test: (who: Identity) => boolean): void
-  /** Returns the feed's state as plain data, for a move or a checkpoint. */
+  /** Returns the state of the actor's event publishing (its feed) as plain data, for a move or a checkpoint. */
   data(): unknown
 }
 

@@ -57,7 +57,10 @@ export class Cell implements LiveActor {
   loaded: LoadedBehavior | undefined
   state: unknown = NO_STATE
   mailbox: Mailbox | undefined = undefined
-  /** The open exclusive turn. While any handler runs synchronously, this is that handler's turn. */
+  /**
+   * The handler call in progress that has exclusive access to the actor. While any handler runs synchronously, even a
+   * reentrant one, this is that handler's call.
+   */
   turn: Turn | undefined = undefined
   context: TurnContext | undefined = undefined
   turns = 0
@@ -65,7 +68,10 @@ export class Cell implements LiveActor {
   pinned: boolean | undefined = undefined
   init: unknown
   parent: Address | undefined
-  /** The handle of the actor's spawn record in the vault (shared memory that outlives a thread); 0 if it has none. */
+  /**
+   * The handle of the record from which the actor is respawned if its thread dies. The record is in shared memory that
+   * outlives the thread (the vault). 0 if there is none.
+   */
   record = 0
   /** Called when the actor has started, or with the error that prevented its start. */
   onStart: ((error: TroupeError | undefined) => void) | undefined = undefined
@@ -73,7 +79,10 @@ export class Cell implements LiveActor {
   /** The actor's neighbors in its parent's list of children (extra.ts). */
   olderSibling: Cell | undefined = undefined
   newerSibling: Cell | undefined = undefined
-  /** The actor's level in its spawn tree, if it belongs to one (spawn-tree.ts). */
+  /**
+   * The actor's depth in a tree of recursively spawned actors, which the scheduler starts deepest first
+   * (spawn-tree.ts).
+   */
   level: TreeLevel | undefined = undefined
 
   constructor(core: TurnThread, address: Address, status: Status, init: unknown, parent: Address | undefined) {
@@ -90,7 +99,8 @@ export class Cell implements LiveActor {
     const { turn } = this
     const beside = this.extra?.concurrentTurns
     if (beside === undefined || beside.size === 0) return turn
-    // Only a handler that is running synchronously uses `spare`. A suspended turn is known only if no other is open.
+    // A handler that is running synchronously right now has the thread's reusable Turn (`spare`), so it is the sender.
+    // With several suspended handlers, the sender cannot be determined.
     if (turn !== undefined) return turn === this.core.spare ? turn : undefined
     return beside.size === 1 ? beside.values().next().value : undefined
   }
@@ -101,17 +111,20 @@ export class Cell implements LiveActor {
       (status === 'stopping' || extra?.stopping === true) && this.turn === undefined && !extra?.concurrentTurns?.size
     )
   }
-  /** Returns the actor's turn with this serial, if it is still open. */
+  /** Returns the actor's handler call with this sequence number, if it is still in progress. */
   openTurn(serial: number): Turn | undefined {
     if (this.turn?.serial === serial) return this.turn
     for (const turn of this.extra?.concurrentTurns ?? []) if (turn.serial === serial) return turn
     return undefined
   }
-  /** The cell itself, so that it implements RefReceiver: refs copied for this actor get it as their owner. */
+  /**
+   * The actor itself, so that a cell can be passed as the receiver of a copied value. Refs in the copy then send in
+   * this actor's name.
+   */
   get cell(): Cell {
     return this
   }
-  /** Returns `extra`, and allocates it on first use. */
+  /** Returns the actor's optional state (children, timers, watchers and so on), and allocates it on first use. */
   ensureExtra(): Extra {
     return (this.extra ??= new Extra())
   }

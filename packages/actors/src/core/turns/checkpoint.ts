@@ -10,14 +10,17 @@ const NOTHING = new Uint8Array(0)
 
 export class Checkpoint extends TimerNode {
   readonly cell: Cell
-  /** The maximum ms between a change and its checkpoint. 0 means a checkpoint after each turn. */
+  /** The maximum ms between a change of the actor's state and its checkpoint. 0 means a checkpoint after each turn. */
   readonly within: number
   readonly outbox: Outbox | undefined
   /** The handle of the checkpoint in the vault (shared memory that outlives a thread); 0 before the first one. */
   record = 0
   /** True if the actor's timers or watches have changed, so the next checkpoint must serialize them again. */
   stale = true
-  /** The timers and watches as last serialized. `calls` is true if system calls were queued at that time. */
+  /**
+   * The actor's timers and watches as last serialized. `calls` is true if handler calls from timers, watches or pipes
+   * were queued at that time.
+   */
   runtimeState: Uint8Array = NOTHING
   calls = false
   /** True if the checkpoint fell due while a turn was open, so it is written when the turn ends. */

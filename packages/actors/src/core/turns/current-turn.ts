@@ -16,11 +16,14 @@ const PROTOCOL = 1
 const ADDRESS = 2
 const SERIAL = 3
 
-/** The value of the shared METHOD word while no turn runs. Lower values identify a running hook (`hookWord`). */
+/**
+ * Each thread writes its running method to shared memory, for stall reports. This value means that no handler runs.
+ * Lower values identify a lifecycle hook (`hookWord`).
+ */
 export const NO_TURN = -1
 export const hooks = ['state', 'started', 'stopping', 'body'] as const
 export type Hook = (typeof hooks)[number]
-/** Returns the negative value that marks a running lifecycle hook in the shared METHOD word. */
+/** Encodes a running lifecycle hook as a negative method number, for the shared memory that stall reports read. */
 export const hookWord = (hook: Hook): number => NO_TURN - 1 - hooks.indexOf(hook)
 
 /** Writes the address of the actor whose turns run next to shared memory, for reports of a stalled thread. */
@@ -46,7 +49,7 @@ export function readPublishedTurn(words: Int32Array, at: number): PublishedTurn 
   const threads = words[at + ADDRESS]!
   const known = words[at + PROTOCOL]!
   const serial = serialOf(highOf(known), words[at + SERIAL]!)
-  // Serials start at 1, so 0 means that the words were never written.
+  // Actor serial numbers start at 1, so 0 means that the thread has never recorded a running actor.
   if (head === NO_TURN || serial === 0) return undefined
   return {
     protocol: protocolOf(known),
@@ -57,7 +60,7 @@ export function readPublishedTurn(words: Int32Array, at: number): PublishedTurn 
   }
 }
 
-/** Returns the actor id and method name of a published turn, for reports to users. */
+/** Returns the actor id and method name of the handler that a thread is running, for a report that it is stuck. */
 export function describeTurn(
   { behaviors, platform }: TurnThread,
   turn: PublishedTurn | undefined,

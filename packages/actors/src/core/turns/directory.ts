@@ -49,12 +49,12 @@ export class Directory {
     return thread < FIRST_REMOTE_THREAD ? this.#local[thread] : this.#remote.get(thread)
   }
 
-  /** Allocates the address of the next actor that this thread spawns on `home`. */
+  /** Allocates the address of the next actor that this thread spawns on thread `home`. */
   next(protocol: Protocol, home: number): Address {
     const serial = ++this.#of(home).spawned
     return new Address(protocol, home, this.#core.platform.thread, serial)
   }
-  /** Takes back the address that `next` just allocated if the spawn fails, so that `home` never waits for it. */
+  /** Undoes `next` after a failed spawn, so that the target thread (`home`) never waits for that spawn number. */
   takeBack({ home }: Address): void {
     this.#of(home).spawned--
   }
@@ -78,7 +78,10 @@ export class Directory {
     this.#core.platform.hosts(-1)
   }
 
-  /** Records that a spawn from thread `birth` has arrived. Unknown actors up to this serial then count as ended. */
+  /**
+   * Records that spawn number `serial` from thread `birth` has arrived. Spawns arrive in order, so an unknown actor
+   * with a number up to this one has ended.
+   */
   arrived(birth: number, serial: number): void {
     const record = this.#of(birth)
     if (serial > record.highest) record.highest = serial

@@ -17,9 +17,15 @@ export interface PipedResult {
 }
 
 interface Notice {
-  /** The handler call to make when the notice is due. Undefined for a barrier, which only delays later results. */
+  /**
+   * The handler call for a watched actor's end or a `ctx.pipe` result, made once the earlier messages are handled.
+   * Undefined for a barrier, which only delays later pipe results.
+   */
   readonly call: Watch | PipedResult | undefined
-  /** The notice is due once this many messages in total have left the mailbox (`interleaved`: that other queue). */
+  /**
+   * This delayed notice is delivered once the actor has taken this many messages in total from its mailbox.
+   * `interleaved` is the same threshold for its queue of reentrant messages.
+   */
   mailbox: number
   interleaved: number
   next: Notice | undefined
@@ -66,7 +72,10 @@ export class EndNotices {
     })
   }
 
-  /** Puts the notices behind all queued messages after a move, since the mailbox is restored after the notices. */
+  /**
+   * After an actor's move: makes its delayed death-watch notices and pipe results wait for all queued messages, since
+   * the mailbox is restored after the notices.
+   */
   moveBehindMessages(): void {
     const { mailbox, extra } = this.#cell
     for (const notice of [...this.#exclusive, ...this.#interleaving]) {
@@ -75,14 +84,19 @@ export class EndNotices {
     }
   }
 
-  /** Counts a message that has left one of the actor's queues for its turn, and releases the notices that are due. */
+  /**
+   * Counts a message that the actor has dequeued, and releases the death-watch notices and pipe results that waited for
+   * it.
+   */
   taken(queue: Mailbox): void {
     if (queue === this.#cell.mailbox) this.#takenFromMailbox++
     else if (queue === this.#cell.extra!.interleavedQueue) this.#takenFromInterleaved++
     this.release()
   }
 
-  /** Moves the calls that are due into the actor's system queues. */
+  /**
+   * Queues the handler calls for delayed death-watch notices and pipe results whose earlier messages are now handled.
+   */
   release(): void {
     const { turn, extra } = this.#cell
     this.#releaseFrom(this.#exclusive, false)
@@ -95,7 +109,8 @@ export class EndNotices {
   #releaseFrom(queue: NoticeQueue, passesMailbox: boolean): void {
     const cell = this.#cell
     for (let notice = queue.first; notice !== undefined; notice = queue.first) {
-      // Dropped messages are not counted as taken, so an empty queue also makes a notice due.
+      // A notice waits for a count of earlier messages. Dropped ones are never counted, so an empty queue also frees
+      // it.
       if (notice.interleaved > this.#takenFromInterleaved && cell.extra!.interleavedQueue?.count) return
       if (notice.mailbox > this.#takenFromMailbox && cell.mailbox?.count && !passesMailbox) return
       queue.shift()
@@ -106,7 +121,7 @@ export class EndNotices {
     }
   }
 
-  /** The handler calls that are still delayed, for inclusion in a snapshot of the actor. */
+  /** The death-watch notices and pipe results that still wait behind earlier messages, for a snapshot of the actor. */
   get calls(): (Watch | PipedResult)[] {
     return [...this.#exclusive, ...this.#interleaving].flatMap(({ call }) => call ?? [])
   }

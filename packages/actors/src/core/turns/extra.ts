@@ -66,13 +66,13 @@ interface Body {
 
 const NONE: readonly number[] = []
 
-// The three kinds of queued work, served round-robin: interleaved system calls (0), other system calls (1), messages
-// (2).
+// An actor serves three kinds of queued work round-robin: calls from timers, watches and pipes to reentrant handlers
+// (0), such calls to other handlers (1), and messages (2).
 export const INTERLEAVED_SYSTEM_CALLS = 0
 export const MESSAGES = 2
 export const KINDS = 3
 
-/** The fields of Extra that few actors set, and that a plain turn does not read. */
+/** The optional per-actor fields that few actors set. They are allocated separately, to keep other actors small. */
 class RareFields {
   /** The actor's children on other threads, by id. */
   remoteChildren: Map<ActorId, Address> | undefined = undefined
@@ -80,7 +80,7 @@ class RareFields {
   watching: Map<ActorId, Watch> | undefined = undefined
   timers: Map<number, UserTimer> | undefined = undefined
   timerCount = 0
-  /** The pending pipes, by number. Pipes and timers share one counter. */
+  /** The actor's unsettled `ctx.pipe` promises, by number. Pipes and timers share one counter. */
   pipes: Map<number, Pipe> | undefined = undefined
   /** The clock time from which `ctx.elapsed()` counts. Its first call sets it. */
   origin: number | undefined = undefined
@@ -100,13 +100,19 @@ class RareFields {
   lastSequences: Map<string, number> | undefined = undefined
   /** The times of the restarts that count towards the limit, oldest first (core/supervision/strategy.ts). */
   restarts = NONE
-  /** True if the actor was revived without a checkpoint, so its earlier children and timers are not restored. */
+  /**
+   * True if the actor was recreated without a checkpoint after its thread died, so its earlier children and timers are
+   * not restored.
+   */
   revivedFresh = false
   /** The number of the actor's incarnations that have ended. */
   endedIncarnations = 0
   /** The final state of the previous incarnation, kept until the next one has built its state. */
   previousState: unknown = undefined
-  /** The number of times the actor has moved. Used only while it has no route object, which otherwise holds it. */
+  /**
+   * The number of times the actor has moved between threads. If this thread has a routing entry for the actor, that
+   * entry holds the count instead.
+   */
   epoch = 0
   /** The pending move requests, oldest first. */
   moves: MoveRequest[] | undefined = undefined
@@ -148,18 +154,19 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   interleavedQueue: Mailbox | undefined = undefined
   /** The queue of system calls: the actor's own timers, watch notices and piped results. */
   systemQueue: Mailbox | undefined = undefined
-  /** The queue of system calls whose handlers are interleaving. */
+  /** The queued calls from timers, watches and pipes whose handlers are reentrant (`interleave`). */
   interleavedSystemQueue: Mailbox | undefined = undefined
-  /** The notices of other actors' ends that still wait behind earlier messages. */
+  /** The death-watch notices that wait until the actor has handled the messages that arrived before them. */
   endNotices: EndNotices | undefined = undefined
   /** Set if the actor adjusts at run time how many asks may wait in its mailbox. */
   intake: Intake | undefined = undefined
-  /** True if the interleaved queue and both system queues are empty. */
+  /** True if nothing waits outside the mailbox: no reentrant message, and no call from a timer, watch or pipe. */
   get empty(): boolean {
     return !this.interleavedQueue?.count && !this.systemQueue?.count && !this.interleavedSystemQueue?.count
   }
   /**
-   * The kind of work that had the last turn, and the kind chosen for the next one. The kinds are served round-robin.
+   * Which of the actor's queues (messages, or calls from timers, watches and pipes) was served last, and which is
+   * `chosen` next. They are served round-robin.
    */
   last = MESSAGES
   chosen = MESSAGES
@@ -175,9 +182,12 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   as: RoutedRef | undefined = undefined
   /** True if the actor may start turns only while its node holds a lease (core/groups/lease-gate.ts). */
   leased = false
-  /** The group that this actor is the thread's proxy for, if any (core/groups/groups.ts). */
+  /** Set if this actor is its thread's proxy for a sharded or replicated group: that group (core/groups/groups.ts). */
   group: KeyedGroup | undefined = undefined
-  /** Set for a replicated actor, whose host records the effects of its turns instead of letting it perform them. */
+  /**
+   * Set for a replicated actor: records the tells and replies of its handlers, so that the replication layer decides
+   * when to send them.
+   */
   recorded: EffectRecorder | undefined = undefined
   /** The actor's feed: its emitted events and its subscribers. */
   feed: ActorFeed | undefined = undefined
@@ -187,7 +197,10 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   senderFence: SenderFenceView | undefined = undefined
   /** The actor's checkpoint state, if its behavior uses checkpoints. */
   checkpoint: Checkpoint | undefined = undefined
-  /** True if the actor's outgoing messages may be held back by a sender fence, an effect recorder or an outbox. */
+  /**
+   * True if the actor's outgoing messages may be held back: to keep their order after a move, for replication, or until
+   * a checkpoint is written.
+   */
   get holds(): boolean {
     const { senderFence, checkpoint, recorded } = this
     return (
@@ -204,7 +217,10 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   waits: Waits | undefined = undefined
   stopping = false
   draining = false
-  /** During a draining stop: the number of system calls still to run; -1 until all messages are handled. */
+  /**
+   * For a stop that first drains the mailbox: how many calls from timers, watches and pipes must still run. -1 until
+   * all messages are handled.
+   */
   owed = -1
   /**
    * True if a drain has handled all messages, and the system calls that were due by then. Later ones do not count,
@@ -213,7 +229,8 @@ export class Extra extends (WithRareFields as unknown as new () => RareFields & 
   isDrained(mailbox: Mailbox | undefined): boolean {
     if (mailbox?.count || this.interleavedQueue?.count) return false
     if (this.owed < 0) this.owed = (this.systemQueue?.count ?? 0) + (this.interleavedSystemQueue?.count ?? 0)
-    return this.owed === 0 || this.empty // A restart discards the queued system calls.
+    // A restart discards the queued timer, watch and pipe calls, so the count may never reach 0.
+    return this.owed === 0 || this.empty
   }
 
   /** Returns the actor's local children, oldest first. */

@@ -28,7 +28,7 @@ export class Outbox implements ActorOutbox {
   get owner(): Address {
     return this.#owner.address
   }
-  /** True while the actor has an open turn, so its messages must go into the outbox. */
+  /** True while a handler of the actor is in progress, so its outgoing messages must wait here for the checkpoint. */
   get open(): boolean {
     const { turn, extra } = this.#owner
     return turn !== undefined || (extra!.concurrentTurns !== undefined && extra!.concurrentTurns.size > 0)

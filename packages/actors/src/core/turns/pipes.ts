@@ -12,7 +12,7 @@ export interface Pipe {
   /** The name of the handler to call with the result. */
   readonly method: string
 }
-/** A pipe as plain data, for a move. */
+/** A pending `ctx.pipe` (a promise whose result goes to a handler) as plain data, for an actor's move. */
 export type PipeData = [number: number, thread: ThreadNumber, method: string]
 
 /** Registers a pipe to the handler `method`, and returns the pipe's number. */
@@ -23,13 +23,16 @@ export function begin(cell: Cell, method: string): number {
   ;(extra.pipes ??= new Map()).set(number, { thread: core.platform.thread, method })
   return number
 }
-/** Removes and returns a pipe. Returns undefined if it has already ended. */
+/** Removes and returns the record of a pending `ctx.pipe`. Returns undefined if the pipe has already ended. */
 export function end({ extra }: Cell, number: number): Pipe | undefined {
   const pipe = extra?.pipes?.get(number)
   extra?.pipes?.delete(number)
   return pipe
 }
-/** Removes and returns the pipe for a result from another thread, unless the actor has restarted since the pipe. */
+/**
+ * Removes and returns the pending `ctx.pipe` for a promise that settled on the actor's previous thread. Returns
+ * undefined if the actor has restarted since it called `pipe`.
+ */
 export function pipeOf(cell: Cell, incarnation: number, number: number): Pipe | undefined {
   return (cell.extra?.endedIncarnations ?? 0) === incarnation ? end(cell, number) : undefined
 }

@@ -25,7 +25,10 @@ export const MAX_BATCH_TURNS = 64
  */
 const TURNS_PER_CLOCK_READ = 16
 const LONG_INTERVAL_MS = 0.25
-/** A spawn tree's batch may start one actor per this many run queue entries, so a long queue cannot starve it. */
+/**
+ * A spawn tree (actors that recursively spawn children) has one run queue entry. Each time it is served, it may start
+ * one actor per this many queued entries, so a long queue cannot starve it.
+ */
 const QUEUED_ACTORS_PER_START = 4
 
 /** Measures the cost of a sample of turns (core/balance/sampling.ts). */
@@ -43,7 +46,10 @@ export class Scheduler {
   readonly #platform: Platform
   readonly #queue = new RingQueue<Cell | SpawnTree>(64)
   #ready = 0
-  /** The spawn tree whose actors are being started right now. It is out of the run queue meanwhile. */
+  /**
+   * The spawn tree (recursively spawned actors that share one run queue entry) whose actors are being started right
+   * now. It is out of the run queue meanwhile.
+   */
   #servedTree: SpawnTree | undefined = undefined
   #until = 0
   #turnsPerRead = TURNS_PER_CLOCK_READ
@@ -64,9 +70,12 @@ export class Scheduler {
   /** The callback that runs deferred work at the end of each slice. */
   readonly #after: () => void
   readonly #words: Int32Array
-  /** The last value written to the shared METHOD word (current-turn.ts), kept to skip redundant stores. */
+  /** The running method as last written to shared memory for stall reports, kept to skip redundant stores. */
   #published = NO_TURN
-  /** A stack that saves the published turn (current-turn.ts) while a hook runs inside it. The arrays are reused. */
+  /**
+   * Saves the shared-memory record of the running turn, which stall reports read, while a nested lifecycle hook
+   * overwrites it. A stack whose arrays are reused.
+   */
   readonly #outerWords: Int32Array[] = []
   #hookDepth = 0
 

@@ -106,7 +106,10 @@ export class Watch implements SelfCall {
   readonly #args: readonly unknown[]
   /** How the watched actor ended; undefined while it runs. */
   how: Ended | undefined = undefined
-  /** The keyed ref of a hosted actor, if its host set this watch on its behalf. Not kept when the watcher moves. */
+  /**
+   * Set if the watcher is a wrapper actor that watches on behalf of a keyed actor that it runs: that actor's ref. Not
+   * kept when the watcher moves.
+   */
   onBehalfOf: RoutedRef | undefined = undefined
   cancelled = false
 

@@ -10,13 +10,19 @@
 import type { Cell } from './cell.ts'
 import { RingQueue } from './ring-queue.ts'
 
-/** A child joins its parent's spawn tree only if the parent has run at most this many turns. */
+/**
+ * A child joins its parent's spawn tree (recursively spawned actors, started deepest first to save memory) only if the
+ * parent has run at most this many turns. Otherwise the child begins its own tree.
+ */
 const MAX_TURNS_OF_BRANCH = 16
 /** The first this many actors of a spawn tree start in spawn order. Later ones start deepest first. */
 export const MAX_ACTORS_IN_SPAWN_ORDER = 256
 /** One start in this many goes to a spawn tree's shallowest actor, so that an endless branch cannot starve it. */
 export const STARTS_PER_SHALLOWEST = 1024
-/** A spawn tree level keeps its emptied queue for reuse only if the queue has at most this many slots. */
+/**
+ * Each depth of a tree of spawning actors has a queue of unstarted actors. An emptied queue is kept for reuse only if
+ * it has at most this many slots.
+ */
 const MAX_KEPT_SLOTS = 64
 
 /** The actors of a spawn tree that have the same depth. */
@@ -35,9 +41,12 @@ export class TreeLevel {
   }
 }
 
-/** Returns the spawn tree level for a new child of `parent`, or undefined if the parent is too old or a goroutine. */
+/**
+ * Returns the level at which a new child of `parent` waits for its depth-first start. Undefined if the child should
+ * start in plain FIFO order, because the parent has run many turns or is a goroutine.
+ */
 export function levelBelow(parent: Cell): TreeLevel | undefined {
-  // A goroutine's turn count never grows, although it may run forever, so its children begin their own trees.
+  // A goroutine counts as long-lived although its turn count never grows, so its children begin their own spawn trees.
   if (parent.turns >>> 0 > MAX_TURNS_OF_BRANCH || parent.extra?.run !== undefined) return undefined
   const level = (parent.level ??= new SpawnTree().root)
   return (level.below ??= new TreeLevel(level.tree, level))
@@ -75,7 +84,7 @@ export class SpawnTree {
       this.#deepest = level
     }
     const cell = level.waiting.shift()
-    // Long-lived actors keep their level alive, so release a queue that has grown large.
+    // Running actors keep a reference to their tree level, so free its empty start queue if that has grown large.
     if (level.waiting.count === 0 && level.waiting.capacity > MAX_KEPT_SLOTS) level.waiting = undefined
     this.count--
     return cell

@@ -33,7 +33,10 @@ export interface TurnThread extends ActorThread {
     dueNow(checkpoint: Checkpoint): void
   }
 
-  /** The reusable Turn object for the next handler. If that turn stays open, `keepSpare` allocates a new one. */
+  /**
+   * A preallocated Turn (the record of one handler call), reused while handlers return synchronously. If a handler
+   * suspends, it keeps this object and `keepSpare` allocates a new one.
+   */
   readonly spare: Turn
   keepSpare(): void
   /** Creates a `ctx`: the one that all exclusive turns share, or with `turn` one for that concurrent turn. */

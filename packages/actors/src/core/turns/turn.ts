@@ -41,7 +41,7 @@ export class Turn extends TimerNode implements TakenMessage {
   after: ((error: unknown, value: unknown) => void) | undefined = undefined
   /** Set if the handler has forwarded the message, or deferred the reply with `ctx.later()`. */
   fate: 'forwarded' | 'later' | undefined = undefined
-  /** The turn's own context, if its handler is interleaving or readonly. */
+  /** A separate `ctx` for this handler call, if it may run concurrently with others (interleaving or readonly). */
   context: TurnContext | undefined = undefined
   #chain: Chain | undefined = undefined
 

@@ -81,8 +81,8 @@ function nextRoundRobin(cell: Cell, extra: Extra): Mailbox | undefined {
     let queue: Mailbox | undefined
     if (kind === MESSAGES) {
       queue = ready(cell, extra.interleavedQueue) ?? ready(cell, cell.mailbox)
-      // An exclusive message waits for the open readonly turns. Start no new ones from the system queue, or it would
-      // starve.
+      // While a message that needs exclusive access waits for readonly handlers to finish, start no more of them for
+      // timers, watches or pipes, or the message would starve.
       waitsForReaders = queue === undefined && cell.turn === undefined && (cell.mailbox?.count ?? 0) > 0
     } else if (kind === INTERLEAVED_SYSTEM_CALLS) queue = ready(cell, extra.interleavedSystemQueue)
     else if (!waitsForReaders) queue = ready(cell, extra.systemQueue)
@@ -200,7 +200,8 @@ export function hook(
   after: (error: unknown, value: unknown) => void,
   limit?: number,
 ): void {
-  // Do not use the thread's reusable Turn: a hook can run inside a handler that stops another actor.
+  // Do not use the thread's reusable Turn object: a lifecycle hook can run inside a handler that stops another actor,
+  // and that handler still uses it.
   const turn = new Turn()
   const handler = run as Method['handler']
   turn.head = 0
@@ -217,7 +218,7 @@ export function hook(
   else settle(cell, turn, result)
 }
 
-/** Keeps a turn open until its handler's promise settles, or its time limit passes. */
+/** Keeps a turn (one handler call) in progress until the handler's promise settles, or its time limit passes. */
 function hold(
   cell: Cell,
   turn: Turn,
@@ -317,8 +318,8 @@ export function routesMessages({ extra }: Cell): boolean {
   return extra !== undefined && (extra.group !== undefined || (extra.leased && extra.as === undefined))
 }
 /**
- * Reports a dead letter for a tell that a group's proxy or router failed to forward to a key's actor. An undefined
- * `error` means that the system is closing.
+ * Reports a dead letter for a tell that a sharded or replicated group's proxy or router failed to forward to the key's
+ * actor. An undefined `error` means that the system is closing.
  */
 export function reportUnrouted({ core, extra, address }: Cell, turn: Turn, error?: unknown): void {
   const { head, method, argument, fate } = turn

@@ -25,7 +25,10 @@ const EXIT_POLL_INTERVAL_MS = 50
  */
 const RETRY_DELAY_MS = 5_000
 
-/** The deadline of an evacuation, and the time until which goroutines may run, on the clock that all threads share. */
+/**
+ * The deadline for moving all actors off a thread that an upgrade replaces, and the time until which goroutines may run
+ * there, on the clock that all threads share.
+ */
 export interface EvacuationLimits {
   readonly until: number
   readonly goroutinesUntil: number
@@ -92,7 +95,7 @@ function deadlineError(left: readonly Cell[]): UpgradeFailed {
   )
 }
 
-/** Ends an evacuated thread as soon as nothing depends on it. */
+/** Ends a thread that an upgrade has replaced and emptied of actors, as soon as nothing depends on it. */
 export async function leave(core: UpgradeThread): Promise<void> {
   const { platform } = core
   for (;;) {

@@ -24,7 +24,8 @@ export interface LogicalThreads {
   /** Starts a new thread for a logical thread. Resolves with its id once it runs, or rejects if it cannot start. */
   start(logicalThread: number, upgrades: readonly Upgrade[]): Promise<number>
   /**
-   * Makes `thread` the current thread of a logical thread. Resolves with the earlier threads, which must be evacuated.
+   * Makes `thread` the real thread behind a stable thread number (`logicalThread`). Resolves with the earlier threads
+   * of that number, whose actors must be moved off.
    */
   adopt(logicalThread: number, thread: number): Promise<readonly number[]>
   /** Terminates a started thread that is not needed after all. */
@@ -114,7 +115,8 @@ async function rollOut(
 }
 
 /**
- * Replaces the thread of a logical thread, and evacuates its earlier threads. Resolves with the number of moved actors.
+ * Starts a thread with the new code for a stable thread number, and moves the actors off its earlier threads. Resolves
+ * with the number of moved actors.
  */
 async function replaceThread(
   core: UpgradeThread,

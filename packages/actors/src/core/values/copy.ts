@@ -88,7 +88,10 @@ export class Copier extends Walk {
     return typeof value === 'object' && value !== null ? this.#object(value) : this.#leaf(value)
   }
 
-  /** Counts a primitive's size, or refuses a function or symbol. The container counts the slot. */
+  /**
+   * Returns a primitive unchanged and adds its estimated size to the copy's total; its container counts the pointer to
+   * it. Throws NotSendable for a function or symbol.
+   */
   #leaf(value: unknown): unknown {
     switch (typeof value) {
       case 'string':

@@ -14,7 +14,7 @@ import { patternText } from './texts.ts'
 
 export interface FlatNative {
   readonly deep: false
-  /** The tag that identifies this type in frames. */
+  /** The short string that identifies this built-in type, such as Date, in serialized messages. */
   readonly tag: string
   readonly name: string
   copy(value: object): object
@@ -37,9 +37,12 @@ export interface DeepNative {
    */
   empty?(parts: unknown[], textOf: (part: unknown) => string): object
   fill(target: object | undefined, parts: unknown[]): object
-  /** Formats the path step that leads to part `at`, for error messages. */
+  /** Formats the accessor for part `at`, such as `.get("a")` in a Map, for the property path in a NotSendable error. */
   step(parts: unknown[], at: number): string
-  /** Set if `parts` includes the object's own properties. Otherwise an instance with any is not sendable (names.ts). */
+  /**
+   * Set if `parts` also serializes the object's own properties. Otherwise an instance with extra properties, such as a
+   * Map with a field, is not sendable (names.ts).
+   */
   readonly whole?: true
   /** True if part `at` becomes undefined when it is not sendable, instead of failing the whole value. */
   optional?(at: number): boolean
@@ -112,7 +115,8 @@ const setForEach = Set.prototype.forEach
 const PACKED = ['kind', 'code', 'message', 'actor', 'method', 'ran', 'data', 'cause', 'stack'] as const
 const CAUSE = PACKED.indexOf('cause')
 
-// The parts are the values of the PACKED keys. A Refusal's data must be sendable, but a cause need not be.
+// Serializes a Troupe error as the values of the PACKED keys. The data of a Refusal (an application's rejection) must
+// be sendable, but a `cause` that is not is dropped.
 const troupeError: DeepNative = {
   deep: true,
   tag: 't',
@@ -218,7 +222,10 @@ export const localPrototypeOf = createPrototypeMapper([
 const isError: (value: object) => boolean =
   Error.isError ?? (value => Object.prototype.toString.call(value) === '[object Error]')
 
-/** Returns the description of a value's built-in type, or undefined if it is not a supported one. */
+/**
+ * Returns the functions that copy and serialize a value of a built-in type, such as Map or Date; undefined if
+ * unsupported.
+ */
 export function nativeOf(value: object, prototype: object | null): Native | undefined {
   const native = byPrototype.get(prototype)
   if (native !== undefined) return native

@@ -9,7 +9,7 @@
 
 /** The result of `readPrimitive` if the bytes hold anything but a small primitive. */
 export const NOT_PRIMITIVE: unique symbol = Symbol('not a primitive')
-/** A string longer than this is left to msgpackr. */
+/** The longest string that the fast path for primitives encodes itself. Longer ones go to the msgpackr library. */
 export const MAX_SHORT_STRING_LENGTH = 40
 /** The maximum number of bytes that `writePrimitive` writes. */
 export const MAX_PRIMITIVE_BYTES = 64

@@ -11,15 +11,15 @@ import type { ValueReceiver, ValueThread } from './thread.ts'
 
 /** The size of the pooled buffer from which the bytes of small `Sealed` (pre-encoded) values are allocated. */
 const BLOCK_BYTES = 16 * 1024
-/** A sealed value of up to this size is not pooled, and gets a buffer of its own. */
+/** A pre-serialized value of up to this size gets a buffer of its own, instead of a slice of the pooled buffer. */
 const MIN_SHARED_BYTES = 64
-/** A sealed value above this size is not pooled, and gets a buffer of its own. */
+/** A pre-serialized value above this size gets a buffer of its own, instead of a slice of the pooled buffer. */
 const MAX_SHARED_BYTES = 2 * 1024
 let block = new Uint8Array(BLOCK_BYTES)
 let used = 0
 /**
- * Copies bytes for a sealed value. They are immutable, so short ones share a block, which is cheaper than a buffer
- * each. The result is never a Buffer, which serializes as a different type.
+ * Copies the bytes of a pre-serialized value. They are immutable, so short ones share a block, which is cheaper than a
+ * buffer each. The result is never a Buffer, which serializes as a different type.
  */
 function copyBytes(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
   const length = end - start
@@ -34,12 +34,14 @@ function copyBytes(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array
   return copy
 }
 
-/** The maximum nesting depth of sealed values that another node accepts. */
+/**
+ * How deeply sealed values (values kept serialized in transit) may nest inside each other in a message to another node.
+ */
 export const MAX_SEALED_DEPTH = 4
 
 export class Sealed {
   readonly bytes: Uint8Array
-  /** An upper bound on the nesting depth of sealed values, including this one. */
+  /** An upper bound on how deeply pre-serialized (`Sealed`) values nest inside this one, counting this one. */
   readonly levels: number
   constructor(bytes: Uint8Array, levels = MAX_SEALED_DEPTH) {
     this.bytes = bytes
@@ -50,7 +52,7 @@ export class Sealed {
 export const sealedSerializer: Serializer<Sealed> = {
   tag: 'sealed',
   wire: 'body',
-  /** A sealed value is immutable, so it needs no copy. */
+  /** A `Sealed` holds only immutable serialized bytes, so a receiver on the same thread can share it. */
   copy: sealed => sealed,
   pack: ({ bytes }) => bytes,
   /** Copies the bytes, because they belong to the decoder. */
@@ -73,7 +75,10 @@ export function sealedFor(core: ValueThread, value: object, thread: number): Uin
   return new Sealed(copyBytes(bytes, start, end), within + 1)
 }
 
-/** Decodes a sealed value from the thread `from` for the receiver `to`. A primitive is returned as it is. */
+/**
+ * Deserializes a value that the thread `from` sent pre-serialized, for the receiver `to`. A primitive is returned as it
+ * is.
+ */
 export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): unknown {
   const bytes = value instanceof Sealed ? value.bytes : value
   if (!(bytes instanceof Uint8Array)) return value
@@ -81,7 +86,9 @@ export function unsealedFrom(value: unknown, to: ValueReceiver, from: number): u
   return unsealed(to, bytes)
 }
 
-/** Seals a value whose reader is not known yet. In a cluster, any node can decode it. Throws NotSendable. */
+/**
+ * Serializes a value now, for a reader that is not known yet. In a cluster, any node can decode it. Throws NotSendable.
+ */
 export function sealedBy(core: ValueThread, value: unknown): Sealed {
   const { codec, node } = core.platform
   const { bytes, start, end, sealed: within = 0 } = node === undefined ? codec.pack(value) : codec.packWire(value)

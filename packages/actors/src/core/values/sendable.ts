@@ -19,15 +19,18 @@ export const serializerKey: unique symbol = Symbol('troupe.travel')
  */
 export interface Serializer<T> {
   /**
-   * The serializer's name, by which a user's codec is found. Empty if frames cannot carry the class; `pack` then
-   * throws.
+   * The name that identifies this serializer in encoded messages. Empty if instances cannot leave their thread; `pack`
+   * then throws.
    */
   readonly tag: string
   /** The schema for translating the packed value between processes. Only the system's own serializers have one. */
   readonly wire?: WireSchema
   /** Copies an instance within a thread. If it is absent, the instance is packed, copied and unpacked. */
   copy?(value: T, to: unknown): unknown
-  /** Converts an instance to plain data. `from` is the encoding core, or undefined for a copy within a thread. */
+  /**
+   * Converts an instance to plain data. `from` is the sending thread's runtime, or undefined for a copy within a
+   * thread.
+   */
   pack(value: T, from: unknown): unknown
   unpack(plain: unknown, to: unknown): T
 }

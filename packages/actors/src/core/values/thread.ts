@@ -6,7 +6,8 @@ export interface ValueThread {
 }
 
 /**
- * The receiver of a value: an actor, or a thread for code outside of actors. It owns the value's refs and channel ends.
+ * The receiver of a copied or decoded value: an actor, or a thread for code outside of actors. The actor refs and the
+ * ends of Go-style channels in the value are bound to it.
  */
 export interface ValueReceiver {
   readonly core: ValueThread

@@ -12,8 +12,8 @@ import { describe, serializerKey, type Serializer } from './sendable.ts'
 export type Bytes = ArrayBuffer | ArrayBufferView<ArrayBuffer>
 
 /**
- * Bytes without their view class: a buffer that holds only them, and the tag from which any thread can restore the
- * class.
+ * Bytes ready for transfer to another thread: an ArrayBuffer that holds only them, and a tag that names their class,
+ * such as Uint8Array or Buffer, so that the receiver can restore it.
  */
 export interface BareBytes {
   readonly tag: string
@@ -94,13 +94,16 @@ export class MovedBytes {
   declare readonly [serializerKey]: Serializer<MovedBytes>
 }
 
-/** Copies a buffer or a typed view into BareBytes. Returns undefined for any other value. */
+/**
+ * Copies an ArrayBuffer or typed array into a transferable buffer, tagged with its class. Undefined for any other
+ * value.
+ */
 export function copiedBytes(value: unknown): BareBytes | undefined {
   const native = nativeOfBytes(value)
   return native && { tag: native.tag, buffer: bufferOf(native.copy(value as Bytes) as Bytes) }
 }
 
-/** Restores the view class of BareBytes. The result takes ownership of the buffer. */
+/** Wraps a transferred buffer in the class that its tag names, such as Uint8Array or Buffer, without a copy. */
 export function restoreView({ tag, buffer }: BareBytes): Bytes {
   return (nativeTagged(tag) as FlatNative).make([new Uint8Array(buffer)]) as Bytes
 }

@@ -22,13 +22,17 @@ export const MAX_HOLES = 65_536
 /** The placeholder for an object that is still being rebuilt, and so cannot be referenced yet. */
 const PENDING: unique symbol = Symbol('pending')
 const MAX_LISTED_OBJECTS = 16
-/** The number of steps that an error shows at each end of a long path. */
+/** The number of segments that a NotSendable error shows at each end of a long property path, such as `.a[0].b`. */
 const SHOWN_STEPS = 12
 
-/** Formats a path step within a built-in object, such as a Map entry or an Error's cause. */
+/**
+ * Formats one segment of an error's property path inside a built-in object, such as a Map entry or an Error's cause.
+ */
 type StepName = (at: number) => string
 
-/** The formatter for a codec's packed value, which adds no step to the path that users see. */
+/**
+ * Formats an empty segment of an error's property path, so that users do not see the level that a codec's `pack` adds.
+ */
 const NO_STEP: StepName = () => ''
 
 export abstract class Walk {
@@ -112,7 +116,10 @@ export abstract class Walk {
     this.#overflow?.set(value, into)
   }
 
-  /** Forgets all visited objects but the first `keep`. 0 ends a walk; a higher number rolls back a failed `attempt`. */
+  /**
+   * Truncates the table of visited objects to its first `keep`: 0 after a traversal, more to roll back a failed
+   * `attempt`.
+   */
   protected forget(keep: number): void {
     for (let i = keep; i < MAX_LISTED_OBJECTS && i < this.count; i++) {
       this.#from[i] = undefined
@@ -177,7 +184,10 @@ export abstract class Walk {
     }
   }
 
-  /** Visits the value that a codec has packed. It is one level deeper, but adds no step to the path. */
+  /**
+   * Copies or encodes the result of a codec's `pack`. It counts toward the depth limit, but is not shown in an error's
+   * property path.
+   */
   protected packed(plain: unknown): unknown {
     const { depth } = this
     this.names[depth] = NO_STEP
@@ -187,13 +197,17 @@ export abstract class Walk {
     return result
   }
 
-  /** Adds the current path to a NotSendable error that a serializer threw without one. */
+  /**
+   * Adds the property path of the current value, such as `.items[3]`, to a NotSendable error that was thrown without
+   * one.
+   */
   protected located(error: unknown): unknown {
     return error instanceof NotSendable && error.path === '' ? this.refusal(error.what) : error
   }
 
   /**
-   * Applies `take` to a built-in object. Refuses an impostor, such as a Proxy or an object created from its prototype.
+   * Calls `take` to read the contents of a built-in object such as a Map. Throws NotSendable for an object that only
+   * looks like one, such as a Proxy or an object created from its prototype.
    */
   protected takeApart<T>(value: object, name: string, take: (value: object) => T): T {
     try {

@@ -26,12 +26,16 @@ export type WireField =
 /** The schema of a packed value: a single field, or the fields of an array. */
 export type WireSchema = WireField | readonly WireField[]
 
-/** Returns the number of items that an array with this schema has on the wire. */
+/**
+ * Returns the length of an array with this schema as it is sent to another node, where a channel's id takes two items.
+ */
 export function itemsOf(schema: readonly WireField[]): number {
   return schema.length + schema.filter(field => field === 'channel').length
 }
 
-/** Translates between this process's numbers and the strings that other processes understand. */
+/**
+ * Translates between this process's numbers for threads and protocols, and the strings that identify them on all nodes.
+ */
 export interface WireNames {
   place(thread: number): string
   thread(place: string): number
@@ -41,7 +45,9 @@ export interface WireNames {
   now(): number
 }
 
-/** Translates the result of `pack` for another process. */
+/**
+ * Translates the process-local numbers in a serialized value, such as thread ids and clock times, for another process.
+ */
 export function toWire(schema: WireSchema, plain: unknown, names: WireNames): unknown {
   if (!isList(schema)) return encodeField(schema, plain, names)
   const wire: unknown[] = []
@@ -54,7 +60,7 @@ export function toWire(schema: WireSchema, plain: unknown, names: WireNames): un
   return wire
 }
 
-/** Translates a value from another process into the form that `unpack` takes. */
+/** Translates the thread names, protocols and times in a value from another process into this process's own numbers. */
 export function fromWire(schema: WireSchema, wire: unknown, names: WireNames): unknown {
   if (!isList(schema)) return decodeField(schema, wire, names)
   const plain: unknown[] = []

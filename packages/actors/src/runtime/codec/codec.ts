@@ -72,8 +72,8 @@ export class Codec {
   }
 
   /**
-   * Encodes an object. A flat record of primitives is written straight into `target` at `at`, and its end offset is
-   * returned. Any other object is returned packed. Throws NotSendable.
+   * Encodes an object. If it holds only short primitives and its key list is known, it is written straight into
+   * `target` at `at`, and the end offset is returned. Any other object is returned packed. Throws NotSendable.
    */
   packInto(value: object, target: Uint8Array, at: number): number | Packed {
     if (Object.getPrototypeOf(value) !== Object.prototype) return this.pack(value)
@@ -94,19 +94,19 @@ export class Codec {
     return packed.end >= 0
   }
 
-  /** Like `pack`, but in the wire dialect for another node. Throws NotSendable. */
+  /** Like `pack`, but in the encoding used between nodes, which has no process-local ids. Throws NotSendable. */
   packWire(value: unknown): Packed {
     return this.#primitive(value) ? this.#packed : this.#wire!.pack(value)
   }
   /**
-   * Converts packed arguments of either dialect to the wire dialect, without creating instances. The result is valid
-   * until the next call.
+   * Re-encodes a message's packed arguments for another node, unless they already are in that encoding. Creates no
+   * class instances. The result is valid until the next call.
    */
   transcode(bytes: Uint8Array, start: number, end: number): Packed {
     if (bytes[start] === WIRE || readPrimitive(bytes, start) !== NOT_PRIMITIVE) return { bytes, start, end }
     return this.#wire!.transcode(this.#tree(this.#decoder, bytes, start, end))
   }
-  /** Converts the flat record at `at` to the wire dialect. */
+  /** Re-encodes the flat record (an object of short primitives) at `at` in the encoding used between nodes. */
   transcodeFlat(bytes: Uint8Array, at: number): Packed {
     return this.#wire!.transcode(this.#flat.read(bytes, at))
   }

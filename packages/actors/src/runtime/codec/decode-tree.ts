@@ -111,7 +111,8 @@ export class TreeDecoder {
     this.instances++
     const number = this.#objects.push(undefined) - 1
     if (kind === sealedSerializer && (packed as unknown[])[0] === BYTES) {
-      const sealed = sealedSerializer.unpack((packed as unknown[])[1], this.#to) // Copies the bytes.
+      // `unpack` copies the pre-encoded value's bytes out of the frame, so they need no copy here.
+      const sealed = sealedSerializer.unpack((packed as unknown[])[1], this.#to)
       this.#objects.push(sealed.bytes)
       return (this.#objects[number] = sealed)
     }

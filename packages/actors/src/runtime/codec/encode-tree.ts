@@ -31,7 +31,9 @@ export class TreeEncoder extends Walk {
   readonly #shapes: RecordShapes | undefined
   readonly #names: WireNames | undefined
   #tokens = NO_TOKENS
-  /** How deeply `Sealed` (pre-encoded) values nest in the last value, including any encoded during its walk. */
+  /**
+   * The nesting depth of `Sealed` values (already serialized, and carried as bytes) in the value that was encoded last.
+   */
   sealed = 0
   /**
    * True if the last value has RegExps or large bigints. Receivers limit those, so even a small value must be checked
@@ -155,8 +157,8 @@ export class TreeEncoder extends Walk {
   }
 
   /**
-   * Encodes an array with named properties as an ENTRIES mark. A release that lacks this case decodes it as an object
-   * with the same content.
+   * Encodes an array that also has named properties as a tagged list of keys and values (ENTRIES). A Troupe release
+   * that lacks this case decodes it as an object with the same content.
    */
   #named(depth: number, items: unknown[], named: Fields): void {
     const length = ['length', items.length]
@@ -214,7 +216,7 @@ export class TreeEncoder extends Walk {
   }
 }
 
-/** True if msgpack can encode the value as it is, without a mark. */
+/** True if msgpack can encode the value as it is, without being wrapped in a tagged array. */
 function isLeaf(value: unknown): boolean {
   if (typeof value === 'string') return isPlainText(value)
   if (typeof value === 'number') return value !== 0 || 1 / value > 0

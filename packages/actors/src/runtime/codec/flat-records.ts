@@ -25,7 +25,10 @@ export class FlatRecords {
     this.#shapes = shapes
   }
 
-  /** Writes `value` at `at`, which must have enough room. Returns the end offset, or -1 if it is not a flat record. */
+  /**
+   * Writes an object of short primitives at `at`, which must have enough room. Returns the end offset, or -1 if the
+   * object holds other values or its key list has no number yet.
+   */
   write(value: object, target: Uint8Array, at: number): number {
     if (Object.getPrototypeOf(value) !== Object.prototype) return -1
     const result = this.writeOrRead(value, target, at)

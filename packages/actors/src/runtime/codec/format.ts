@@ -16,8 +16,8 @@ export const MAP_16 = 0xde
 export const RECORD = 0x40
 export const ONE_BYTE_RECORDS = 32
 /**
- * The type byte of a record with a shape number of ONE_BYTE_RECORDS or more. Add the low five bits of (shape -
- * ONE_BYTE_RECORDS); the next byte has the rest.
+ * The type byte of an object whose key list is given by a number (its shape) of ONE_BYTE_RECORDS or more. Add the low
+ * five bits of (shape - ONE_BYTE_RECORDS); the next byte has the rest.
  */
 export const WIDE_RECORD = 0x60
 

@@ -5,9 +5,9 @@
 //
 // Invariant: every other array is a user's array, item for item, so plain data costs nothing extra.
 
-/** ['\0', …items]: a user's array whose first item looks like a mark. */
+/** ['\0', …items]: escapes a user's array whose first item starts with U+0000, and so looks like a type tag. */
 export const ESCAPED = '\0'
-/** ['\0!', tree]: appears only at the root, and signals that the tree holds marks and needs a `TreeDecoder`. */
+/** ['\0!', tree]: wraps the root of an encoded value that holds type-tagged arrays, which need a `TreeDecoder`. */
 export const MARKED = '\0!'
 /** ['\0&', n]: a reference to the n-th object of this value, counted in the order in which objects are entered. */
 export const BACK_REFERENCE = '\0&'

@@ -20,11 +20,13 @@ const MAX_KEYS = 24
 /** The maximum length of a shape's key list as JSON. */
 const MAX_SHAPE_CHARS = 512
 const FIRST_RECURRENCE = 4
-/** Each time the table grows by this many shapes, a shape must recur twice as often to get a number. */
+/**
+ * For every this many shapes (key lists of objects) in the table, a new one must be seen twice as often to be added.
+ */
 const SHAPES_PER_DOUBLING = 128
 /**
- * The limit on keys tracked for shapes that have no number yet. Beyond it they are dropped: each takes 100 to 200
- * bytes.
+ * The limit on keys tracked for shapes (key lists of objects) that are too rare yet to get a number. Beyond it they are
+ * dropped: each takes 100 to 200 bytes.
  */
 const MAX_CANDIDATE_KEYS = 8192
 
@@ -57,7 +59,9 @@ export class RecordShapes {
   readonly #keys: (readonly string[])[] = []
   #root = new KeyNode()
   #nodes = 0
-  /** A lower bound on the trie nodes of numbered shapes. The other nodes count towards MAX_CANDIDATE_KEYS. */
+  /**
+   * A lower bound on the trie nodes of key lists that have a number. The other nodes count towards MAX_CANDIDATE_KEYS.
+   */
   #numberedNodes = 0
   #isFull = false
 
@@ -65,7 +69,7 @@ export class RecordShapes {
     this.#table = table
   }
 
-  /** The number of keys in this thread's trie, for numbered shapes and candidates. */
+  /** The number of nodes in this thread's trie of objects' key lists, whether those have been given a number or not. */
   get size(): number {
     return this.#nodes
   }

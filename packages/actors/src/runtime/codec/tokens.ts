@@ -18,7 +18,9 @@ const NEW_BUFFER_BYTES = 8192
 const MAX_KEPT_BYTES = 1024 * 1024
 /** The msgpack bytes of `[MARKED, …`, which wrap a tree to tell the decoder that it contains marks (marks.ts). */
 const MARKED_PREFIX = [FIX_ARRAY | 2, 0xa2, MARKED.charCodeAt(0), MARKED.charCodeAt(1)]
-/** The bytes reserved in front of the tokens, for MARKED_PREFIX and the byte that identifies the dialect. */
+/**
+ * The bytes reserved in front of an encoded value, for MARKED_PREFIX and the byte that flags the node-to-node format.
+ */
 const PREFIX_BYTES = MARKED_PREFIX.length + 1
 const MODE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE | RESERVE_START_SPACE | PREFIX_BYTES
 
@@ -30,7 +32,7 @@ export class Tokens {
    * shape bits that follow.
    */
   readonly headers: number[] = []
-  /** True if the tokens include a mark (marks.ts). */
+  /** True if the tokens include a mark: a tagged array for a value that msgpack lacks, such as a Map (marks.ts). */
   isMarked = false
 
   leaf(value: unknown): void {
@@ -48,13 +50,13 @@ export class Tokens {
   map(size: number): void {
     this.#container(FIX_MAP, MAP_16, size)
   }
-  /** Adds the header of a record. Its values must follow, in the order of the shape's keys. */
+  /** Adds the header of an object whose key list has the number `shape`. Its values must follow, in that key order. */
   record(shape: number): void {
     const wide = shape - ONE_BYTE_RECORDS
     if (wide < 0) this.#header(0, RECORD + shape, 0)
     else this.#header(0xff, WIDE_RECORD + (wide & 31), wide >> 5)
   }
-  /** Starts a mark (marks.ts). Its `parts` values must follow. */
+  /** Starts a mark: an array tagged `name`, for a value that msgpack lacks. Its `parts` values must follow. */
   mark(name: string, parts: number): void {
     this.isMarked = true
     this.array(parts + 1)
@@ -94,7 +96,10 @@ export class Encoder {
   #packr: Msgpackr | undefined
   readonly #packed: Packed = { bytes: new Uint8Array(0), start: 0, end: 0, sealed: 0 }
 
-  /** With `useRecords`, the integers from 64 to 127 take two bytes: their one-byte form is a record's header. */
+  /**
+   * `useRecords`: objects are encoded by key-list number. Their headers then use the bytes 64 to 127, so those integers
+   * take two bytes.
+   */
   constructor(useRecords: boolean) {
     this.#useRecords = useRecords
   }

@@ -42,7 +42,7 @@ export class WireCodec {
     this.#scan = new WireScan(kinds)
   }
 
-  /** Encodes a value in the wire dialect. The result is valid until the next call. Throws NotSendable. */
+  /** Encodes a value for another node. The result is valid until the next call. Throws NotSendable. */
   pack(value: unknown): Packed {
     const tokens = this.#treeEncoder.encodeTree(value)
     const { sealed, needsScan } = this.#treeEncoder
@@ -73,14 +73,14 @@ export class WireCodec {
     }
   }
 
-  /** Replaces the process-local ids in a tree's marks by their string forms. */
+  /** Replaces the process-local ids inside a parsed value, such as those in actor refs, by names valid on any node. */
   #translate(node: unknown): void {
     if (typeof node !== 'object' || node === null || ArrayBuffer.isView(node)) return
     if (!Array.isArray(node)) {
       for (const key in node) this.#translate((node as Record<string, unknown>)[key])
       return
     }
-    // User data cannot be mistaken for a KIND mark, because an array that starts like a mark is escaped.
+    // User data cannot be mistaken for an encoded class instance (KIND), because arrays that look tagged are escaped.
     const wire = isMark(node[0]) && node[0] === KIND ? this.#kinds[node[1] as number]?.wire : undefined
     if (wire === undefined) for (const item of node) this.#translate(item)
     else node[2] = toWire(wire, node[2], this.#names)

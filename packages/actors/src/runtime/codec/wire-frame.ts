@@ -70,7 +70,10 @@ export class FrameValidator {
     this.#calls = calls
   }
 
-  /** Validates and translates the frame of `length` bytes at word `base`, and returns its kind. Throws BadFrame. */
+  /**
+   * Validates a frame from another node, `length` bytes at word `base`, and replaces the sender's ids in it by local
+   * ids. Returns its kind. Throws BadFrame.
+   */
   enter(bytes: Uint8Array, words: Int32Array, base: number, length: number, peer: PeerTables, now: number): number {
     this.#bytes = bytes
     this.#words = words
@@ -153,8 +156,8 @@ export class FrameValidator {
   }
 
   /**
-   * Validates a channel frame. A select's claim (core/channels/claims.ts) refers to the memory of its own process, so a
-   * remote frame must not carry a claim for a local thread.
+   * Validates another node's frame for a Go-style channel. A claim (the shared word by which one case of a `select`
+   * wins) is valid only in its own process, so the frame must not carry one for a local thread.
    */
   #channel(head: number): void {
     const claims = (this.#flags(head, channel.ENDS | channel.CLAIM) & channel.CLAIM) !== 0
@@ -243,12 +246,15 @@ export class FrameValidator {
     const { [this.#base + 2]: place, [this.#base + 3]: low, [this.#base + 4]: method } = this.#words
     if (place !== 0 || low !== 0 || method! >>> 16 !== 0 || frame.targetHigh(head) !== 0) this.#bad('target', 2)
   }
-  /** Translates the word that holds the ids of an actor's home thread and spawning thread. */
+  /**
+   * Replaces the peer's ids by local ids in the word of an actor's address that names two threads: the one on which the
+   * actor was first placed, and the one that spawned it.
+   */
   #threadPair(at: number): void {
     const place = this.#words[this.#base + at]!
     this.#words[this.#base + at] = (this.#thread(place >>> 16, at) << 16) | this.#thread(place & 0xffff, at)
   }
-  /** Translates the three words of an actor address at word `at`. Returns the index after them. */
+  /** Replaces the peer's ids by local ids in the three-word actor address at word `at`. Returns the index after it. */
   #actor(at: number): number {
     this.#need(at + frame.SENDER_WORDS)
     const words = this.#words
@@ -259,7 +265,9 @@ export class FrameValidator {
     words[last] = (high << 16) | this.#protocol(frame.protocolOf(words[last]!), at + 2)
     return at + frame.SENDER_WORDS
   }
-  /** Translates the routing section, if present, and returns its size in words. */
+  /**
+   * Replaces the peer's id of the original sender by the local id, if the frame has that section. Returns its words.
+   */
   #routed(flags: number): number {
     if ((flags & frame.ROUTED) === 0) return 0
     this.#need(frame.HEADER_WORDS + frame.ROUTED_WORDS)
@@ -300,7 +308,7 @@ export class FrameValidator {
     if ((head & 3) === frame.PRIMITIVES) {
       const max = allowed === 'one' ? 1 : allowed === 'some' || allowed === 'list' ? 63 : 0
       if (count > max || allowed === 'object' || allowed === 'packed') this.#bad('arguments', 1)
-      // The only value with a schema that is encoded as primitives is an empty list of subscribers.
+      // Of all arguments that must match a schema, only an empty list of subscribers may arrive as bare primitives.
       if (schema !== undefined && (schema !== subscribersSchema || count > 0)) this.#bad('arguments', 1)
       return this.#scan.primitives(this.#bytes, start, this.#end, count)
     }

@@ -12,13 +12,13 @@ import { SLOT_BYTES, STRING_BYTES, WireBytes } from './wire-bytes.ts'
 const INSTANCE_BYTES = 200
 /** The estimated memory of an error, which captures a stack trace before it is given the sender's. */
 const ERROR_BYTES = 512
-/** The limits on all RegExp patterns of one body together: bytes, and Unicode property classes. */
+/** Limits on all RegExps in one message from another node: their bytes, and their costly Unicode property classes. */
 const MAX_PATTERN_BYTES = 64 * 1024
 const MAX_PROPERTY_CLASSES = 64
 const MAX_BIGINT_KEYS = 4096
 const MAX_FLAGS_BYTES = 16
 const KINDS_OF_ERROR = 8
-/** The mark of a Uint8Array. */
+/** The type tag of an encoded Uint8Array. */
 const OCTETS = `${NATIVE}u8`
 const PARTS_OF_TROUPE_ERROR = 9
 const KINDS_OF_TROUPE_ERROR = ['troupe', 'refusal', 'not-sendable', 'move-failed']
@@ -34,13 +34,13 @@ for (const tag of ['i16', 'u16', 'f16']) ELEMENTS.set(tag, 2)
 for (const tag of ['i32', 'u32', 'f32']) ELEMENTS.set(tag, 4)
 for (const tag of ['f64', 'i64', 'u64']) ELEMENTS.set(tag, 8)
 
-/** The top-level type of a body: a user's array, a plain object, or anything else. */
+/** The top-level type of a message's encoded payload: a user's array, a plain object, or anything else. */
 export type BodyShape = 'array' | 'object' | 'other'
 
 export abstract class WireMarks extends WireBytes {
   protected marked = false
   protected objectCount = 0
-  /** The mark that was read last. */
+  /** The type tag, such as that of a Map or a class instance, that was read last. */
   #mark = ''
   readonly #pending: number[] = []
   #bigs = 0
@@ -61,7 +61,10 @@ export abstract class WireMarks extends WireBytes {
     if (this.#pending.length > 0) this.#pending.length = 0
   }
 
-  /** Reads a mark in the position of an array's first item. Returns false, and consumes nothing, if there is none. */
+  /**
+   * Reads the type tag (a string that starts with U+0000) that may be an array's first item. Returns false, and
+   * consumes nothing, if there is none.
+   */
   protected isMark(): boolean {
     const { at, bytes } = this
     const length = this.stringLength()
@@ -71,18 +74,18 @@ export abstract class WireMarks extends WireBytes {
     }
     const start = this.skip(length)
     const short = length === 1 ? ESCAPED : length === 2 ? SHORT.get(bytes[start + 1]!) : undefined
-    // The longest mark is that of a built-in type with a three-letter tag.
+    // The longest type tag is that of a built-in type: two prefix characters and three letters.
     if (short === undefined && (length < 3 || length > 5)) throw this.bad('an invalid mark')
     this.#mark = short ?? String.fromCharCode(...bytes.subarray(start, this.at))
     this.heap += SLOT_BYTES + STRING_BYTES
     return true
   }
-  /** Reads a mark, and returns true if it is the MARKED mark of a tree's root. */
+  /** Reads a type tag, and returns true if it is MARKED, which wraps a whole value that has tagged parts. */
   protected isRootMark(): boolean {
     return this.isMark() && this.#mark === MARKED
   }
 
-  /** Validates the `count` parts that follow the mark just read. */
+  /** Validates the `count` array items that follow the type tag just read. */
   protected parts(count: number): BodyShape {
     const mark = this.#mark
     switch (mark) {

@@ -18,7 +18,7 @@ import { type BodyShape, WireMarks } from './wire-marks.ts'
 /** The first byte of a value encoded for another node (the wire dialect). msgpack itself never uses this byte. */
 export const WIRE = 0xc1
 
-/** The deepest nesting allowed: that of a value, plus the levels of the root mark and of a mark as a leaf. */
+/** The deepest nesting accepted from a peer: a value's limit, plus the arrays that type tags add at root and leaves. */
 const MAX_SCAN_DEPTH = MAX_DEPTH + 3
 const ARRAY_BYTES = 40
 const OBJECT_BYTES = 64
@@ -88,7 +88,7 @@ export class WireScan extends WireMarks {
     if (this.at !== this.end) throw this.bad(`${this.end - this.at} bytes more than the arguments take`)
   }
 
-  /** Reads the root value. A tree that contains marks has the MARKED mark at its root. */
+  /** Validates the outermost value, and unwraps the MARKED array that encloses it if it has type-tagged parts. */
   #root(): BodyShape {
     const start = this.at
     const items = this.arrayLength(this.token())
@@ -183,8 +183,8 @@ export class WireScan extends WireMarks {
     return assertNever(field)
   }
   /**
-   * Validates a sealed value, such as a moving actor's state. It is a nested body with its own depth limit, and may
-   * contain further sealed values.
+   * Validates a sealed value (one that is already serialized and carried as bytes), such as a moving actor's state. It
+   * has its own depth limit, and may contain further sealed values.
    */
   #sealed(): void {
     if (this.#level === MAX_SEALED_DEPTH) throw this.bad(`a value that is sealed more than ${MAX_SEALED_DEPTH} times`)

@@ -14,7 +14,7 @@ import { ESCAPED, isMark, KIND, MARKED, NATIVE, ODD_STRING } from './marks.ts'
 import { type WireAdmission, WIRE } from './wire-scan.ts'
 
 const READ: object = { useRecords: false, mapsAsObjects: true, copyBuffers: true, moreTypes: false }
-/** The marks of errors (core/values/natives.ts). */
+/** The type tags of encoded errors (core/values/natives.ts). */
 const ERRORS: readonly unknown[] = [`${NATIVE}e`, `${NATIVE}t`]
 const TAGS = { ref: 'ref', thread: 'thread number', moment: 'moment', routed: 'routed ref' } as const
 

@@ -18,16 +18,16 @@ import type { WireNames } from '../../core/values/wire-schema.ts'
 
 /** How many names of each kind a peer may register or be sent. For threads, that is a process's whole capacity. */
 export const MAX_NAMES = { places: MAX_REMOTE_THREADS, protocols: 16_384, methods: 16_384 } as const
-/** The maximum size of a TABLE record in bytes. */
+/** The maximum size in bytes of a TABLE record, which tells a peer the names behind this process's numeric ids. */
 const MAX_RECORD_BYTES = 1024 * 1024
-/** A new TABLE record is started after this many UTF-16 units. */
+/** A TABLE record, which sends a peer the names behind numeric ids, is split after this many UTF-16 units of names. */
 const RECORD_SPLIT_UNITS = 64 * 1024
 const MAX_NAME_LENGTH = { places: 128, protocols: 64 * 1024, methods: 4096 } as const
 const THREAD_NAME = /^[^~/\s\p{C}]{1,64}~[0-9a-z]{1,16}\/(0|[1-9][0-9]{0,3})$/u
 const KINDS = ['places', 'protocols', 'methods'] as const
 type Kind = (typeof KINDS)[number]
 
-/** This process's own tables. */
+/** This process's tables that map the names of threads, protocols and methods to numeric ids. */
 export interface LocalTables {
   readonly places: ThreadIds
   readonly protocols: Symbols
@@ -86,7 +86,7 @@ export class PeerTables implements WireAdmission {
     return this.#register('protocols', text) !== undefined
   }
 
-  /** Applies a TABLE record from the peer. Throws BadFrame. */
+  /** Learns the names behind the peer's numeric ids from its TABLE record. Throws BadFrame. */
   take(record: Uint8Array): void {
     const [kind, first, texts] = parseRecord(record)
     const into = kind === 'places' ? this.#places : kind === 'protocols' ? this.#protocols : this.#methods
@@ -180,12 +180,16 @@ export class SentTables {
     this.#new.push(thread - FIRST_REMOTE_THREAD)
   }
 
-  /** True if a table has more entries than a peer accepts. The peer does not learn the later ids. */
+  /**
+   * True if this process has more thread, protocol or method names than a peer accepts. It never learns the later ones.
+   */
   get full(): boolean {
     return KINDS.some(kind => this.#tables[kind].length > MAX_NAMES[kind])
   }
 
-  /** Returns the TABLE records for new entries, to send before anything else. Usually there are none. */
+  /**
+   * Returns the records that tell the peer the names behind new numeric ids, to send before any frame. Usually none.
+   */
   newRecords(): readonly Uint8Array[] {
     const { places, protocols, methods } = this.#tables
     const sent = this.#sent

@@ -9,10 +9,16 @@
 // - The hub waits for no answer. A registry that misses the claims asks again.
 import type { StallDetector } from './stall-detector.ts'
 
-/** The delay before the hub resends its name claims: the target node may not know yet that it hosts the registry. */
+/**
+ * The delay before the hub (the networking thread) registers actor names again for a blocked main thread: the target
+ * node may not know yet that it hosts the name registry.
+ */
 const RETRY_DELAY_MS = 500
 const MAX_ATTEMPTS = 4
-/** A request id that no caller uses. The hub puts it in the claims that it sends, so that their replies are dropped. */
+/**
+ * A request id that no caller uses. The hub (the networking thread) puts it in the name registrations that it sends for
+ * a blocked main thread, so that their replies are dropped.
+ */
 export const NO_ASK = 2 ** 31 - 1
 /** The index of the word that holds a frame's ask number (core/frames/frame.ts). */
 const ASK_WORD = 5
@@ -21,14 +27,16 @@ export interface ClaimsDeps {
   now(): number
   /** Sends a frame to the main thread of `node`, with this process's main thread as its sender. */
   send(node: string, frame: Uint8Array): void
-  /** Notifies the registry on `node` that all names have been claimed. */
+  /** Notifies the name registry on `node` that this process has registered all its actors' names again. */
   done(node: string): void
 }
 
 export class HubClaims {
   readonly #mainThread: StallDetector
   readonly #deps: ClaimsDeps
-  /** By actor id: the frame that claims the actor's name, kept for resending while the main thread is blocked. */
+  /**
+   * By actor id: the frame that registers its name, kept to be sent to a new registry if the main thread is blocked.
+   */
   readonly #claims = new Map<string, Uint8Array>()
   /** The node that hosts the name registry, if it is another node. */
   #registry: string | undefined
@@ -61,7 +69,8 @@ export class HubClaims {
   poll(): void {
     const pending = this.#pending
     if (pending === undefined) return
-    if (!this.#mainThread.hasUnread) this.#pending = undefined // the main thread has read the notice, and claims for itself
+    // The main thread has read that the registry moved, and registers the names itself.
+    if (!this.#mainThread.hasUnread) this.#pending = undefined
     const { now, send, done } = this.#deps
     if (!this.#mainThread.isStalled || now() < pending.next) return
     for (const frame of this.#claims.values()) send(pending.id, frame.slice())

@@ -47,18 +47,21 @@ const HIGH_BYTES = 1024 * 1024
 const LOW_BYTES = 256 * 1024
 /** How long a thread may leave frames unread before it is reported as blocked. */
 const BLOCKED_AFTER_MS = 1_000
-/** How long a local thread may leave frames unread before the hub answers failure-recovery requests for it. */
+/**
+ * How long a local thread may leave frames unread before the hub (the networking thread) answers in its place the
+ * requests by which other threads recover from a node's failure.
+ */
 const STALLED_AFTER_MS = 100
 const MIN_FRAME_BYTES = (frame.HEADER_WORDS + 1) * 4
-/** The flags in a frame's trailing word that the hub keeps when it forwards the frame to another node. */
+/** The flags in a frame's last word that the hub (the networking thread) keeps when it forwards it to another node. */
 const FLAGS = SYSTEM_BIT | NUMBERED_BIT | DOUBT_BIT
 
-/** The part of `Lanes` that the hub uses to reach the local threads. */
+/** The operations on shared-memory queues by which the hub (the networking thread) reaches the local threads. */
 export type HubLanes = Pick<
   Lanes,
   'post' | 'barrier' | 'backlog' | 'reclaim' | 'onGone' | 'onReplacement' | 'lives' | 'gone' | 'unread'
 >
-/** The part of a link that the hub uses. */
+/** The part of a link (the session with another node) that the hub (the networking thread) uses. */
 export interface HubLink extends Pick<Link, 'send' | 'join' | 'flush' | 'full' | 'pending' | 'reclaim'> {
   readonly id: string
   readonly peer: Pick<Link['peer'], 'release'>
@@ -71,9 +74,13 @@ export interface HubDeps {
   readonly codec: Codec
   readonly stops: SharedArrayBuffer
   readonly replaced: SharedArrayBuffer
-  /** Returns the shared memory that records what a local thread has sent and received over direct paths. */
+  /**
+   * Returns the shared memory that records what a local thread has sent and received on its own sockets to other nodes.
+   */
   readonly paths?: ((thread: number) => PathMemory | undefined) | undefined
-  /** The flags about remote threads that the hub shares with the local threads, if direct paths are enabled. */
+  /**
+   * Flags per remote thread, such as "node is down", shared with local threads that connect directly to remote ones.
+   */
   readonly marks?: RemoteFlags | undefined
   /** Returns the time on this process's clock, in ms. */
   now(): number
@@ -88,7 +95,10 @@ export class Hub {
   readonly #lossAcks: LossAckProxy
   readonly #mainBlocked: StallDetector
   readonly #claims: HubClaims
-  /** Detects short stalls of the main thread, during which the hub answers for it. `#mainBlocked` detects long ones. */
+  /**
+   * Detects short stalls of the main thread, during which this networking thread answers recovery requests in its
+   * place. `#mainBlocked` detects long ones.
+   */
   readonly #stall: StallDetector
   readonly #stallAnswers: StallAnswers
   readonly #gate = new FrameValidator(systemSerializers, callSchemas)
@@ -191,7 +201,7 @@ export class Hub {
       return
     }
     if ((last & RETURNED_BIT) !== 0) return
-    // A numbered frame was prepared for a direct path, so its deadline is already in wire form.
+    // A frame with a sequence number was prepared for a direct connection, so its deadline is already relative.
     if ((last & NUMBERED_BIT) === 0) makeDeadlineRelative(words, start >> 2, this.#deps.now())
     words[at] = (incarnation << 16) | from | (last & FLAGS)
     peer.send(bytes, words, start, length)
@@ -365,15 +375,18 @@ export class Hub {
   endedBefore(id: string, why: string, hasLeft = false): void {
     if (this.#peers.has(id)) return this.end(id, why, hasLeft)
     this.#endedBeforeJoin.set(id, why)
-    if (!hasLeft) this.#lossAcks.nodeDown(id) // other nodes may be waiting for the acknowledgements of all threads
+    // Other nodes may wait until every thread here has acknowledged that node's loss.
+    if (!hasLeft) this.#lossAcks.nodeDown(id)
   }
-  /** Handles this node's expulsion: blocks all direct paths, so that its threads can reach no other node. */
+  /**
+   * Handles this node's expulsion from the cluster: bars its threads from using their direct sockets to other nodes.
+   */
   expelled(): void {
     const { marks, places } = this.#deps
     if (marks === undefined) return
     for (const id of this.#peers.keys()) for (const thread of places.of(id)) marks.setDown(thread)
   }
-  /** True if an actor of node `id` has moved to this process over a direct path, which bypasses the hub. */
+  /** True if an actor of node `id` has moved here over a thread-to-thread socket, unseen by this networking thread. */
   #hasActorArrived(id: string): boolean {
     const { marks, places } = this.#deps
     return marks !== undefined && [...places.of(id)].some(thread => marks.hasActorArrived(thread))
@@ -405,7 +418,7 @@ export class Hub {
   #threadGone(thread: number, inOrder: boolean): void {
     const paths = this.#deps.paths?.(thread)
     if (paths !== undefined) this.#takeOver(thread, paths)
-    // Reclaim the thread's unread frames. Only after that may another thread reuse its slot.
+    // Take back the dead thread's unread frames. Only then may another thread reuse its shared memory.
     this.#lanes.reclaim(thread, (bytes, words, start, length) => {
       const last = words[(start + length - 4) >> 2]!
       const base = start >> 2
@@ -427,7 +440,8 @@ export class Hub {
     this.#early.delete(thread)
   }
   /**
-   * Resends the unacknowledged frames that a lost thread had sent over direct paths, and records what it had received.
+   * Resends the unacknowledged frames that a dead local thread had sent on its own sockets to other nodes, and records
+   * what it had received there, to drop duplicates.
    */
   #takeOver(thread: number, paths: PathMemory): void {
     this.#taken.set(thread, new LastSequenceNumbers(paths))
@@ -460,7 +474,7 @@ export class Hub {
   get pending(): boolean {
     return this.hasPaths || [...this.#peers.values()].some(({ link, isEnded }) => !isEnded && (link?.pending ?? 0) > 0)
   }
-  /** True if some frame that a local thread sent over a direct path has not been acknowledged yet. */
+  /** True if some frame that a local thread sent on its own socket to a remote thread is not acknowledged yet. */
   get hasPaths(): boolean {
     const { lanes, paths } = this.#deps
     const here = Array.from({ length: lanes.lives }, (_, thread) => thread)
@@ -499,7 +513,9 @@ export class Hub {
     this.#lossAcks.poll()
     this.#claims.poll()
   }
-  /** True while the hub must keep polling for blocked threads. */
+  /**
+   * True while the hub (the networking thread) must keep checking for blocked local threads, to answer in their place.
+   */
   get isWaiting(): boolean {
     return (
       this.#lossAcks.isWaiting || this.#claims.isWaiting || this.#mainBlocked.hasUnread || this.#mainBlocked.isStalled
@@ -519,7 +535,7 @@ export class Hub {
     }
   }
 
-  /** Sends a call from the hub itself to all local threads. */
+  /** Sends all local threads a system call whose sender is the hub (the networking thread) itself. */
   tellAll(operation: CallName, args: unknown): void {
     this.#sender.tellAll(operation, args)
   }

@@ -20,7 +20,7 @@ export interface LossAckProxyDeps {
     unread(thread: number): number | undefined
   }
   now(): number
-  /** True if an actor of node `id` has moved to this process over a direct path, which bypasses the hub. */
+  /** True if an actor of node `id` has moved here over a thread-to-thread socket, unseen by the networking thread. */
   came(id: string): boolean
   /** Sends a call to all threads of all nodes, with the local thread `as` as its sender. */
   say(as: number, operation: CallName, args: unknown): void
@@ -29,7 +29,7 @@ export interface LossAckProxyDeps {
 export class LossAckProxy {
   readonly #deps: LossAckProxyDeps
   readonly #timeout: number
-  /** The nodes from which actors may have moved here. The hub never acknowledges their loss for a thread. */
+  /** The nodes from which actors may have moved here. If one fails, each local thread must acknowledge that itself. */
   readonly #actorSources = new Set<string>()
   /** By node that is down: the local threads that may not have read `nodeDown` yet, and when the hub sent it. */
   readonly #silent = new Map<string, { threads: Set<number>; since: number }>()
@@ -40,21 +40,23 @@ export class LossAckProxy {
   }
 
   /**
-   * Notes that an actor spawned on thread `home` is moving here from thread `from`. If either one's node fails, the
-   * local threads may have something to report, so the hub must not answer for them.
+   * Notes that an actor first placed on thread `home` is moving here from thread `from`. If either one's node fails,
+   * the local threads may have to report that actor, so each must acknowledge the failure itself.
    */
   offered(from: number, home: number): void {
     const { places } = this.#deps
     this.#actorSources.add(places.node(from)).add(places.node(home))
   }
   /**
-   * Notes that a node is leaving. Only the local threads will know which threads replace that node's, so the hub must
-   * not acknowledge its loss for them.
+   * Notes that a node is leaving. Only the local threads will know which threads replace that node's, so each must
+   * acknowledge its departure itself, even if blocked.
    */
   leaves(id: string): void {
     this.#actorSources.add(id)
   }
-  /** Starts the time that local threads get to read the `nodeDown` notice before the hub acknowledges it for them. */
+  /**
+   * Starts the time that local threads get to read `nodeDown` before the networking thread acknowledges it for them.
+   */
   nodeDown(id: string): void {
     this.#silent.set(id, { threads: new Set(this.#living()), since: this.#deps.now() })
   }

@@ -58,7 +58,7 @@ export interface HubMembersDeps {
   readonly lease: Lease
   /** The file that remembers the other nodes; undefined if this node keeps none. */
   readonly known: KnownNodes | undefined
-  /** The file for this node's votes; undefined if it stores none. */
+  /** The file that keeps this node's votes on membership changes across restarts; undefined if it stores none. */
   readonly votes: VoteFile | undefined
   now(): number
   news(news: MemberNotification): void

@@ -6,7 +6,7 @@
 //   updates per second.
 import type { NodeMetadataWire } from './members.ts'
 
-/** Actor counts are published every `TICKS_PER_GROUP` ticks for each `MEMBERS_PER_GROUP` members. */
+/** The membership ticks between two broadcasts of this node's actor counts, per `MEMBERS_PER_GROUP` cluster members. */
 const TICKS_PER_GROUP = 10
 /** For every this many cluster members, the interval between two updates of actor counts grows by one step. */
 const MEMBERS_PER_GROUP = 10

@@ -40,12 +40,12 @@ export class HubSender {
     this.#shrink()
   }
 
-  /** Sends all local threads a call (core/thread/thread-calls.ts) that only the hub may make. */
+  /** Sends all local threads a system call, such as `nodeDown`, that only the hub (the networking thread) may make. */
   tellAll(operation: CallName, args: unknown): void {
     const lanes = this.#lanes
     for (let thread = 0; thread < lanes.lives; thread++) if (!lanes.gone(thread)) this.tell(thread, operation, args)
   }
-  /** Sends a call to one local thread, by default with the hub as its sender. */
+  /** Sends a system call to one local thread. Its sender is `as`, by default the hub (the networking thread). */
   tell(thread: number, operation: CallName, args: unknown, as = HUB): void {
     const length = this.#write(operation, this.#codec.pack(args), as)
     if (LOSS_NOTICES.has(operation)) this.#lanes.barrier(thread)

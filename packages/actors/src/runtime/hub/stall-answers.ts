@@ -18,8 +18,8 @@ const OPERATION_WORD = 4
 
 type Question = [ticket: number, nodes: string[], areGone: boolean]
 /**
- * A local thread's notice to the hub. `guest`: an actor of that node came here. `name`: the next frame is that actor's
- * name claim. `nameGone`: the hub can forget the claim.
+ * What a local thread reports so that the networking thread can answer for a blocked main thread. `guest`: an actor of
+ * that node came here. `name`: the next frame registers that actor's name. `nameGone`: forget that frame.
  */
 type Notice = [kind: 'guest', node: string] | [kind: 'name' | 'nameGone', actor: string]
 
@@ -28,7 +28,7 @@ export interface StallAnswersDeps {
   readonly stall: StallDetector
   readonly claims: HubClaims
   readonly codec: Codec
-  /** True if the hub accepts no more frames from that node. */
+  /** True if this node accepts no more frames from `node`: their session has ended, or they have no link. */
   isGone(node: string): boolean
   /** Sends the main thread a frame to read, so that a stall becomes visible. */
   poke(): void
@@ -39,14 +39,16 @@ export interface StallAnswersDeps {
 export class StallAnswers {
   readonly #deps: StallAnswersDeps
   readonly #guestNodes = new Set<string>()
-  /** By local thread: the actor whose name claim that thread will send to the hub next. */
+  /** By local thread: the actor whose name registration that thread will send next, for safekeeping here. */
   readonly #claimants = new Map<number, string>()
 
   constructor(deps: StallAnswersDeps) {
     this.#deps = deps
   }
 
-  /** Handles a call that a local thread has sent to the hub. `length` includes the frame's trailing word. */
+  /**
+   * Handles a call from a local thread to the hub (the networking thread). `length` includes the frame's trailing word.
+   */
   fromThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const { claims, stall, poke } = this.#deps
     const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff
@@ -61,8 +63,8 @@ export class StallAnswers {
     } else claims.keep(this.#claimants.get(from)!, bytes.slice(start, start + length))
   }
   /**
-   * Inspects a validated call from another node to the main thread, so that the hub can answer if that thread is
-   * stalled. `length` excludes the frame's trailing word.
+   * Inspects a validated call from another node to the main thread, so that this networking thread can answer it if the
+   * main thread is stalled. `length` excludes the frame's trailing word.
    */
   toMainThread(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void {
     const operation = words[(start >> 2) + OPERATION_WORD]! & 0xffff

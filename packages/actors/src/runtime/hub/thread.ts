@@ -15,7 +15,7 @@ import { archiveOptions } from '../modules/plug-and-play.ts'
 
 /** How often the main thread checks whether modules have defined more behaviors. */
 const BEHAVIOR_POLL_MS = 500
-/** How long the hub gets to exit before it is terminated. */
+/** How long the hub (the networking thread) has from the `close` command to its exit, before it is terminated. */
 const CLOSE_TIMEOUT_MS = 1_000
 /** A node that was declared down while joining retries only if this much of its join timeout remains. */
 const MIN_JOIN_TIME_MS = 1_000
@@ -33,9 +33,9 @@ export class HubThread {
   readonly #renewal: Renewal | undefined
   #behaviors = 0
   #closing = false
-  /** The addresses at which other nodes can connect, once the hub listens. */
+  /** The addresses at which other nodes can connect to this node, once it listens. */
   addresses: readonly string[] = []
-  /** The last refusal of this node's join, for the timeout error. `#waits` is this node's own view of the obstacle. */
+  /** Why another node last refused this node's join. `#waits`: what the join waits for. Both explain a join timeout. */
   #refused: string | undefined
   #waits = 'it took too long to start'
   #settleJoin: ((end: boolean | Error) => void) | undefined

@@ -25,7 +25,7 @@ export class VoteFile {
   readonly #path: string
   readonly #unlock: () => void
   #records: readonly VoteRecord[]
-  /** True if the file may have a record of this incarnation. */
+  /** True if the vote file may hold a record that this run of the node has written. */
   #isWritten = false
   #isFailing = false
   #isClosed = false
@@ -96,7 +96,7 @@ export class VoteFile {
     await renameWithRetry(next, this.#path)
     await syncFolder(dirname(this.#path))
   }
-  /** Deletes the file. Returns true if the folder then certainly has no record of this incarnation. */
+  /** Deletes the vote file. Returns true if the folder then certainly has no vote from this run of the node. */
   async #remove(): Promise<boolean> {
     if (!this.#isWritten) return true
     try {
@@ -121,7 +121,8 @@ function warn(error: unknown, effect: string): void {
 
 /** Locks the file at `path`, and returns a function that unlocks it; undefined if locking fails. */
 async function lock(path: string): Promise<(() => void) | undefined> {
-  const hasLocks = await import('node:sqlite').then(Boolean, () => false) // some other runtimes lack it
+  // Locks need node:sqlite, which some other runtimes lack.
+  const hasLocks = await import('node:sqlite').then(Boolean, () => false)
   if (!hasLocks) return undefined
   try {
     await makeFolder(dirname(path))

@@ -13,13 +13,16 @@ import { CLEARED } from './shared-memory.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 const EVERYTHING = 0x3fff_ffff
-/** The low bits of a lane's CLAIM word hold the id + 1 of the thread that clears it; the rest, the dead consumer's. */
+/**
+ * A shared word records who drains a dead thread's queue. These low bits hold that thread's id + 1; the rest, the dead
+ * thread's.
+ */
 const CLAIMER_BITS = 13
 const CLAIMER_MASK = (1 << CLAIMER_BITS) - 1
 
 /**
- * Lets thread `self` read the frames that `from` sent to the dead thread. Returns the reader that it used, or undefined
- * if the lane is already cleared or another thread is clearing it.
+ * Lets thread `self` drain the queue of frames that `from` sent to the dead thread. Returns the reader that it used, or
+ * undefined if the queue is already drained or another thread is draining it.
  */
 export function clearLane(
   memory: SharedMemory,

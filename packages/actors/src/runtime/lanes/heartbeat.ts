@@ -8,7 +8,8 @@
 import { type PublishedTurn, readPublishedTurn, TURN_WORDS } from '../../core/turns/current-turn.ts'
 import type { ThreadTable } from './thread-table.ts'
 
-// Word offsets. The load (read by all threads), the beat (written constantly) and reports have separate cache lines.
+// Word offsets in a thread's shared status. Its load (read by all threads), its liveness counter (written constantly)
+// and the watchdog's reports have separate cache lines.
 const ACTORS = 0
 const HEAP_USED = 1
 const HEAP_LIMIT = 2
@@ -46,7 +47,7 @@ export class ThreadHeartbeat {
     this.#words[this.#at + BEAT] = ++this.#beats
   }
 
-  /** The words in which the thread records its current turn (core/turns/current-turn.ts). */
+  /** The shared words in which the thread records which actor's handler it is running, for the watchdog to read. */
   get turnWords(): Int32Array {
     return this.#words.subarray(this.#at + TURN, this.#at + TURN + TURN_WORDS)
   }
@@ -57,7 +58,7 @@ export class ThreadHeartbeat {
     Atomics.store(this.#words, this.#at + NATIVE, native)
   }
 
-  /** Only the thread itself writes this word, so each spawn and stop can do without an atomic operation. */
+  /** Adjusts the thread's published actor count. Only that thread writes it, so no atomic operation is needed. */
   addActors(count: number): void {
     this.#words[this.#at + ACTORS]! += count
   }
@@ -105,7 +106,7 @@ export class ThreadHeartbeat {
     }
   }
 
-  /** Saves the thread's current turn for a report. The copy is consistent only while the thread is blocked. */
+  /** Copies which actor's handler the thread is running, for a watchdog report. Consistent only while it is blocked. */
   saveTurn(): void {
     const from = this.#at + TURN
     this.#words.copyWithin(this.#at + CULPRIT, from, from + TURN_WORDS)

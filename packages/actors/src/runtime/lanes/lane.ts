@@ -9,7 +9,10 @@
 // - A producer without room sets WANT and then reads HEAD. A consumer stores HEAD and then reads WANT. In any
 //   interleaving, at least one sees the other's write.
 
-/** Indices of the header words. The producer's and the consumer's words lie 128 bytes apart. CLEARED is word 49. */
+/**
+ * Indices of the header words of a ring buffer between two threads. The producer's and the consumer's words lie 128
+ * bytes apart. Word 49 is taken by CLEARED (shared-memory.ts).
+ */
 export const TAIL = 0
 export const WANT = 16
 export const HEAD = 32

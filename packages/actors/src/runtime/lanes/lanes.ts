@@ -18,7 +18,7 @@ import type { LaneLimits } from './writer.ts'
 import type { SharedMemory } from './shared-memory.ts'
 
 const DEFAULT_LIMITS: LaneLimits = { bytes: 16 * 1024 * 1024, messages: 65_536 }
-/** The number of frames read from one lane before the next lane is served. */
+/** The number of frames read from one sending thread's queue before the next thread's queue is served. */
 const FRAMES_PER_READ = 512
 const EVERYTHING = 0x3fff_ffff
 
@@ -38,11 +38,14 @@ export class Lanes {
   readonly #words: Int32Array
   readonly #dirtyAt: number
   readonly #dirtyWords: number
-  /** Writers are indexed by thread id, readers by slot. */
+  /**
+   * The writers of the queues to other threads, by thread id. Readers go by slot, which a dead thread's successor
+   * reuses.
+   */
   readonly #writers: (LaneWriter | undefined)[]
   readonly #readers: (LaneReader | undefined)[]
   /**
-   * One bit for each sender's lane that still has unread frames, although its dirty bit in shared memory is cleared.
+   * One bit for each sending thread whose queue still has unread frames, although its shared "has data" bit is cleared.
    */
   readonly #pending: Int32Array
   readonly #touched: LaneWriter[] = []
@@ -85,7 +88,9 @@ export class Lanes {
     return writer.post(this.#scratchWords, frame, length, system, mustDeliver)
   }
 
-  /** Posts a frame and at once flushes the lane, including the frames posted earlier. */
+  /**
+   * Posts a frame to thread `to`, and at once makes it visible there, with all frames posted to that thread earlier.
+   */
   send(to: number, frame: Uint8Array, length: number, system: boolean): boolean {
     const writer = this.#writers[to] ?? this.#open(to)
     if (writer === undefined || this.fenced) return false
@@ -105,7 +110,7 @@ export class Lanes {
   gone(thread: number): boolean {
     return this.memory.threadTable.gone(thread)
   }
-  /** True if frames for thread `to` wait for room in its lane. */
+  /** True if frames for thread `to` wait for room in the shared-memory queue to it. */
   stalledTo(to: number): boolean {
     return this.#writers[to]?.stalled === true
   }
@@ -147,13 +152,13 @@ export class Lanes {
     return this.memory.threadTable.changes(this.slot) !== this.#changes
   }
 
-  /** Returns the size of the backlog that waits for thread `to` because its lane is full. */
+  /** Returns the size of the backlog that waits for thread `to` because the shared-memory queue to it is full. */
   backlog(to: number): { messages: number; bytes: number } {
     const writer = this.#writers[to]
     return { messages: writer?.messages ?? 0, bytes: writer?.backlogBytes ?? 0 }
   }
 
-  /** Returns thread `to`'s read position in the lane from this thread, or undefined if it has read everything. */
+  /** Returns thread `to`'s read position in the queue from this thread, or undefined if it has read everything. */
   unread(to: number): number | undefined {
     return this.#writers[to]?.unread
   }
@@ -187,8 +192,8 @@ export class Lanes {
   // --- Dead threads
 
   /**
-   * Takes back the frames that this thread sent and the dead thread did not read: first from the lane, then from the
-   * backlog. Later posts to it are refused. Returns the number of partly read large frames.
+   * Takes back the frames that this thread sent and the dead thread did not read: first from their shared queue, then
+   * from the backlog. Later posts to it are refused. Returns the number of partly read large frames.
    */
   reclaim(gone: number, report: Receive): number {
     this.#assertGone(gone)
@@ -213,14 +218,19 @@ export class Lanes {
       throw new Error(`thread ${thread} is ${this.memory.threadTable.state(thread)}, not gone`)
   }
 
-  /** True if a dead thread still occupies its slot. If not, its lanes have already been cleared. */
+  /**
+   * True if a dead thread still holds its slot (its share of the shared memory). If not, its queues are already
+   * drained.
+   */
   #occupiesSlot(gone: number): boolean {
     const { threadTable } = this.memory
     const slot = threadTable.slotOf(gone)
     return threadTable.incarnationIn(slot) === gone && threadTable.stateIn(slot) !== 'empty'
   }
 
-  /** Reports newly dead or replaced threads. First delivers their published frames, even if no dirty bit is set. */
+  /**
+   * Reports newly dead or replaced threads. First delivers their last frames, even if they died before signalling them.
+   */
   #handleTableChange(receive: Receive): void {
     const { threadTable } = this.memory
     this.#changes = threadTable.changes(this.slot)
@@ -251,7 +261,9 @@ export class Lanes {
 
   // --- One lane
 
-  /** Returns one word of dirty bits, remembered and new, and clears it in shared memory before the lanes are read. */
+  /**
+   * Returns a bit mask of 32 sending threads that may have unread frames, and clears their shared bits before reading.
+   */
   #collect(word: number): number {
     const remembered = this.#pending[word] as number
     if (Atomics.load(this.#words, this.#dirtyAt + word) === 0) return remembered
@@ -259,8 +271,8 @@ export class Lanes {
   }
 
   /**
-   * Reads the lane from one slot, and resumes a stalled writer to that slot. Returns true if the lane is drained. It
-   * loads the lane's tail before it checks for dead threads. So a frame whose sender knew of a thread's end is read
+   * Reads the queue from the thread in `slot`, and resumes stalled writes to it. Returns true if the queue is drained.
+   * It loads the queue's tail before it checks for dead threads. So a frame whose sender knew of a thread's end is read
    * only after that thread's last frames.
    */
   #serve(slot: number, receive: Receive, budget: number): boolean {
@@ -279,7 +291,9 @@ export class Lanes {
     return reader.read(receive, budget, published)
   }
 
-  /** Opens the reader for a slot. Returns undefined if the slot is empty or its thread was reported dead. */
+  /**
+   * Opens the queue from the thread in shared-memory slot `slot`. Undefined if there is none, or it was reported dead.
+   */
   #reader(slot: number): LaneReader | undefined {
     const { threadTable } = this.memory
     const incarnation = threadTable.incarnationIn(slot)

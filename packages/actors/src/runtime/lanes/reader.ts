@@ -36,7 +36,7 @@ export class LaneReader {
   #user: PartialFrame | undefined
   #system: PartialFrame | undefined
 
-  /** Opens the lane between two threads, given by their ids. */
+  /** Opens the reading end of the shared-memory queue from thread `from` to thread `to`. */
   constructor(memory: SharedMemory, from: number, to: number) {
     const { threadTable } = memory
     this.from = from

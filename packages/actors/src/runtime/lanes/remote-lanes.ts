@@ -18,16 +18,22 @@ import { Backlog, copyFrame } from './backlog.ts'
 import type { Codec } from '../codec/codec.ts'
 import { WIRE } from '../codec/wire-scan.ts'
 
-/** Flags in the trailer word: a system frame, which is never refused; and a frame that the hub returns undelivered. */
+/**
+ * Flags in the last word of a frame between nodes: a system frame, which is never refused; and a frame that comes back
+ * to its sender undelivered.
+ */
 export const SYSTEM_BIT = 1 << 30
 export const RETURNED_BIT = 1 << 31
 /** Trailer flag of a returned frame that may have been delivered, because the peer had not acknowledged everything. */
 export const DOUBT_BIT = 1 << 29
 /**
- * Trailer flag: a sequence number precedes the trailer, because the frame may also arrive on a path (runtime/paths).
+ * Flag in a frame's last word: a sequence number precedes that word, to detect a duplicate that arrives over a direct
+ * thread-to-thread connection.
  */
 export const NUMBERED_BIT = 1 << 28
-/** The size in bytes of a path's barrier: a length, a sequence number and a trailer word, without a frame. */
+/**
+ * The size in bytes of a barrier (an ordering marker for a direct connection): length, sequence number, trailer word.
+ */
 export const BARRIER_BYTES = 12
 export const NUMBER_BITS = 0xffff
 
@@ -37,20 +43,20 @@ const MAX_SCRATCH_BYTES = 1024 * 1024
 const MAX_WAITING_MESSAGES = 65_536
 const MAX_WAITING_BYTES = 16 * 1024 * 1024
 
-/** Posts the first `length` bytes of a scratch buffer to the hub. Returns false if the frame is refused. */
+/** Posts the first `length` bytes of a buffer to the hub (the networking thread). Returns false if they are refused. */
 export type PostToHub = (bytes: Uint8Array, length: number, system: boolean, mustDeliver: boolean) => boolean
 
 /** A direct connection to a remote thread (runtime/paths). */
 export interface RemotePath {
   /** True if a user frame of `length` bytes can be sent now. */
   takes(length: number): boolean
-  /** True if a frame is too large for the path, so that it must go through the hubs. */
+  /** True if a frame is too large for this direct connection, and must go through the nodes' networking threads. */
   isLarge(length: number): boolean
   /** Sends the frame, including its trailer word, at the start of a scratch buffer. Never refuses it. */
   send(words: Int32Array, bytes: Uint8Array, length: number, system: boolean): void
 }
 export interface RemotePaths {
-  /** Both return the open path to thread `to`. `of` also counts a frame that is about to be sent. */
+  /** Both return the open direct connection to remote thread `to`. `of` also counts a send, as many sends open one. */
   of(to: number): RemotePath | undefined
   at(to: number): RemotePath | undefined
 }
@@ -73,7 +79,7 @@ export class RemoteLanes {
   readonly #sent: number[] = []
   #bytes = new Uint8Array(SCRATCH_BYTES)
   #words = new Int32Array(this.#bytes.buffer)
-  /** The last source buffer and its word view, cached because a core usually posts from one scratch buffer. */
+  /** The buffer from which the last frame was posted, and its word view, cached because it is usually the same one. */
   #source: Uint8Array = this.#bytes
   #sourceWords: Int32Array = this.#words
 
@@ -158,8 +164,8 @@ export class RemoteLanes {
     take(frontLength)
   }
   /**
-   * Implements `Platform.bounce`: posts a marker that the hub sends back once it has returned all earlier frames for
-   * the lost thread `to`.
+   * Posts a marker that the hub (the networking thread) sends back once it has returned all undelivered earlier frames
+   * for the lost thread `to`. Implements `Platform.bounce`.
    */
   bounce(to: number, ticket: number): void {
     const words = new Int32Array(HANDOFF_WORDS + 1)
@@ -237,13 +243,16 @@ export class RemoteLanes {
   }
 }
 
-/** Filters out frames from the hubs that have already arrived on a path. */
+/** Filters out frames that come through the networking thread but have already arrived over a direct connection. */
 export interface DuplicateFilter {
-  /** Accepts a numbered frame from the hubs. Returns false if it is a duplicate. */
+  /** Records the sequence number of a frame that came through the networking thread. Returns false for a duplicate. */
   admits(from: number, system: boolean, number: number): boolean
 }
 
-/** Delivers a frame from the hub to a thread's core. The trailer word names the sender, or flags a returned frame. */
+/**
+ * Hands a frame from the hub (the networking thread) to this thread's actor runtime. Its last word names the remote
+ * sender, or flags it as this thread's own frame, returned undelivered.
+ */
 export function receiveRemote(
   core: Pick<ServedThread, 'inbound' | 'takeover'>,
   bytes: Uint8Array,
@@ -264,12 +273,12 @@ export function receiveRemote(
   else core.takeover.returned(bytes, words, start, thread, (last & DOUBT_BIT) !== 0 ? 'doubtful' : 'unread')
 }
 
-/** True for a path's barrier, which has only a length and a trailer word once its sequence number is removed. */
+/** True for a barrier (an ordering marker without content), by its length once its sequence number is removed. */
 export function isBarrier(length: number): boolean {
   return length === 8
 }
 
-/** Returns the byte offsets of a frame's arguments and of the actor state that precedes them in an offer. */
+/** Returns the byte offsets of a frame's arguments and, in a frame that moves an actor, of the state before them. */
 function bodyAt(words: Int32Array): { state: number; body: number } {
   const head = words[1]!
   const flags = (head >>> 8) & 255

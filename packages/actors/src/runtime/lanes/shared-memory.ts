@@ -13,9 +13,11 @@ import { HEAD, TAIL, TAKEN, WANT } from './lane.ts'
 import { MAX_SLOTS, ThreadTable } from './thread-table.ts'
 
 const MAX_THREADS = 1024
-/** The size of a lane's header: one pair of cache lines for the producer, and one for the consumer. */
+/** The header size of a lane (a ring buffer between two threads): two cache lines each for producer and consumer. */
 export const LANE_HEADER_BYTES = 256
-/** The lane header word that is set to a dead reader's id + 1 once its unread frames have been reclaimed. */
+/**
+ * The word in a thread-to-thread queue's header that gets a dead reader's id + 1 once its unread frames are taken out.
+ */
 export const CLEARED = 49
 const MAX_LANE_BYTES = 256 * 1024
 const MIN_LANE_BYTES = 16 * 1024
@@ -33,8 +35,8 @@ export interface SharedMemoryOptions {
   /** The number of cores that threads may keep busy by spinning. */
   readonly cores: number
   /**
-   * The memory budget in bytes for the lanes of all concurrent threads. A lane has at least 16 KiB, so more than 127
-   * threads exceed the default.
+   * The memory budget in bytes for the ring buffers between all pairs of threads. Each has at least 16 KiB, so more
+   * than 127 threads exceed the default.
    */
   readonly total?: number | undefined
   /**
@@ -46,7 +48,9 @@ export interface SharedMemoryOptions {
   readonly hub?: boolean | undefined
 }
 
-/** The views of one lane: its header, and its ring as words and as bytes. */
+/**
+ * The views of one lane (a one-way queue between two threads): its header, and its ring buffer as words and as bytes.
+ */
 export interface LaneMemory {
   readonly header: Int32Array<SharedArrayBuffer>
   readonly words: Int32Array<SharedArrayBuffer>
@@ -78,12 +82,14 @@ export class SharedMemory {
     return memory
   }
 
-  /** The total bytes reserved, which bounds what lanes ever take. Only touched pages are resident. */
+  /**
+   * The total bytes reserved, which bounds what the queues between threads ever take. Only touched pages are resident.
+   */
   get memoryTotal(): number {
     return this.buffers.control.byteLength + this.buffers.rings.byteLength
   }
 
-  /** The lane from one slot to another. */
+  /** Returns the memory of the one-way queue from the thread in slot `from` to the thread in slot `to`. */
   lane(from: number, to: number): LaneMemory {
     const { laneBytes, rings } = this.buffers
     const ring = this.#lanes * LANE_HEADER_BYTES + this.#index(from, to) * laneBytes
@@ -95,8 +101,8 @@ export class SharedMemory {
   }
 
   /**
-   * Returns a free slot for a new incarnation, or undefined. Prefers a slot that was used before, so that no new pages
-   * are touched. `free` must return true only for a thread that has exited and whose data is no longer needed.
+   * Returns a free slot (one thread's share of the shared memory) for a new thread, or undefined. Prefers a used one,
+   * so that no new pages are touched. `free` must be true only for an exited thread whose data is no longer needed.
    */
   findSlot(free: (thread: number) => boolean): number | undefined {
     const { threadTable } = this
@@ -112,8 +118,8 @@ export class SharedMemory {
   }
 
   /**
-   * Empties the slot of a dead thread. Returns false while another thread has yet to clear its lane to that slot
-   * (`Lanes.reclaim`). The thread must have exited, or it could write into the lanes of its replacement.
+   * Frees a dead thread's share of the shared memory. Returns false while another thread has yet to drain its queue to
+   * it (`Lanes.reclaim`). The thread must have exited, or it could write into the queues of its replacement.
    */
   vacate(slot: number): boolean {
     const { threadTable } = this
@@ -146,14 +152,16 @@ export class SharedMemory {
   }
 }
 
-/** Returns the largest lane size, a power of two, with which all lanes fit into `total` bytes. */
+/** Returns the largest size, a power of two, with which `lanes` ring buffers between threads fit into `total` bytes. */
 function laneBytesFor(lanes: number, total: number): number {
   let bytes = MAX_LANE_BYTES
   while (bytes > MIN_LANE_BYTES && lanes * (bytes + LANE_HEADER_BYTES) > total) bytes >>= 1
   return bytes
 }
 
-/** Allocates the rings of all lanes. Reserves fewer spare slots if the machine refuses the address space. */
+/**
+ * Allocates the ring buffers between all pairs of threads, with room for fewer `spare` ones if address space is short.
+ */
 function reserve(threads: number, spare: number, laneBytes: number): { slots: number; rings: SharedArrayBuffer } {
   const slots = threads + spare
   const bytes = slots * (slots - 1) * (laneBytes + LANE_HEADER_BYTES)

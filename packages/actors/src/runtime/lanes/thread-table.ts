@@ -13,7 +13,10 @@ import { InvalidCall } from '../../core/errors.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import type { WakePorts } from './wake-ports.ts'
 
-/** The limit on threads that a system can ever start, since ids are not reused. The id at the limit is the hub's. */
+/**
+ * The limit on threads that a system can ever start, since ids are not reused. This id itself is the networking
+ * thread's.
+ */
 export const MAX_INCARNATIONS = HUB
 export const MAX_SLOTS = 2048
 
@@ -77,7 +80,10 @@ export class ThreadTable {
     return Atomics.load(this.words, INCARNATIONS)
   }
 
-  /** Returns the slot that a thread occupies or occupied, or -1 if the id is not assigned yet. */
+  /**
+   * Returns the slot (the reusable share of shared memory) that a thread has or had, or -1 if its id is not assigned
+   * yet.
+   */
   slotOf(thread: number): number {
     return Atomics.load(this.words, SLOTS + thread) - 1
   }
@@ -168,7 +174,7 @@ export class ThreadTable {
     return this.#depart(thread, ENDED)
   }
 
-  /** Marks another thread as lost and fences it, because it has crashed or is blocked. */
+  /** Marks another thread as lost, because it has crashed or is blocked. If it still runs, it can send nothing more. */
   declareLost(thread: number): boolean {
     return this.#depart(thread, LOST)
   }
@@ -181,7 +187,7 @@ export class ThreadTable {
       if (word >>> STATE_BITS !== thread || state === EMPTY || state >= ENDED) return false
       if (Atomics.compareExchange(this.words, at, word, (word & ~STATE_MASK) | how) === word) break
     }
-    // The thread may have set a dirty bit and died before the wake-up. So wake all threads, whatever their states.
+    // The thread may have flagged new frames for a receiver and died before waking it. So wake all threads.
     this.#notifyAll()
     return true
   }
@@ -233,8 +239,8 @@ export class ThreadTable {
   }
 
   /**
-   * Returns a counter that changes when a thread dies or is replaced. For the first thread it also changes when a
-   * thread enters or is reported as blocked. So one load shows that nothing has happened.
+   * Returns a counter that changes when a thread dies or is replaced. For the main thread it also changes when a thread
+   * starts running or is reported as blocked. So one load shows that nothing has happened.
    */
   changes(slot: number): number {
     return Atomics.load(this.words, slot === 0 ? FIRST_CHANGES : CHANGES)
@@ -242,7 +248,9 @@ export class ThreadTable {
 
   // --- Waking
 
-  /** Returns the index in `words` of a slot's dirty bits: one bit for each slot that may send to it. */
+  /**
+   * Returns the index in `words` of the bits by which senders, one bit each, flag new frames for the thread in `slot`.
+   */
   dirtyAt(slot: number): number {
     return block(slot) + DIRTY
   }
@@ -253,9 +261,9 @@ export class ThreadTable {
   }
 
   /**
-   * Signals to the thread in slot `to` that its lane from slot `from` needs attention: sets that dirty bit, and wakes
-   * the thread if it sleeps. If the bit is already set, an earlier call has handled the wake-up. The receiver clears
-   * the bit before it reads.
+   * Signals to the thread in slot `to` that its queue from slot `from` needs attention: sets that sender's bit, and
+   * wakes the thread if it sleeps. If the bit is already set, an earlier call has handled the wake-up. The receiver
+   * clears the bit before it reads.
    */
   signal(to: number, from: number): void {
     const at = block(to) + DIRTY + (from >> 5)

@@ -10,16 +10,19 @@
 import { birthOf, highOf, homeOf, addressWord, protocolOf, protocolWord, serialOf } from '../../core/frames/frame.ts'
 import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
-/** The vault header word with the offset at which the records end. WRITER holds the owning thread's id, or 0. */
+/**
+ * Header words of a vault (shared memory that keeps actor records through a thread's crash). USED: the offset at which
+ * the records end. WRITER: the owning thread's id, or 0.
+ */
 export const USED = 0
 export const WRITER = 1
 export const HEADER = 64
 
 // The header words of a record. Its data follows, in one half, or in two halves that are written alternately.
-export const SIZE = 0 // Total bytes, a multiple of 8, plus DOUBLE if the record has two halves.
-export const STATE = 1 // FREE, or the record's kind and its active half.
+export const SIZE = 0 // The record's size in bytes, a multiple of 8, plus DOUBLE if it is double-buffered.
+export const STATE = 1 // The word that holds FREE, or the record's kind and which of its two buffers is current.
 export const ACTOR = 2 // Three words that identify the actor, like a sender in a frame.
-export const LENGTH = 5 // Two words: the data lengths of the first and the second half.
+export const LENGTH = 5 // Two words: the data lengths in the record's first and second buffer.
 export const REPLACES = 7 // The offset of the record that this one supersedes, until that is freed.
 export const RECORD_BYTES = 32
 
@@ -42,15 +45,17 @@ export function roomOf(size: number): number {
   return (size & DOUBLE) === 0 ? room : (room >> 4) << 3
 }
 
-/** The largest vault whose offsets fit into 32-bit words. */
+/**
+ * The largest size of a vault (shared memory that keeps actor records through a crash) whose offsets fit into 32 bits.
+ */
 const MAX_VAULT_BYTES = 2 ** 31 - 65_536
-/** The size in bytes of an empty vault. */
+/** The size in bytes of an empty vault (shared memory that keeps actor records through a thread's crash). */
 const INITIAL_BYTES = 65_536
 const MIN_RESERVED_BYTES = 2 ** 20
 
 /**
- * Creates a vault that can grow to `max` bytes, or less if the machine lacks the address space. Physical memory is
- * taken only as the vault is used.
+ * Creates a vault: shared memory that keeps actor records through a thread's crash. It can grow to `max` bytes, or less
+ * if the machine lacks the address space. Physical memory is taken only as it is used.
  */
 export function reserveVault(max: number): SharedArrayBuffer {
   for (let bytes = Math.max(INITIAL_BYTES, Math.min(MAX_VAULT_BYTES, max)); ; bytes /= 2) {
@@ -62,7 +67,9 @@ export function reserveVault(max: number): SharedArrayBuffer {
   }
 }
 
-/** Yields the records of a lost thread in order of offset. Yields nothing if the vault has another owner by now. */
+/**
+ * Yields the actor records that a lost thread left in shared `memory`, by offset; none if another thread now owns it.
+ */
 export function* recordsIn(memory: SharedArrayBuffer, thread: number): Iterable<VaultRecord> {
   const words = new Int32Array(memory, 0, memory.byteLength >> 2)
   if (Atomics.load(words, WRITER) !== thread) return
@@ -105,12 +112,15 @@ function readRecord(memory: SharedArrayBuffer, words: Int32Array, at: number): V
   }
 }
 
-/** True if the vault belongs to `thread`, which either still writes to it or has left its records there. */
+/**
+ * True if this crash-surviving memory belongs to `thread`, which still writes actor records to it or has left some
+ * there.
+ */
 export function isVaultOf(memory: SharedArrayBuffer, thread: number): boolean {
   return Atomics.load(new Int32Array(memory, 0, HEADER >> 2), WRITER) === thread
 }
 
-/** Discards the records of a lost thread, so that another thread may use the vault. */
+/** Discards the actor records that a lost thread left in shared `memory`, so that another thread may use it. */
 export function emptyVault(memory: SharedArrayBuffer, thread: number): void {
   const words = new Int32Array(memory, 0, HEADER >> 2)
   if (Atomics.compareExchange(words, WRITER, thread, 0) === thread) Atomics.store(words, USED, HEADER)
@@ -125,7 +135,9 @@ export function emptyVault(memory: SharedArrayBuffer, thread: number): void {
 // - There are four block sizes for each power of two. A free block is reused for its size. Once the vault cannot grow,
 //   free blocks are split or merged with their neighbours.
 const MIN_BLOCK_BYTES = RECORD_BYTES + 8
-/** A vault doubles up to this many bytes, and then grows in steps of this size. */
+/**
+ * The shared memory for a thread's actor records doubles up to this many bytes, and then grows in steps of this size.
+ */
 const GROWTH_STEP_BYTES = 16 * 1024 * 1024
 /** Up to this many bytes, a copy loop is faster than a call of `set`. */
 const MAX_LOOP_COPY_BYTES = 64

@@ -15,7 +15,7 @@ export class WakePorts {
   /** The port to each other thread, by thread id. */
   readonly #ports = new Map<number, MessagePort>()
 
-  /** Adds this thread's end of a channel to `thread`. The port does not keep the process alive. */
+  /** Adds this thread's end of a MessageChannel for waking `thread`. The port does not keep the process alive. */
   add(thread: number, port: MessagePort): this {
     this.#ports.set(thread, port)
     port.on('message', () => this.onWake())

@@ -22,15 +22,15 @@ export interface LaneLimits {
 
 const BATCH_BYTES = 8 * 1024
 /**
- * While frames are backlogged, the lane is checked for room only once in this many posts, because the check contends
- * for the consumer's cache line.
+ * While frames are backlogged, the ring buffer is checked for room only once in this many posts, because the check
+ * contends for the consumer's cache line.
  */
 const POSTS_PER_ROOM_CHECK = 32
 
 export class LaneWriter {
   readonly from: number
   readonly to: number
-  /** True while `Lanes` has this lane on its list for the next flush. */
+  /** True while this writer is on its thread's list of writers to flush. */
   touched = false
   /** True if any frame waits in a backlog. The hot path checks only this flag. */
   stalled = false
@@ -47,7 +47,9 @@ export class LaneWriter {
   readonly #batch: number
   #system = new Backlog()
   #user = new Backlog()
-  /** Backlogs that were queued before a barrier, in sending order. They drain before any later frame is sent. */
+  /**
+   * Backlogs from before a `barrier()` call, in sending order. They drain before any later frame, even a system frame.
+   */
   #ahead: { readonly queue: Backlog; readonly flag: number }[] = []
   /** The ring position of the next record. `#published` is TAIL as last stored, and `#head` is HEAD as last read. */
   #tail: number
@@ -56,7 +58,7 @@ export class LaneWriter {
   #posts = 0
   #refused = false
 
-  /** Opens the lane between two threads, given by their ids. */
+  /** Opens the writing end of the shared-memory queue from thread `from` to thread `to`. */
   constructor(memory: SharedMemory, from: number, to: number, limits: LaneLimits) {
     const { threadTable } = memory
     this.from = from

@@ -24,7 +24,7 @@ const KEY = Symbol.for('troupe:copies')
 const copies = ((globalThis as { [KEY]?: Copies })[KEY] ??= { from: [], waiting: new Set() })
 if (isHostThread()) copies.from.push(import.meta.url)
 
-/** The URLs of the copies of this package that this host thread has loaded. There should be only one. */
+/** The URLs of the copies of this package that this worker thread has loaded. There should be only one. */
 export const loadedCopies: readonly string[] = copies.from
 
 /**

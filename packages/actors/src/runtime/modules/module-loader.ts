@@ -13,8 +13,8 @@ import { loadedCopies, onHalt } from './host-mark.ts'
 import { adviceOn } from './load-advice.ts'
 
 /**
- * Once a module has halted at createSystem, modules that import it hang too. So any module that is still loading after
- * this long counts as halted.
+ * On a worker thread, a module hangs by design at its `await createSystem`, and so do modules that import it. Once one
+ * has, any module that is still loading after this long counts as halted too.
  */
 const HALT_TIMEOUT_MS = 10_000
 /**
@@ -94,7 +94,9 @@ export class ModuleLoader {
     }
   }
 
-  /** Resolves when the module has been evaluated, or has halted at its createSystem. */
+  /**
+   * Resolves when the module has been evaluated, or has reached `await createSystem`, which never returns on a worker.
+   */
   async #evaluate(url: string, module: Loading): Promise<void> {
     const halted = Promise.withResolvers<void>()
     const halt = (): void => {

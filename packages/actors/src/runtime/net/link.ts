@@ -33,7 +33,7 @@ export interface LinkEvents {
 
 /** Received data is acknowledged after this many ms, unless other traffic has carried the acknowledgement. */
 const ACK_DELAY_MS = 20
-/** A larger read is more than a heartbeat, so it marks the link as in use, which keeps its buffers from shrinking. */
+/** A socket read above this size is more than a heartbeat, so the link counts as in use and keeps its buffers. */
 const IN_USE_BYTES = 4096
 /** The record kind for a heartbeat that exceeds the datagram size, as in a very large cluster, and goes as a record. */
 const LONG_BEAT = 255

@@ -209,7 +209,7 @@ export class Links {
 
   #known(pending: PendingConnection, peer: LinkPeer, standing: LinkState): void {
     this.#unknown.delete(pending)
-    // Offer the connection if this node picks which one to use. Otherwise wait for the peer's GO message.
+    // The node with the lower id picks which connection both use. If that is the peer, wait for its choice (GO).
     this.#linkTo(peer).choice?.offer(pending, standing)
   }
 
@@ -236,7 +236,7 @@ export class Links {
    */
   #agreed(pending: PendingConnection, message: Go | Confirm): void {
     const link = this.#links.get(nodeId(pending.peer!))
-    // The peer was given up meanwhile.
+    // This node gave up on the peer during the handshake.
     if (link === undefined) return pending.refuse('declared-down', 'this node was declared down just now')
     const sentGeneration = this.#sentGenerations.get(pending)
     if (message.type === 'go' ? link.choice !== undefined : sentGeneration === undefined) {

@@ -28,7 +28,9 @@ export interface HandshakeFailure {
 export interface PendingConnectionOwner {
   /** Called when the peer has been authenticated. */
   known(pending: PendingConnection, peer: LinkPeer, standing: LinkState): void
-  /** Called when the peer sends GO, or confirms this node's GO. May throw LinkFailed. */
+  /**
+   * Called when the peer picks this connection for the link (GO), or confirms this node's pick. May throw LinkFailed.
+   */
   agreed(pending: PendingConnection, message: Go | Confirm): void
   /** Called when the connection ends before a link has adopted it. */
   failed(pending: PendingConnection, failure: HandshakeFailure): void
@@ -48,7 +50,7 @@ export class PendingConnection implements ConnectionEvents {
   #filled = 0
   #handshake: Handshake | undefined
   #done = false
-  /** True once GO or CONFIRM was sent. The peer may then have adopted the connection, and expects only records. */
+  /** True once this node has sent its last handshake message. The peer may then expect only application data. */
   #hasSentAgreement = false
 
   /** `open` creates the connection; a dialed one reports `opened` later. `after` schedules the handshake timeout. */

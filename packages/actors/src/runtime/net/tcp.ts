@@ -57,7 +57,8 @@ export class TcpTransport implements Transport {
     const server = this.#tls === undefined ? this.#plain(accept) : this.#secure(this.#tls, accept, limits, refuse)
     server.maxConnections = limits.connections
     await new Promise<void>((done, fail) => {
-      server.on('error', fail) // stays, so that a failed accept costs only its connection
+      // The listener stays after startup, so that a failed accept loses one connection and does not throw.
+      server.on('error', fail)
       server.listen({ host, port }, () => done())
     })
     const bound = server.address() as AddressInfo

@@ -236,7 +236,8 @@ export async function hasListener(path: string): Promise<boolean> {
 
 function listenAt(server: Server, path: string): Promise<void> {
   return new Promise((done, fail) => {
-    server.on('error', fail) // stays, so that a failed accept costs only its connection
+    // The listener stays after startup, so that a failed accept loses one connection and does not throw.
+    server.on('error', fail)
     server.listen({ path }, done)
   })
 }

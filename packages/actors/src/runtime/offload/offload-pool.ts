@@ -20,7 +20,7 @@ export interface OffloadPoolOptions {
   readonly codec: Codec
   /** Receives the unhandled rejections of the pool's threads. */
   readonly stray: (error: Error) => void
-  /** Time in ms for which an idle thread waits for its next run. */
+  /** Time in ms for which an idle thread waits for its next offloaded call before it exits. */
   readonly idle?: number
 }
 
@@ -28,7 +28,7 @@ const IDLE_TIMEOUT_MS = 10_000
 
 export class OffloadPool {
   readonly #workers: readonly TaskWorker[]
-  /** The idle workers, as a stack: the most recently used worker gets the next run. */
+  /** The idle workers, as a stack: the most recently used worker gets the next offloaded call. */
   readonly #free: TaskWorker[]
 
   constructor({ threads, shapes, codec, stray, idle = IDLE_TIMEOUT_MS }: OffloadPoolOptions) {
@@ -76,7 +76,7 @@ export class OffloadPool {
     return this.#workers.filter(({ worker }) => worker !== undefined).length
   }
 
-  /** Terminates all threads, even in the middle of a run. */
+  /** Terminates all threads, even in the middle of an offloaded call. */
   async close(): Promise<void> {
     await Promise.all(this.#workers.map(worker => worker.end()))
   }

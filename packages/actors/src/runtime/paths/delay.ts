@@ -39,14 +39,14 @@ function inMs(ticks: number): number {
 export class TransitDelay {
   /** The offset between the two clocks in ticks, as measured by the fastest frame. */
   #clockOffset = 0
-  /** The smallest delay in ticks of any frame in the current window. */
+  /** The smallest transit delay, in timestamp ticks, of any frame in the current measuring period. */
   #minDelay = STAMP_MASK
   #until = -Infinity
   #receivedAt: number
-  /** The number of windows that must end before `#clockOffset` can be trusted again. */
+  /** The number of measuring periods that must end, after a long silence, before `#clockOffset` is trusted again. */
   #untrustedWindows = 0
 
-  /** `now` is the time at which the path opened, before any frame was sent. */
+  /** `now` is the time at which the connection to the remote thread opened, before any frame was sent. */
   constructor(now: number) {
     this.#receivedAt = now
   }

@@ -11,29 +11,31 @@ import { PathRing, RING_HEADER_BYTES } from './ring.ts'
 
 export interface PathSize {
   readonly rings: number
-  /** The size of each ring in bytes, a power of two. */
+  /** The size in bytes, a power of two, of each ring buffer that keeps one connection's unacknowledged frames. */
   readonly ring: number
-  /** How many remote threads can have paths to this thread during one incarnation. */
+  /** How many remote threads can have direct connections to this thread. Each takes a row of sequence numbers. */
   readonly rows: number
 }
-/** The header word with the number of rings. */
+/** The header word with the number of ring buffers, one for each outgoing connection to a remote thread. */
 const RINGS = 0
 /** The header word with the size of each ring in bytes. */
 const RING = 1
-/** The header word with the number of rows. */
+/** The header word with the number of rows, each for the last sequence numbers received from one remote thread. */
 const ROWS = 2
-/** The header word with the number of open paths. */
+/** The header word with the number of this thread's open direct connections to remote threads. */
 const OPEN = 3
 const HEADER_WORDS = 64
 export const ROW_WORDS = 4
 
-/** The limit in bytes on the address space that the rings of all threads of a process take. */
+/** The limit in bytes on a process's address space for the unacknowledged frames of thread-to-thread connections. */
 const MAX_TOTAL_BYTES = 1024 * 1024 * 1024
 const RING_BYTES = 256 * 1024
 const MAX_RINGS = 16
 const MAX_ROWS = 1_024
 
-/** Returns the size of each thread's path memory in a process with this many slots. */
+/**
+ * Sizes each thread's shared memory for direct connections to remote threads, in a process of up to `slots` threads.
+ */
 export function pathSize(slots: number): PathSize {
   const rings = Math.floor(MAX_TOTAL_BYTES / RING_BYTES / slots)
   return { rings: Math.max(1, Math.min(MAX_RINGS, rings)), ring: RING_BYTES, rows: MAX_ROWS }
@@ -69,18 +71,20 @@ export class PathMemory {
     for (const ring of this.rings) if (ring.head !== ring.tail) ring.empty()
     if (this.open !== 0) this.open = 0
   }
-  /** Returns the total number of open outgoing paths of the threads that own these buffers. */
+  /**
+   * Returns the total number of open outgoing connections to remote threads, over the threads that own these buffers.
+   */
   static countOpen(all: readonly SharedArrayBuffer[]): number {
     return all.reduce((sum, memory) => sum + Atomics.load(new Int32Array(memory, 0, HEADER_WORDS), OPEN), 0)
   }
-  /** The number of this thread's open outgoing paths. */
+  /** The number of this thread's open outgoing connections to remote threads. */
   get open(): number {
     return Atomics.load(this.#header, OPEN)
   }
   set open(count: number) {
     Atomics.store(this.#header, OPEN, count)
   }
-  /** True if all frames sent on paths have been acknowledged. */
+  /** True if all frames that this thread sent over direct connections to remote threads have been acknowledged. */
   get isEmpty(): boolean {
     return this.rings.every(ring => ring.isEmpty)
   }

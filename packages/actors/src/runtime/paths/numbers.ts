@@ -11,7 +11,7 @@ import { type PathMemory, ROW_WORDS } from './memory.ts'
 
 export class SequenceNumbers {
   readonly #rows: Int32Array
-  /** Maps each remote thread to the index of its row. */
+  /** Maps each remote thread to the index of its row in the table of last received sequence numbers. */
   readonly #at = new Map<number, number>()
   readonly #free: number[] = []
 
@@ -20,7 +20,7 @@ export class SequenceNumbers {
     for (let at = rows.length - ROW_WORDS; at >= 0; at -= ROW_WORDS) this.#free.push(at)
   }
 
-  /** Assigns a row to a remote thread that is about to open a path. Returns false if no row is free. */
+  /** Starts tracking the sequence numbers of a remote thread that is about to connect. False if the table is full. */
   register(from: number): boolean {
     if (this.#at.has(from)) return true
     const at = this.#free.pop()
@@ -32,7 +32,7 @@ export class SequenceNumbers {
   knows(from: number): boolean {
     return this.#at.has(from)
   }
-  /** Frees the row of a remote thread whose node is down. */
+  /** Stops tracking the sequence numbers of a remote thread whose node is down. */
   forget(from: number): void {
     const at = this.#at.get(from)
     if (at === undefined) return
@@ -52,7 +52,9 @@ export class SequenceNumbers {
   }
 }
 
-/** The last sequence numbers that an ended or lost thread had accepted. Its hub forwards only later frames. */
+/**
+ * The last sequence numbers that a dead thread had accepted from each remote thread. Only later frames are rerouted.
+ */
 export class LastSequenceNumbers {
   readonly #taken = new Map<number, readonly [user: number, system: number]>()
 

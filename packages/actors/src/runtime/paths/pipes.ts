@@ -20,7 +20,8 @@ export class PathPipes {
   /** `node`: the path of the node's own socket. The transport must have the option `unref`. */
   constructor(transport: PipeTransport, node: string, thread: number) {
     this.#transport = transport
-    this.#address = `unix:${node}~${thread}` // A node's name cannot contain ~.
+    // `~` separates the thread id safely, because a node's name cannot contain it.
+    this.#address = `unix:${node}~${thread}`
   }
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {

@@ -31,7 +31,7 @@ export interface PathReaderDeps {
     from: number,
     sentAt: number,
   ): boolean
-  /** Delivers a validated frame to this thread's core. */
+  /** Delivers a validated frame to this thread's actor runtime. */
   receive(bytes: Uint8Array, words: Int32Array, start: number, length: number, from: number): void
   after(ms: number, run: () => void): () => void
   now(): number
@@ -43,7 +43,9 @@ export interface PathReaderDeps {
 const ACK_DELAY_MS = 20
 /** Received frames are acknowledged at once when they add up to this size. */
 const ACK_AFTER_BYTES = 48 * 1024
-/** The limit in bytes on buffered data: the largest ring, plus the table records between its frames. */
+/**
+ * The limit in bytes on received, undelivered data: the largest send window, plus the id definitions between frames.
+ */
 const MAX_BUFFER_BYTES = 8 * 1024 * 1024
 const INITIAL_BUFFER_BYTES = 16 * 1024
 

@@ -83,18 +83,18 @@ export class PathRing {
     return [this.bytes.subarray(at, this.#edge), this.bytes.subarray(0, end)].filter(({ length }) => length > 0)
   }
 
-  /** Publishes the frames written so far, so that the hub resends them if this thread is lost. */
+  /** Makes the frames written so far visible to the networking thread, which resends them if this thread is lost. */
   publish(): void {
     Atomics.store(this.#header, TAIL, this.tail)
   }
-  /** Frees the frames before `position`, which were acknowledged or have been resent through the hubs. */
+  /** Frees the frames before `position`, which were acknowledged or have been resent through the networking thread. */
   release(position: number): void {
     this.head = position
     Atomics.store(this.#header, HEAD, position)
   }
-  /** Frees all frames, including unpublished ones, after they have been resent through the hubs. */
+  /** Frees all frames, including unpublished ones, after they have been resent through the networking thread. */
   empty(): void {
-    this.publish() // Publish first, because the hub reads from HEAD to TAIL.
+    this.publish() // Store TAIL first, so that HEAD never passes it: the networking thread reads from HEAD to TAIL.
     this.release(this.tail)
   }
   get isEmpty(): boolean {

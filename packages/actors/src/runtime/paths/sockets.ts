@@ -24,14 +24,15 @@ export class PathSockets {
   readonly #unix = new UnixTransport()
   #server: Server | undefined
 
-  /** `node`: the path of the node's own socket. */
+  /** `node`: the file path of the node's Unix socket, next to which this thread creates its own. */
   constructor(node: string, thread: number) {
     this.#node = node
     this.#thread = thread
   }
 
   async listen(accept: (connection: Connection) => void): Promise<string | undefined> {
-    let path = withSuffix(this.#node, `~${this.#thread}`) // A node's name cannot contain ~.
+    // `~` separates the thread id safely, because a node's name cannot contain it.
+    let path = withSuffix(this.#node, `~${this.#thread}`)
     try {
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
       if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) {

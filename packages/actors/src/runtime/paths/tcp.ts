@@ -78,7 +78,8 @@ function stripBrackets(host: string): string {
 /** Starts listening. Resolves with the error if that fails, and with undefined on success. */
 function tryListen(server: Server, host: string, port: number): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise(done => {
-    server.on('error', done) // stays, so that a failed accept costs only its connection
+    // The listener stays after startup, so that a failed accept loses one connection and does not throw.
+    server.on('error', done)
     server.listen({ host: stripBrackets(host), port }, () => done(undefined))
   })
 }

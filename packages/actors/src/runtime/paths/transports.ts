@@ -16,7 +16,7 @@ export class PathTransports implements PathTransport {
   readonly #sockets: PathSockets | PathPipes
   readonly #tcp: TcpPaths
 
-  /** `slot` is the thread's slot, which selects its TCP port. */
+  /** `slot` is the thread's index among the concurrent threads, which is added to the configured TCP port. */
   constructor({ socket, tcp }: Reach, thread: number, slot: number) {
     this.#sockets =
       process.platform === 'win32'

@@ -17,11 +17,13 @@ import type { PathRing } from './ring.ts'
 import { sinceSent, stampOf } from './delay.ts'
 import { tableMessage } from './stream.ts'
 
-/** The route to remote threads through this node's hub. */
+/** The default way to reach remote threads: through this node's hub (its networking thread). */
 export interface HubRoute {
-  /** Posts the first `length` bytes of a scratch buffer to the hub, regardless of backlog limits. */
+  /** Posts the first `length` bytes of a buffer to the hub (the networking thread), regardless of backlog limits. */
   post(bytes: Uint8Array, length: number, system: boolean): void
-  /** Publishes all posted frames to the hub. Returns false while some still wait for room in the lane. */
+  /**
+   * Makes all posted frames visible to the networking thread. False while some still wait for room in the queue to it.
+   */
   publish(): boolean
 }
 export interface PathWriterDeps {
@@ -52,13 +54,14 @@ export class PathWriter implements RemotePath {
   #tableRecords: Uint8Array[] = []
   /** System frames for which the ring has no room. */
   readonly #waiting = new Backlog()
-  /** Ring positions up to which frames have been written to the connection, and copied to the hubs. */
+  /** Ring positions up to which frames have been written to the socket, and copied to the networking thread. */
   #written = 0
   #copiedToHubs = 0
   /** The number of frames that the peer has acknowledged on this connection. */
   #acknowledged = 0
   /**
-   * True while writes to the path are held back, because earlier frames for the hub still wait for room in its lane.
+   * True while writes to the direct connection are held back, because earlier frames for the networking thread still
+   * wait for room in the queue to it.
    */
   #held = false
   /** The cached time for frame timestamps, which saves clock reads. Each flush clears it. */
@@ -73,11 +76,14 @@ export class PathWriter implements RemotePath {
   get isOpen(): boolean {
     return this.#ring !== undefined
   }
-  /** True if this thread was declared lost although it still runs. Its hub may then be reading the ring. */
+  /**
+   * True if this thread was declared lost although it still runs. The networking thread may then be resending its
+   * frames.
+   */
   get #isLost(): boolean {
     return this.#deps.fenced(HUB)
   }
-  /** True if frames wait for room in the ring or in the lane to the hub. */
+  /** True if frames wait for room in the connection's send buffer, or in the queue to the networking thread. */
   get stalled(): boolean {
     return this.#waiting.messages > 0 || this.#held
   }
@@ -89,7 +95,7 @@ export class PathWriter implements RemotePath {
     return this.#acknowledged
   }
 
-  /** Sends all later frames on the path. The ring must be empty. */
+  /** Sends all later frames over this direct connection. `ring` keeps them until acknowledged, and must be empty. */
   open(ring: PathRing, connection: Connection, sentTables: SentTables): void {
     this.#ring = ring
     this.#connection = connection
@@ -101,8 +107,8 @@ export class PathWriter implements RemotePath {
     this.barrier()
   }
   /**
-   * Sends a barrier through the hubs. The receiver holds back later frames on the path until the barrier arrives, so
-   * they cannot overtake anything that the local hub sent before it.
+   * Sends an ordering marker through the nodes' networking threads. The receiver holds back later frames on the direct
+   * connection until it arrives, so they cannot overtake anything that this node's networking thread sent before it.
    */
   barrier(): void {
     if (this.#ring === undefined) return
@@ -111,7 +117,10 @@ export class PathWriter implements RemotePath {
     this.#postBarrier(false)
     this.#publishToHub()
   }
-  /** Closes the path and resends its unacknowledged frames through the hubs. Returns the freed ring. */
+  /**
+   * Closes the direct connection, and resends unacknowledged frames through the networking thread. Returns their
+   * buffer.
+   */
   leave(): PathRing | undefined {
     const ring = this.#ring
     if (ring === undefined) return undefined
@@ -131,8 +140,8 @@ export class PathWriter implements RemotePath {
   }
 
   /**
-   * Closes the path because the peer's node is down, and returns the freed ring. Frames not copied to the hubs go to
-   * `report` at once, because all frames sent to that node must be returned before its loss is handled.
+   * Closes the direct connection because the peer's node is down, and returns the freed ring. Frames not copied to the
+   * networking thread go to `report` at once, as all frames for that node must be returned before its loss is handled.
    */
   giveUp(report: ReturnFrame): PathRing | undefined {
     const ring = this.#ring
@@ -161,7 +170,7 @@ export class PathWriter implements RemotePath {
     return ring
   }
 
-  /** Closes the connection because this thread ends. The hub then resends the unacknowledged frames from the ring. */
+  /** Closes the connection because this thread ends. The networking thread then resends the unacknowledged frames. */
   disconnect(): void {
     this.#connection?.part()
   }
@@ -172,7 +181,7 @@ export class PathWriter implements RemotePath {
   takes(length: number): boolean {
     return this.#waiting.messages === 0 && (this.isLarge(length) || this.#ring!.fits(length + 4))
   }
-  /** True if a frame is too large for the ring, so that it must go through the hubs. */
+  /** True if a frame is too large for the direct connection's buffer, and must go through the networking thread. */
   isLarge(length: number): boolean {
     return length + 4 > this.#ring!.maxFrameBytes
   }
@@ -205,7 +214,7 @@ export class PathWriter implements RemotePath {
       ? (this.#systemSequence = (this.#systemSequence + 1) | 0)
       : (this.#userSequence = (this.#userSequence + 1) | 0)
     const isTimed = length !== BARRIER_BYTES && hasDeadline(words, base)
-    // Without a deadline, one clock reading per flush suffices: the reader uses the fastest frame (delay.ts).
+    // Only a frame with a deadline needs a fresh timestamp. The receiver calibrates by the fastest frame (delay.ts).
     if (isTimed || this.#now === undefined) this.#now = this.#deps.now()
     words[last] = this.to | NUMBERED_BIT | (system ? SYSTEM_BIT : 0) | stampOf(this.#now)
     if (isTimed) makeDeadlineRelative(words, base, this.#now)
@@ -214,8 +223,8 @@ export class PathWriter implements RemotePath {
   // ── through the hubs ──────────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Copies to the hubs all frames in the ring that they have not received yet. A copy is flagged as doubtful if its
-   * original was written to the path or still will be: if the hubs return it, it may have arrived anyway.
+   * Sends through the networking thread a copy of each unacknowledged frame not copied yet. A copy is flagged as
+   * doubtful if its original was or will be written to the socket: if the copy comes back, the frame may have arrived.
    */
   #copyToHubs(how: 'as well' | 'for good'): void {
     this.#forEachUncopied((copy, length, isWritten) => {
@@ -240,7 +249,9 @@ export class PathWriter implements RemotePath {
     this.#writeTrailer(words, 0, BARRIER_BYTES, system)
     this.#deps.hubs.post(new Uint8Array(words.buffer), BARRIER_BYTES, system)
   }
-  /** Sends a frame that is too large for the ring through the hubs, after all earlier frames. */
+  /**
+   * Sends a frame that is too large for the direct connection through the networking thread, after all earlier frames.
+   */
   #sendThroughHubs(frame: Uint8Array, length: number, system: boolean): void {
     this.#copyToHubs('as well')
     const copy = new Uint8Array(length + 4)
@@ -257,7 +268,9 @@ export class PathWriter implements RemotePath {
 
   // ── on the path ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Writes the pending frames to the connection. Returns false if the lane to the hub must drain first. */
+  /**
+   * Writes the pending frames to the connection. Returns false if the queue to the networking thread must drain first.
+   */
   flush(): boolean {
     const ring = this.#ring
     if (ring === undefined) return true

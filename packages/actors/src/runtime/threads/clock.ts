@@ -35,7 +35,7 @@ export class Clock {
   #wallOffset: number
   #checkedAt: number
 
-  /** The origin defaults to the current moment. */
+  /** `origin` is the clock's zero point, which all threads of a system share. It defaults to the current moment. */
   constructor(origin: ClockOrigin = createOrigin()) {
     this.origin = origin
     this.#offset = calibrate(origin.at)

@@ -39,7 +39,7 @@ const SLEEPS_WITHOUT_SPIN = 64
 const MAX_SKIPPED_LONG_SPINS = 64
 /** A thread that busy-waits for frames yields to Node's event loop after this long, and then spins on. */
 const INNER_SPIN_MS = 0.005
-/** A spinning thread polls its lanes this many times between two clock readings. */
+/** A busy-waiting thread checks for frames from other threads this many times between two clock readings. */
 const POLLS_PER_CLOCK_READ = 16
 /**
  * The clock is read only once in this many slices (batches of actor work), since a read costs more than a short slice.
@@ -63,7 +63,9 @@ export interface EventLoopDeps {
   readonly clock: { now(): number }
   /** Runs ready actors until none is ready or the clock reaches `until`. Returns true if more are ready. */
   run(until: number): boolean
-  /** Returns the latest clock reading of `run`. With it the loop notices when a few long turns use up its budget. */
+  /**
+   * Returns the time that `run` last read, so that the loop notices when a few slow handlers use up its time budget.
+   */
   ranAt?: (() => number) | undefined
   /** Handles a frame from another thread. */
   readonly receive: Receive
@@ -85,9 +87,9 @@ export class EventLoop {
   /** True while a slice (a batch of actor work) runs. `#wakeRequested`: more work became ready meanwhile. */
   #slicing = false
   #wakeRequested = false
-  /** True while a microtask is scheduled that will run a slice or check for work. */
+  /** True while a microtask is scheduled that will run a batch of actor work, or check for work. */
   #queued = false
-  /** Resolves the promise on which the next slice waits. */
+  /** Resolves the promise on which the next slice (a batch of actor work) waits, and so starts it. */
   #startSlice!: () => void
   #immediate: NodeJS.Immediate | undefined
   #hasMoreWork = false
@@ -126,7 +128,9 @@ export class EventLoop {
     if (this.#lanes !== undefined) this.#arm()
   }
 
-  /** Schedules a slice in this macrotask, because an actor became ready or a frame was posted outside a slice. */
+  /**
+   * Schedules a batch of actor work in this macrotask, because an actor became ready or a frame was posted outside one.
+   */
   wake(): void {
     if (this.#slicing) {
       this.#wakeRequested = true
@@ -160,14 +164,14 @@ export class EventLoop {
     this.#queued = false
   }
 
-  /** True while a slice runs. Frames posted now are flushed with that slice. */
+  /** True while a slice (a batch of actor work) runs. Frames posted now are flushed at its end. */
   get slicing(): boolean {
     return this.#slicing
   }
 
   /**
-   * Ends the loop and releases its handles. Frames that fit into the lanes are flushed, and unread incoming frames stay
-   * in their lanes. The caller should first wait until `lanes.stalled` is false.
+   * Ends the loop and releases its handles. Frames that fit into the queues to other threads are flushed, and unread
+   * incoming frames stay in their queues. The caller should first wait until `lanes.stalled` is false.
    */
   close(): void {
     if (this.#closed) return
@@ -268,7 +272,7 @@ export class EventLoop {
     this.#deps.housekeeping?.()
   }
 
-  /** Polls the lanes, runs actors and flushes, once. Returns true if work remains. */
+  /** Reads frames from other threads, runs actors and flushes their sends, once. Returns true if work remains. */
   #pollAndRun(lanes: Lanes | undefined): boolean {
     this.#wakeRequested = false
     this.#hasMoreWork = true // Stays true if something throws, so that the next turn of the loop continues.

@@ -22,6 +22,6 @@ export function heapUse(): { used: number; limit: number } {
 /** Returns the young generation's share of V8's heap limit in bytes: three semi-spaces, each a power of two MiB. */
 function youngLimit(): number {
   const semiSpace = Number(nodeFlag('max-semi-space-size') ?? 0) || (resourceLimits.maxYoungGenerationSizeMb ?? 0) / 3
-  // The first thread cannot read its semi-space size, so its limit is overestimated by some tens of MiB.
+  // The main thread cannot read its semi-space size, so its heap limit is overestimated by some tens of MiB.
   return semiSpace === 0 ? 0 : 3 * 2 ** (20 + Math.ceil(Math.log2(semiSpace)))
 }

@@ -19,7 +19,7 @@ import { emptyVault, isVaultOf } from '../lanes/vault.ts'
 import { Watchdog } from '../watchdog/watchdog.ts'
 
 // Invariant: each loss, replacement and report is emitted once, on the first thread.
-/** Lifecycle events of host threads, which are identified by thread id. */
+/** Lifecycle events of the worker threads that run actors, which are identified by thread id. */
 export interface ThreadEvents {
   /** The thread is lost. `turn` is the actor turn that it was running, if any. */
   lost(thread: number, error: unknown, turn: PublishedTurn | undefined): void
@@ -60,7 +60,7 @@ export class HostThreads implements LogicalThreads {
   readonly #pool: ThreadPool
   readonly #watchdog: Watchdog | undefined
   readonly #logicalThreads: LogicalThread[] = []
-  /** Maps each incarnation that is not known to be lost to its logical thread. */
+  /** Maps each thread id not known to be lost to its logical thread, which persists across restarts and upgrades. */
   readonly #living = new Map<number, LogicalThread>()
   /** The cause of each lost thread, kept until `reasonOf` takes it. */
   readonly #reasons = new Map<number, unknown>()
@@ -86,7 +86,7 @@ export class HostThreads implements LogicalThreads {
     return [...this.#living.keys()]
   }
 
-  /** All thread ids assigned so far, except that of the first thread. */
+  /** All thread ids assigned so far, except that of the main thread. */
   get all(): number[] {
     return Array.from({ length: this.#deps.memory.threadTable.incarnations - 1 }, (_, i) => i + 1)
   }
@@ -159,7 +159,7 @@ export class HostThreads implements LogicalThreads {
     this.#pool.start(task, error => this.#handleLoss(thread, error))
   }
 
-  /** True if a lost thread's vault still holds actor records that no replacement has taken over. */
+  /** True if a lost thread's crash-surviving memory still holds actor records that no replacement has taken over. */
   #hasVault(lost: number): boolean {
     const { memory, task } = this.#deps
     return isVaultOf(task.parts.vaults[memory.threadTable.slotOf(lost)]!, lost)
@@ -346,7 +346,7 @@ export class HostThreads implements LogicalThreads {
 // Invariants:
 // - `incarnation` is the current one. `next` and `retiring` run beside it during an upgrade.
 // - All lost incarnations that have no replacement yet are in `unreplaced`.
-/** An incarnation that an upgrade has started to replace a thread that is still running. */
+/** A new worker thread that a code upgrade has started, to replace one that is still running. */
 export interface PendingUpgrade {
   readonly thread: number
   readonly upgrades: readonly Upgrade[]
@@ -358,8 +358,8 @@ export class LogicalThread {
   /** The id of the running or starting incarnation. Undefined between a loss and the next start. */
   incarnation: number | undefined
   /**
-   * `unreplaced`: lost incarnations without a replacement. `withVault`: lost incarnations whose vaults still hold
-   * records, because a replacement may be lost before it has taken them over.
+   * `unreplaced`: lost threads without a replacement. `withVault`: lost threads whose actor records are still in shared
+   * memory, because a replacement may be lost before it has taken them over.
    */
   unreplaced: number[] = []
   withVault: number[] = []

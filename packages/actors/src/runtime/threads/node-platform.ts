@@ -45,7 +45,7 @@ const MAX_BLOCKING_MS = 2
 /** A thread measures its heap again after this many changes in its actor count, so that placement sees it fill up. */
 const CHANGES_PER_HEAP_CHECK = 1024
 
-/** Loads the function that opens direct connections to remote threads. Returns undefined if the node has paths off. */
+/** Loads the function that opens direct connections to remote threads. Returns undefined if the node disables them. */
 export async function loadPathOpener(node: Pick<SharedNode, 'reach'> | undefined): Promise<OpenPaths | undefined> {
   return node?.reach === undefined ? undefined : (await import('./open-paths.ts')).openPaths
 }
@@ -139,7 +139,7 @@ export class NodePlatform implements ThreadPlatform {
     this.offloading = new PoolOffloading(this.#shapes, stray)
   }
 
-  /** Starts the event loop that drives `core`. This thread wakes other threads through `ports`. */
+  /** Starts the event loop that drives `core`, this thread's actor runtime. It wakes other threads through `ports`. */
   start(core: ServedThread, ports?: WakePorts): void {
     this.#core = core
     const names = this.node && wireNames(core.threadIds, this.protocols, () => this.now())
@@ -183,7 +183,8 @@ export class NodePlatform implements ThreadPlatform {
       },
       ranAt: () => core.scheduler.now,
       receive,
-      // Spin if a frame is likely: a worker's work comes in bursts; the main thread's, while an ask or a channel waits.
+      // Busy-wait if a frame is likely: on a worker always, on the main thread while a reply or a Go-style channel is
+      // awaited.
       expecting: () => this.thread !== 0 || core.asks.size > 0 || core.channels.waiting > 0,
       turned: () => core.scheduler.clearSuspect(),
       heartbeat: this.#heartbeat,
@@ -198,12 +199,14 @@ export class NodePlatform implements ThreadPlatform {
     return this.#paths?.inUse() ?? []
   }
 
-  /** Closes the paths and flushes all remote frames to the hub, because the node is about to leave the cluster. */
+  /**
+   * Closes this thread's direct connections and hands their frames to the networking thread, as the node is leaving.
+   */
   part(): void {
     this.#paths?.close(true)
     this.lanes?.flush()
   }
-  /** Closes the paths, the timer and the event loop. */
+  /** Closes the direct connections to remote threads, the timer and the event loop. */
   close(): void {
     this.#paths?.close(false)
     this.#isClosed = true
@@ -255,7 +258,7 @@ export class NodePlatform implements ThreadPlatform {
       return sent
     }
     const posted = lanes.post(to, frame, length, system, mustDeliver)
-    loop.wake() // The loop flushes the lanes at the end of the slice.
+    loop.wake() // The loop flushes the posted frames at the end of its batch of actor work.
     return posted
   }
 
@@ -351,7 +354,7 @@ export class NodePlatform implements ThreadPlatform {
     return vault === undefined ? [] : recordsIn(vault, thread)
   }
   #vaultOf(thread: number): SharedArrayBuffer | undefined {
-    // A remote thread's vault is lost with its process.
+    // Only a local thread leaves actor records in shared memory. Those of a remote thread are lost with its process.
     return thread < FIRST_REMOTE_THREAD
       ? this.lanes && this.#vaults[this.lanes.memory.threadTable.slotOf(thread)]
       : undefined

@@ -23,11 +23,11 @@ const NEVER = 4
 
 export class Placement {
   readonly #threadTable: ThreadTable
-  /** The number of logical threads, not counting the first thread. */
+  /** The number of worker threads that can take actors. A thread and its replacements count as one. */
   readonly #count: number
-  /** The last known incarnation of each logical thread. */
+  /** By worker index: the id of the thread that last stood there, as far as known. A replacement has a new id. */
   readonly #incarnations: number[]
-  /** The heartbeat of each slot. */
+  /** The status that each thread publishes in shared memory, such as its actor count and heap use, by slot. */
   readonly #heartbeats: ThreadHeartbeat[]
   /** By logical thread: the actors placed in this turn of the event loop that the thread does not count as load yet. */
   readonly #placed: number[]

@@ -17,7 +17,7 @@ export class BlockedReports {
     this.#events = events
   }
 
-  /** Resets the count of reports, because a new incarnation starts in this slot. */
+  /** Resets the count of forwarded watchdog reports, because a new thread reuses this shared-memory slot. */
   reset(slot: number): void {
     this.#forwarded[slot] = 0
   }

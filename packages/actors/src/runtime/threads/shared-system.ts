@@ -26,9 +26,11 @@ export interface SharedSystem {
   readonly shapes: SharedArrayBuffer
   /** Defined only if the process is a node of a cluster. */
   readonly node: SharedNode | undefined
-  /** The words by which a `select` over channels on several threads lets exactly one of its cases win. */
+  /** The shared words on which the cases of a Go-style `select` across threads race, so that exactly one wins. */
   readonly claims: SharedArrayBuffer
-  /** Each slot's vault, which survives the loss of its thread. Thread 0 has none. */
+  /**
+   * By thread slot: shared memory that keeps the thread's actor records through its crash. The main thread has none.
+   */
   readonly vaults: readonly (SharedArrayBuffer | undefined)[]
 }
 
@@ -49,19 +51,21 @@ export interface SharedNode {
   readonly lease: SharedArrayBuffer
   /** One word: 1 while another node hosts the name registry. */
   readonly replaced: SharedArrayBuffer
-  /** For each slot, the frames and sequence numbers of its thread's paths (runtime/paths/memory.ts). */
+  /** By thread slot: the unacknowledged frames and sequence numbers of its direct connections to remote threads. */
   readonly paths: readonly SharedArrayBuffer[]
   /** One byte of flags for each remote thread (runtime/paths/remote-flags.ts). */
   readonly remoteFlags: SharedArrayBuffer
-  /** Where remote threads can connect to this node's threads. If undefined, all frames go through the hubs. */
+  /**
+   * Where remote threads can connect directly to this node's. If undefined, the networking thread relays all frames.
+   */
   readonly reach: Reach | undefined
 }
 type NodeDescription = Pick<SharedNode, 'id' | 'dataDir' | 'zone' | 'cluster' | 'over'> &
   Partial<Pick<SharedNode, 'reach'>>
 
 /**
- * Creates the state that a system's threads share. Reserves a spare slot for each thread, so that a replacement can
- * start while a lost thread is stuck or not cleared.
+ * Creates the state that a system's threads share. Reserves spare memory for each thread, so that a replacement can
+ * start while a lost thread is stuck or its queues are not drained yet.
  */
 export function createSharedSystem(
   threads: number,

@@ -25,11 +25,11 @@ export interface ThreadPoolOptions {
   readonly url: URL
   readonly count: number
   readonly resourceLimits: ResourceLimits | undefined
-  /** The first thread's wake ports. The pool adds a port for each thread that it starts. */
+  /** The ports by which the main thread wakes workers. The pool adds one for each thread that it starts. */
   readonly wakePorts?: WakePorts
 }
 
-/** The start-up data of a host thread. */
+/** The start-up data of a worker thread that runs actors. */
 export interface HostTask {
   readonly thread: number
   /** Ids of the lost threads that this thread replaces. */
@@ -40,9 +40,9 @@ export interface HostTask {
   readonly upgrades: readonly Upgrade[]
   readonly parts: SharedSystem
   readonly limits: SystemLimits
-  /** The module that creates the thread's core. Undefined selects the default core. */
+  /** The module that creates the thread's core (its actor runtime). Undefined selects the default. */
   readonly coreFrom?: string | undefined
-  /** The port through which this thread and the first thread wake each other. The pool sets it. */
+  /** The port through which this thread and the main thread wake each other. The pool sets it. */
   readonly wakePort?: MessagePort
 }
 
@@ -66,7 +66,7 @@ export class ThreadPool {
     this.#options = options
   }
 
-  /** Starts a host thread. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
+  /** Starts a worker thread for actors. `lost` is called, always asynchronously, if the thread ends unexpectedly. */
   start(task: HostTask, lost: (error: unknown) => void): void {
     const { url, resourceLimits, wakePorts } = this.#options
     const host = new TaskWorker({ url, name: 'host', resourceLimits, workerData: hostMark, idle: Infinity })

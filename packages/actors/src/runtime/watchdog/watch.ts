@@ -26,7 +26,9 @@ export interface WatchLimits {
 /** The longest time between two checks of the heartbeats. */
 const MAX_CHECK_INTERVAL_MS = 250
 const MIN_CHECK_INTERVAL_MS = 10
-/** The watchdog aims to check this many times within the shorter of its two limits. */
+/**
+ * The watchdog aims to check heartbeats this many times within `blockedAfter` or `endBlockedAfter`, whichever is less.
+ */
 const CHECKS_PER_LIMIT = 8
 /**
  * One check adds at most this many intervals of stall time. A longer gap means that the watchdog itself did not run.
@@ -41,7 +43,8 @@ class WatchedThread {
   incarnation = -1
   beats = 0
   /**
-   * The ms since the thread's last heartbeat that count as a stall. The next two are the total, and the time asleep.
+   * The ms since the thread's last heartbeat, less time that it could not run. `totalMs` is the uncorrected time, and
+   * `asleepMs` the idle time before it is probed.
    */
   stalledMs = 0
   totalMs = 0
@@ -93,7 +96,8 @@ export class HeartbeatWatch {
     if (watched.incarnation !== incarnation || watched.beats !== beats)
       return this.#recordProgress(watched, incarnation, beats)
     if (state === 'asleep' && !watched.probed) {
-      watched.asleepMs += elapsed // Even under a debugger, as a probe makes the main thread refresh `inspected`.
+      // Count idle time even under a debugger: the probe that follows makes the main thread check if it is still open.
+      watched.asleepMs += elapsed
       if (watched.asleepMs < PROBE_AFTER_MS) return
       watched.probed = true
       return threadTable.nudge(slot)

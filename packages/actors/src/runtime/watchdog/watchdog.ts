@@ -11,7 +11,7 @@ import { archiveOptions } from '../modules/plug-and-play.ts'
 import type { WatchTask } from './watchdog-worker.ts'
 import type { WatchLimits } from './watch.ts'
 
-/** The watchdog starts after this many ms, so that it does not compete with the start of the host threads. */
+/** The watchdog starts this many ms after the system, so that it does not compete with the start of the workers. */
 const START_DELAY_MS = 500
 /** The first and the longest delay in ms before a failed watchdog is restarted. */
 const FIRST_BACKOFF_MS = 500

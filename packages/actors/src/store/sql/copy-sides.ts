@@ -14,7 +14,7 @@ import type { PagedSelect, SqlValue } from './queries.ts'
 import { isBusy, SqliteFile } from './sqlite-file.ts'
 import { SQLITE_MIGRATIONS } from './sqlite-schema.ts'
 
-/** A session that has not been refreshed for this long belongs to a process that has ended. */
+/** Each process that uses the store refreshes a `session` row. A row this old belongs to a process that has ended. */
 const STALE_SESSION_MS = 3 * SESSION_REFRESH_MS
 /** The timeout of each statement of a copy. It is long, because counting and analyzing a large table is slow. */
 const STATEMENT_TIMEOUT_MS = 600_000
@@ -65,7 +65,9 @@ export interface CopySide {
   select<T>(text: string): Promise<T[]>
   page(select: PagedSelect): Promise<Page<TableRow>>
   insert(table: Table, rows: readonly TableRow[]): Promise<void>
-  /** Returns the store's counter, an upper bound of all its epochs and message numbers. */
+  /**
+   * Returns the store-wide counter, an upper bound of all fencing tokens (epochs) and message numbers issued so far.
+   */
   counter(): Promise<number>
   commit(counter: number, origin: string): Promise<void>
   close(): Promise<void>

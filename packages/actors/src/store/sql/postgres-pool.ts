@@ -153,8 +153,8 @@ export class Pool {
   readonly #all = new Set<PostgresConnection>()
   readonly #idle: PostgresConnection[] = []
   /**
-   * How many more queries may run at once. Others wait in a queue, which needs no bound: each lane and each actor's
-   * turn makes one call at a time.
+   * How many more queries may run at once. Others wait in a queue, which needs no bound: each batch writer and each
+   * actor's turn makes one call at a time.
    */
   #freeSlots: number
   readonly #waiting: ((failure?: Error) => void)[] = []

@@ -65,8 +65,8 @@ const BY_INDEX = `set enable_seqscan = off set enable_bitmapscan = off set enabl
 set plan_cache_mode = force_generic_plan set lock_timeout = '2s'`
 
 /**
- * The SQL that locks a writer, so that two attempts of one batch never run at once. The lock ends with the transaction,
- * so it works through a pooler.
+ * The SQL that takes a lock on the id of a batch's sender, so that a batch and its retry never run at once. The lock
+ * ends with the transaction, so it works through a pooler.
  */
 const lockWriter = (
   s: string,

@@ -41,7 +41,7 @@ export const SESSION_REFRESH_MS = 5_000
 const READ_CONNECTIONS = 2
 /** Multiplies the timeout for operators' queries, which may count millions of keys. */
 const REPORT_TIMEOUT_FACTOR = 10
-/** How long `close` waits for the session's row to be deleted. */
+/** How long `close` waits to delete the `session` row, which marks the store as in use by this process. */
 const CLOSE_TIMEOUT_MS = 500
 
 export class PostgresStore extends SqlQueries implements StateStore {

@@ -126,7 +126,8 @@ export abstract class SqlQueries {
     const message = `${this.#database.prefix}message`
     // the order, which the limit preserves, makes SQLite use the index of failing messages instead of scanning all
     const failing = `select 1 from ${message} where grp = $1 and tries > 0 order by key, name limit ${MAX_ROWS}`
-    // a due message's `wake` is at most a few seconds ahead, so the bound on `wake` lets the sweep's index find it
+    // a due message's next wake-up time (`wake`) is at most a few seconds ahead, so bounding `wake` loses no rows, and
+    // lets the query use the index on that column
     const text = `select
       (select min(due) from ${message} where grp = $1 and wake <= $3 and due <= $2 and tries = 0) as "oldestDue",
       (select count(*) from (${failing}) listed) as failing`

@@ -16,8 +16,8 @@ interface Grant {
   /** The earliest time at which the lease may expire. */
   readonly until: number
   /**
-   * For a grant whose lease may have expired: the fewest permits that other grants have left free since. If that is
-   * less than its own, it has expired. Infinity if it is certainly held.
+   * For a grant whose lease may have expired: the fewest permits that other grants have left free since its earliest
+   * expiry. If this grant needs more than that, it must have expired. Infinity if it is certainly held.
    */
   readonly spare: number
 }

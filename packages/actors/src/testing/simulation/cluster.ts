@@ -26,7 +26,8 @@ export interface SimClusterOptions
   /** The number of threads of each node, including thread 0. */
   readonly counts: readonly number[]
   /**
-   * Whether threads also connect directly. With 'among strangers', they advertise wrong addresses before the right one.
+   * Whether threads of different nodes also connect directly, bypassing their nodes' networking threads. With 'among
+   * strangers', they advertise wrong addresses before the right one.
    */
   readonly paths?: boolean | 'among strangers'
 }
@@ -38,11 +39,11 @@ const MAX_GOSSIP_DELAY_MS = 40
 /** The longest additional delay until a node learns of its own expulsion. */
 const MAX_EXPULSION_DELAY_MS = 60
 
-/** The time after which a hub stops waiting for a node that is not a member. */
+/** The time after which a node gives up the messages that it holds for a node that is not a member. */
 const UNKNOWN_NODE_TIMEOUT_MS = 1_000
 /** The default time limit for moving all actors off a leaving node. */
 const DRAIN_TIMEOUT_MS = 30_000
-/** How long a node that has left waits for others to confirm what it sent last, as a real hub does. */
+/** How long a node that has left waits for others to acknowledge what it sent last, as a real node does. */
 const LINGER_MS = 500
 
 export class SimCluster {

@@ -108,12 +108,13 @@ export class SimBehaviors {
   }
 
   numberOf(from: Source): number {
-    // The source has no number if its wrappers were reapplied to an upgraded behavior, so register that behavior now.
+    // A behavior's source (the description by which threads load it) has no registry number if its wrappers were
+    // reapplied after an upgrade, so register that behavior now.
     return (from as Partial<NumberedSource>).number ?? (this.simulated(defined(from)!)[source] as NumberedSource).number
   }
   /**
-   * Loads a behavior for the thread that has received its source. As on real threads, wrappers are applied again there,
-   * so that refs in their options belong to that thread.
+   * Loads a behavior for a thread from its source (the description that threads exchange). As on real threads, wrappers
+   * are applied again there, so that refs in their options belong to that thread.
    */
   load(number: number, from: Source): BehaviorValue {
     const found = this.#byNumber[number]!

@@ -20,13 +20,16 @@ import { SimNotices } from './notices.ts'
 import type { SimThread } from './thread.ts'
 import type { World } from './world.ts'
 
-/** The maximum number of frames that the hub reads in one step. */
+/** The most frames (encoded messages) that the simulated hub (a node's networking thread) reads in one step. */
 const MAX_FRAMES_PER_STEP = 8
 /** The maximum number of remote thread ids that a node can distinguish. */
 const MAX_THREAD_IDS = 8_192
 const BACKLOG_FACTOR = 1_024
 const MIN_STEP_MS = 0.001
-/** The interval at which the hub polls for threads that have room again, or are stalled. */
+/**
+ * The interval at which the hub (a node's networking thread) polls for threads whose queues have room again, or are
+ * stalled.
+ */
 const POLL_INTERVAL_MS = 5
 /** A thread that reads no frame for this long counts as blocked. */
 const STALL_TIMEOUT_MS = 20
@@ -46,7 +49,7 @@ export class SimHub implements HubLanes, Stepper {
   onChange: () => void = () => {}
   killed = false
   readonly marks = new RemoteFlags(new SharedArrayBuffer(MAX_THREAD_IDS))
-  /** The lanes from this node's threads to the hub, by thread number. */
+  /** The lanes (one-way message queues) from this node's threads to its networking thread, by thread number. */
   readonly #lanes: SimLane[] = []
   readonly #notices = new SimNotices(thread => this.#lanes[thread]!.size === 0)
   readonly #stops = new SharedArrayBuffer(MAX_THREAD_IDS * 4)
@@ -80,7 +83,7 @@ export class SimHub implements HubLanes, Stepper {
     for (const thread of world.threads) this.connect(thread)
   }
 
-  /** Connects a thread of this node to the hub, with a lane in each direction. */
+  /** Connects a thread to this hub (its node's networking thread), with a message queue in each direction. */
   connect(thread: SimThread): void {
     const lane = (this.#lanes[thread.thread] = this.world.lane())
     const post = (bytes: Uint8Array, length: number, system: boolean, kept: boolean): boolean =>
@@ -148,7 +151,7 @@ export class SimHub implements HubLanes, Stepper {
     this.#settle()
     this.#busyUntil = now + MIN_STEP_MS
   }
-  /** Notifies the hub that another node is down or has left. */
+  /** Notifies this hub (a node's networking thread) that another node is down or has left. */
   end(id: string, why: string, hasLeft: boolean): void {
     this.hub.end(id, why, hasLeft)
     this.#settle()
@@ -187,8 +190,8 @@ export class SimHub implements HubLanes, Stepper {
   // ── threads that are gone ─────────────────────────────────────────────────────────────────────────────────────
 
   /**
-   * Handles the end of a thread. If it was lost, a random number of its last frames count as unpublished, and are
-   * dropped.
+   * Handles the end of a thread. If it crashed, a random number of the last messages that it sent are dropped, as if
+   * they had not been flushed.
    */
   ended({ thread }: SimThread, how: 'ended' | 'lost'): void {
     const { random } = this.world

@@ -17,8 +17,8 @@ export interface SimLaneLimits {
 }
 
 /**
- * The tiny delay that keeps a system frame behind the user frames before a barrier. At equal times it would arrive
- * first.
+ * The tiny delay that keeps a system message behind the user messages sent before an ordering barrier. At equal arrival
+ * times, system messages come first.
  */
 const TIE_BREAK_MS = 1e-6
 
@@ -31,7 +31,10 @@ export class SimLane {
   #lastSystem = 0
   /** The number of frames that the receiver has taken. */
   taken = 0
-  /** The last frame that the sender has published. It and all earlier frames survive the loss of the sender. */
+  /**
+   * The last message that the sending thread has flushed to the receiver. It and all earlier ones survive the sender's
+   * crash.
+   */
   #lastPublished: SimFrame | undefined
 
   constructor(limits: SimLaneLimits) {
@@ -65,7 +68,7 @@ export class SimLane {
     this.#lastSystem = Math.max(this.#lastSystem, this.#lastUser + TIE_BREAK_MS)
   }
 
-  /** The arrival time of the next frame, or Infinity if the lane is empty. */
+  /** The arrival time of the next message, or Infinity if this queue between two threads is empty. */
   get next(): number {
     return Math.min(this.system[0]?.at ?? Infinity, this.user[0]?.at ?? Infinity)
   }
@@ -88,7 +91,7 @@ export class SimLane {
     for (let frame = this.take(Infinity); frame !== undefined; frame = this.take(Infinity)) yield frame
   }
 
-  /** Publishes all posted frames, so that they survive the loss of the sender. */
+  /** Marks all posted messages as flushed to the receiver, so that they survive a crash of the sending thread. */
   publish(): void {
     this.#lastPublished = this.#newest
   }
@@ -97,7 +100,7 @@ export class SimLane {
     return (system?.at ?? -1) > (user?.at ?? -1) ? system : user
   }
 
-  /** Simulates the loss of the sender: drops the newest unpublished frames until at most `kept` frames remain. */
+  /** Simulates a crash of the sending thread: drops the newest unflushed messages until at most `kept` remain. */
   cut(kept: number): void {
     while (this.size > kept && this.#newest !== this.#lastPublished) {
       const last = (queue: SimFrame[]): number => queue.at(-1)?.at ?? -1

@@ -20,7 +20,7 @@ interface SentRecord {
 }
 
 export interface LinkLimits {
-  /** The longest delay of a record, in ms. */
+  /** The longest delay of a record (a batch of messages) between two simulated nodes, in ms. */
   readonly latency: number
   /** The number of unacknowledged bytes above which the sender must wait. */
   readonly room: number
@@ -42,7 +42,7 @@ export class SimLink implements HubLink, Stepper {
   #arrived = 0
   /** The time at which the acknowledgement of each delivered record arrives. */
   readonly #acknowledged: number[] = []
-  /** The last record, while more parts may be appended to it. */
+  /** The last record (batch of messages) sent on this link, while more parts may be appended to it. */
   #open: SentRecord | undefined
   #last = 0
   /** The number of unacknowledged bytes. */
@@ -58,7 +58,7 @@ export class SimLink implements HubLink, Stepper {
     this.id = id
     this.#limits = limits
   }
-  /** Creates both ends of a link between two hubs. */
+  /** Creates both ends of a simulated connection between two nodes' hubs (their networking threads). */
   static pair(one: SimHub, two: SimHub, limits: LinkLimits): [SimLink, SimLink] {
     const local = new SimLink(one, two.world.node!.id as NodeId, limits)
     const remote = new SimLink(two, one.world.node!.id as NodeId, limits)
@@ -144,7 +144,8 @@ export class SimLink implements HubLink, Stepper {
     const last = this.#acknowledged.at(-1) ?? 0
     this.#acknowledged.push(Math.max(last, this.#arrivalTime() + this.#limits.latency * this.#hub.world.random.unit()))
     const { hub } = this.#other.#hub
-    const copy = bytes.slice() // Copied, because the receiver translates the record in place.
+    // Copied, because the receiving node rewrites the ids in these bytes to its own numbering, in place.
+    const copy = bytes.slice()
     try {
       hub.record(this.#other, kind, copy, 0, copy.length)
       hub.flush()
@@ -165,7 +166,7 @@ export class SimLink implements HubLink, Stepper {
 
   // ── faults ────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Ends a cut. The records in transit arrive after a delay. */
+  /** Ends a simulated network outage on this link. The data in transit arrives after a delay. */
   mend(): void {
     this.isCut = false
     const at = this.#arrivalTime()

@@ -21,7 +21,7 @@ export class SimLogicalThreads implements LogicalThreads {
   readonly #rules: ThreadRules
   /** The replacement of each lost or retiring thread, including replacements that are still starting. */
   readonly #successors = new Map<number, number>()
-  /** The upgrades that each thread runs, by thread number. */
+  /** The hot code upgrades that each thread has loaded, by thread number. */
   readonly #upgrades = new Map<number, readonly Upgrade[]>()
   #closing = false
 
@@ -171,7 +171,7 @@ export class SimLogicalThreads implements LogicalThreads {
 
   /**
    * Returns the threads whose actors a replacement must recover: `lost`, preceded by its lost predecessors whose vaults
-   * still hold records.
+   * (checkpoint stores that outlive a thread) still hold records.
    */
   #threadsToTakeOver(lost: SimThread): number[] {
     const { threads } = this.#world

@@ -9,7 +9,7 @@ export interface ReplacementNotice {
 }
 
 export class SimNotices {
-  /** The time at which the end of each thread will be noticed. */
+  /** For each thread that has ended: the virtual time at which the owner of these notices will learn of that. */
   readonly #gone = new Map<number, number>()
   /** The replacement of each ended thread, and the time at which it will be noticed. */
   readonly #replacements = new Map<number, { readonly replacement: number; readonly at: number }>()

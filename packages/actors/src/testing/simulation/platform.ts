@@ -135,7 +135,7 @@ export abstract class SimPlatform {
     this.actors += change
   }
   vaultOf(thread: number): Iterable<VaultRecord> {
-    // A thread of another node has no vault here: it was lost with its process.
+    // A thread of another node has no vault (checkpoint store) here: it was lost with its process.
     return this.world.threads[thread]?.vault ?? []
   }
   emptyVault(thread: number): void {

@@ -12,7 +12,9 @@ import type { Cell } from '../../core/turns/cell.ts'
 import { type ErrorAbout, TroupeError } from '../../core/errors.ts'
 import * as lifecycle from '../../core/supervision/lifecycle.ts'
 import { bareClock } from '../../core/channels/select.ts'
-import '../../runtime/threads/bare-clock.ts' // Loaded first: a later import would reset simulated selects to real time.
+// Imported first: this module installs the real clock for `select` timeouts, and a later import would replace the
+// virtual one.
+import '../../runtime/threads/bare-clock.ts'
 import { Random } from './random.ts'
 import { SimThread } from './thread.ts'
 import { Trace } from './trace.ts'
@@ -38,7 +40,9 @@ export interface SimSchedulerOptions {
   hasListeners(): boolean
 }
 
-/** A simulated component that takes steps: a thread, a hub or a link. */
+/**
+ * A simulated component that the scheduler steps: a thread, a node's networking thread (hub), or a link between nodes.
+ */
 export interface Stepper {
   /** The virtual time of the next step, or Infinity if nothing is pending. */
   readonly next: number
@@ -62,7 +66,10 @@ export class SimScheduler {
   unsimulatedWait: NotSimulated | undefined
   readonly #options: SimSchedulerOptions
   readonly #worlds: World[] = []
-  /** The steppers other than threads: hubs, links and pipes. */
+  /**
+   * The simulated components other than actor threads: networking threads (hubs), links between nodes, and direct
+   * connections.
+   */
   readonly #others: Stepper[] = []
   #main!: WaitScope
   readonly #sleeps: Sleep[] = []

@@ -113,7 +113,8 @@ export async function simulate<T>(
 export type SimProcessOptions = Omit<WorldOptions, 'emit' | 'node'> & Omit<SimSchedulerOptions, 'hasListeners'>
 
 /**
- * Like `simulate`, with internal options and access to the world, so that a test can inspect it or break it on purpose.
+ * Like `simulate`, with internal options and access to the world (the simulated process and its threads), so that a
+ * test can inspect it or break it on purpose.
  */
 export async function runWorld<T>(
   parts: SimProcessOptions,
@@ -264,7 +265,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
       throw new InvalidCall(`sim.jumpClock(${String(ms)}): it must be a whole number of ms`)
     this.#world.jumped += ms
   }
-  /** Returns the current incarnation of host thread `n`. Throws InvalidCall if there is no such thread. */
+  /** Returns the current incarnation of worker thread `n`. Throws InvalidCall if there is no such thread. */
   #hostThread(call: string, n: number): SimThread {
     const { threads, logicalThreads, count } = this.#world
     if (n === 0 || threads[n] === undefined) {

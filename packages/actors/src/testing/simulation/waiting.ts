@@ -10,10 +10,13 @@ import type { Cell } from '../../core/turns/cell.ts'
 import type { SimThread } from './thread.ts'
 
 export class WaitScope {
-  /** The actor that owns this scope, or undefined for the simulation's callback. */
+  /** The actor whose waits this scope tracks, or undefined for the test's callback to `simulate`. */
   readonly cell: Cell | undefined
   readonly thread: SimThread
-  /** The descriptions of the pending waits in this scope. */
+  /**
+   * What the code in this scope (an actor, or the test's callback) is awaiting, to detect real I/O and explain
+   * deadlocks.
+   */
   readonly waits = new Set<{ readonly what: string }>()
 
   constructor(thread: SimThread, cell?: Cell) {

@@ -33,22 +33,25 @@ export interface WorldOptions {
   /** When a blocked thread is terminated, and whether it is replaced. By default neither happens. */
   readonly rules?: ThreadRules
   readonly lane?: SimLaneLimits
-  /** The class of the lanes between threads. A test may pass a faulty subclass. */
+  /** The class of the lanes (one-way message queues) between threads. A test may pass a faulty subclass. */
   readonly Lane?: typeof SimLane
-  /** The world's identity as a cluster node, if it is one. */
+  /** The identity of this simulated process as a cluster node, if it is one. */
   readonly node?: SimNodeSettings
   /** The simulated network for direct connections to threads of other nodes, if those are enabled. */
   readonly pipes?: SimPipes | undefined
   emit(event: string, data: unknown): void
 }
 
-/** The extra settings of a world that is a cluster node. */
+/** The additional settings of a simulated process that is a cluster node. */
 export interface SimNodeSettings {
   /** The node's id, `name~incarnation`. */
   readonly id: string
   /** The offset of the node's clock from the scheduler's time, in ms. */
   readonly ahead: number
-  /** The initial entries of the node's symbol tables, which make its numbers differ from those of other nodes. */
+  /**
+   * The initial entries of the node's tables of interned strings, so that a string's number differs from that on other
+   * nodes.
+   */
   readonly first: Readonly<Record<'methods' | 'protocols' | 'places', readonly string[]>>
 }
 
@@ -74,11 +77,14 @@ export class World {
   readonly threads: SimThread[] = []
   readonly logicalThreads: SimLogicalThreads
   readonly emit: (event: string, data: unknown) => void
-  /** The total offset of the wall clock from `jumpClock`, in ms. */
+  /** The total by which tests have shifted the simulated wall clock with `jumpClock`, in ms. */
   jumped = 0
   /** True while this node holds leases from a majority of the cluster, and so cannot have been declared down. */
   leased = true
-  /** The hub, which carries frames between this world's threads and other nodes. Undefined outside a cluster. */
+  /**
+   * The simulated networking thread, which carries messages between this process and other nodes. Undefined outside a
+   * cluster.
+   */
   hub: SimHub | undefined
   readonly #options: WorldOptions
 

@@ -25,7 +25,7 @@ export interface Snapshot {
   /** The writer names that the replica may use, with the last change number written under each. */
   readonly names: ReadonlyMap<string, number>
   readonly seen: VersionVector
-  /** Events not yet received that are known to be superseded. */
+  /** The ids of changes not yet received but known to be overwritten, so that they take no effect on arrival. */
   readonly over?: VersionVector | undefined
   readonly gone: VersionVector
   readonly log: ReadonlyMap<string, readonly Logged[]>

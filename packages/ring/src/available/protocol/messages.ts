@@ -67,8 +67,8 @@ export type Message =
       readonly echo: number | undefined
       readonly of?: string | undefined
       /**
-       * True if a call waits on the sender. The receiver then replies at once with its own status, even if it has no
-       * replica.
+       * True if a call on the sending node is waiting for fresh statuses. The receiver then replies at once with its
+       * own, even if it has no replica.
        */
       readonly asks?: boolean | undefined
       /**
@@ -88,7 +88,10 @@ export type HandoffWire = CatchUpAnswerWire & {
   readonly since: VersionVector
 }
 export type AnswerPart = CatchUpAnswerWire & {
-  /** The id of the answer, since a duplicated request has two answers. `at` is the index of this part. */
+  /**
+   * The id of the catch-up answer that this part belongs to, since a duplicated request has two. `at` is the part's
+   * index.
+   */
   readonly answer: string
   readonly at: number
   /** The number of parts of the answer. A streamed answer has Infinity here in all parts but the last. */

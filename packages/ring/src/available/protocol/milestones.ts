@@ -9,7 +9,10 @@ import { copyOf, type Event, hasSeen, see, type VersionVector, without } from '.
 
 interface Milestone {
   readonly event: Event
-  /** The version vector that the milestone stands for, including the milestone itself. */
+  /**
+   * The version vector that a milestone (a no-op change that shortens session tokens) stands for, including the
+   * milestone.
+   */
   readonly seen: VersionVector
 }
 
@@ -18,14 +21,16 @@ interface Milestone {
  */
 const LONG_TOKEN_CHARS = 640
 /**
- * The length beyond which a session token is shortened with the newest milestone, even if some owner still lacks that.
+ * The length beyond which a session token uses the newest milestone (one change id that stands for a whole version
+ * vector), even if some owner still lacks that.
  */
 const MAX_TOKEN_CHARS = 900
 
 export class Milestones {
   #latest: Milestone | undefined
   /**
-   * The latest milestone that all owners have. Session tokens prefer it, since any owner can then serve the session.
+   * The latest milestone (one change id that stands for a whole version vector) that all owners have. Session tokens
+   * prefer it, since any owner can then serve the session.
    */
   #stable: Milestone | undefined
 
@@ -40,7 +45,7 @@ export class Milestones {
   add(event: Event, seen: VersionVector): void {
     this.#latest = { event, seen: copyOf(seen) }
   }
-  /** Returns a short list of events such that a replica that has them has all of `kept`. */
+  /** Returns a few change ids for a session token, such that a replica that has these changes has all of `kept`. */
   standingFor(kept: VersionVector, isOnAllOwners: (event: Event) => boolean): VersionVector {
     const latest = this.#latest
     if (latest === undefined || !hasSeen(kept, ...latest.event)) return since(this.#stable, kept)

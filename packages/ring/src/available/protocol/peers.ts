@@ -74,7 +74,7 @@ export function updatePeer(
     lack,
   }
   const isHere = covers(here.seen, seen)
-  // an echo from an earlier incarnation of this replica refers to another clock
+  // the peer echoes a timestamp of ours, which counts only if this incarnation sent it: the clock restarts with each
   if (echo !== undefined && of === here.life) {
     peer.answered = Math.max(answered, echo)
     if (isHere) peer.asOf = Math.max(asOf, echo)

@@ -6,13 +6,16 @@ import type { Entry, Saved, Snapshot } from './journal.ts'
 import type { Message, CatchUpAnswerWire } from './messages.ts'
 import type { Reach } from './replicator.ts'
 
-/** The side effects that a replica asks its host to perform. */
+/**
+ * The side effects, such as sending and storing, that a replica's protocol logic asks the actor that runs it to
+ * perform.
+ */
 export interface ReplicaEffects {
   /** Reports that changes from other replicas were merged into these keys. */
   merged?(keys: readonly string[]): void
   /**
-   * Reports that a state is changing, possibly outside any turn. The host must call `flush` after the running code
-   * ends.
+   * Reports that a state is changing, possibly outside any handler. The implementer must call the replica's `flush`
+   * after the running code ends.
    */
   changing?(): void
   send(to: string, message: Message): void

@@ -74,11 +74,11 @@ export class Replica<S extends object> {
   readonly #peers = new Map<string, PeerReplica>()
   readonly #catchUp: CatchUp
   readonly #milestones = new Milestones()
-  /** The tombstones of deletions up to this version vector are dropped here, because all owners had seen them. */
+  /** The version vector up to which this replica has dropped its tombstones, as all owners saw the deletions. */
   #tidied: VersionVector | undefined
   #owners: readonly string[]
   #reach: ReadonlySet<string>
-  /** The reachable nodes as the host last reported them, including non-owners that have reached their storage limit. */
+  /** The reachable nodes that may hold this shard, including non-owners that have reached their storage limit. */
   #reportedReach: Reach
 
   // ── work that waits for the next save ──
@@ -157,9 +157,8 @@ export class Replica<S extends object> {
     return turn
   }
   /**
-   * Opens a turn for a deferred reply, whose resolving code may be changing the key right now. End the returned turn
-   * after that code. It covers the `earlier` turn, the resolving code, and the changes between them that are not yet on
-   * enough disks.
+   * Starts tracking the changes that a deferred reply must wait to have replicated: those of its handler (`earlier`),
+   * of the code now resolving it, and unreplicated ones in between. End the returned turn after that code.
    */
   resumeTurn(key: string, earlier: Turn | undefined): Turn {
     const turn = earlier?.fork() ?? new Turn()
@@ -178,7 +177,7 @@ export class Replica<S extends object> {
     this.#sync()
     if (this.#saving === undefined) this.#replicator.saved(this.#saves)
   }
-  /** Calls `finish` and then `whenSafe`. `waited` is the result of `suspendTurn` or `resumeTurn`, if any. */
+  /** Ends a turn, and calls `answer` once it is durable. `waited` is from `suspendTurn` or `resumeTurn`, if any. */
   ended(key: string, waited: Turn | undefined, answer: OnDurable): void {
     const turn = waited ?? new Turn()
     this.finish(key, turn)
@@ -207,9 +206,7 @@ export class Replica<S extends object> {
 
   // ── sessions ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * The content of a session token: a few events such that a replica with them has all on this disk (milestones.ts).
-   */
+  /** The content of a session token: a few change ids such that a replica with them has all that is on this disk. */
   get sessionEvents(): VersionVector {
     return this.#milestones.standingFor(this.#durable, event => this.#isOn(this.#otherOwners, event))
   }
@@ -405,7 +402,7 @@ export class Replica<S extends object> {
     if (!this.#writer.resume(others)) return
     const gaps = this.#writer.oldGaps(others)
     if (gaps.size > 0) this.#mergeAndJournal({ seen: gaps, gone: new Map(), whole: false }, [])
-    this.tidy() // that incarnation may have dropped tombstones that are still on its disk
+    this.tidy() // tombstones dropped before the restart may still be on disk
   }
 
   // ── peers ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -413,7 +410,8 @@ export class Replica<S extends object> {
   /** Updates the shard's owners and the set of reachable nodes. */
   reaches(owners: readonly string[], reach: Reach): void {
     this.#states.commitAll()
-    // a removed owner that never reported may return with later changes under the old names, so never reuse them
+    // a removed owner that never reported may return with later changes under our former writer ids, so never reuse
+    // them
     if (this.#otherOwners.some(owner => !owners.includes(owner) && !this.#peers.has(owner)))
       this.#writer.retireSpareNames()
     this.#owners = owners
@@ -431,8 +429,8 @@ export class Replica<S extends object> {
     this.#requestMissing()
   }
   /**
-   * Sends this replica's status to the given nodes. Called periodically. The caller omits the nodes that receive
-   * summaries instead (summary.ts).
+   * Sends this replica's status (its version vector) to the given nodes. Called periodically. The caller omits the
+   * nodes that get all shards' statuses in one message instead (summary.ts).
    */
   announce(to: Iterable<string>): void {
     this.flush()
@@ -526,7 +524,7 @@ export class Replica<S extends object> {
     if (entries.length === 0) this.onSaved(0)
     else this.#deps.effects.keep(entries, () => this.#snapshot())
   }
-  /** Called by the host when the entries passed to `keep` are on disk. */
+  /** Called when the journal entries that this replica passed to `keep` are on disk. */
   onSaved(saves = 1): void {
     const { seen, replies, answers } = this.#saving!
     this.#saving = undefined

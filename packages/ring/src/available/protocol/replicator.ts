@@ -28,15 +28,17 @@ export interface Change {
   readonly save: number
   readonly on: Set<string>
   readonly sentTo: Set<string>
-  /** True once the change has been on `write` disks, or on all that were reachable. */
+  /**
+   * True once the change has been on as many nodes' disks as the write quorum requires, or on all that were reachable.
+   */
   isSafe: boolean
 }
 /** The changes that one turn has made. */
 export class Turn {
   #changes: Change[] = []
   /**
-   * The lowest number of disks that hold any of the changes that were dropped from `#changes` as sufficiently
-   * replicated.
+   * The lowest replica count among this turn's changes that have reached their write quorum and were dropped from
+   * `#changes`.
    */
   #copies = Infinity
 
@@ -68,7 +70,9 @@ interface Waiting {
   readonly turn: Turn
   readonly answer: OnDurable
 }
-/** At most this many changes of a key that are not on enough disks yet are resent along with its next change. */
+/**
+ * At most this many earlier changes of a key that still lack their write quorum are resent along with its next change.
+ */
 const MAX_RESENT_CHANGES = 32
 
 export class Replicator {

@@ -39,8 +39,8 @@ export class States<S extends object> implements StateHost {
    */
   readonly #dirty = new Set<string>()
   /**
-   * The turns of each key that are suspended at an await. Every change of the key that is committed meanwhile counts
-   * for them.
+   * The turns of each key that are suspended at an await. Their replies also wait for the replication of every change
+   * of the key that is committed meanwhile.
    */
   readonly #open = new Map<string, Set<Turn>>()
   #refusal: ((key: string) => Error) | undefined

@@ -17,7 +17,7 @@ export interface Summary {
    */
   readonly echo: number | undefined
   readonly of: string | undefined
-  /** The number of the summary that this one is a delta to; 0 if it is complete. */
+  /** The number of the earlier status summary that this one is a delta to; 0 if it lists every shard's status. */
   readonly after: number
   readonly number: number
   /** The changed replica statuses, by shard. */
@@ -30,7 +30,7 @@ interface StatusRecord {
   readonly since: number
 }
 
-/** Builds the summaries that this node sends. */
+/** Builds this node's summaries: messages that each report the status of all its replicas to another node. */
 export class SummarySender {
   readonly #incarnation: string
   readonly #statuses = new Map<number, StatusRecord>()
@@ -79,7 +79,10 @@ function textOf({ names, seen, tidied, life, isFull }: ReplicaStatusWire): strin
   return JSON.stringify([names, [...seen], tidied && [...tidied], life, isFull])
 }
 
-/** Accumulates the summaries received from one node. */
+/**
+ * Accumulates one other node's summaries (delta messages with its replicas' statuses) into the current status per
+ * shard.
+ */
 export class SummaryReceiver {
   life: string | undefined
   at: number | undefined

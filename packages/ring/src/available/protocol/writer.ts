@@ -23,7 +23,10 @@ export class ReplicaWriter implements Writer {
   id: string
   readonly now: () => number
   readonly seen: VersionVector = new Map()
-  /** Events that have not arrived yet, but are known to be superseded. */
+  /**
+   * The ids of changes that have not arrived yet but are known to be overwritten, so that they take no effect on
+   * arrival.
+   */
   readonly over: VersionVector = new Map()
   readonly #incarnation: string
   readonly #retired: (name: string) => void
@@ -31,7 +34,9 @@ export class ReplicaWriter implements Writer {
   /** The writer names of this replica's earlier incarnations, which it may reuse, each with its last change number. */
   readonly #spare = new Map<string, number>()
 
-  /** `retired` is called to persist that a name must not be used again. */
+  /**
+   * `retired` is called to persist that a writer name (this replica's id in version vectors) must not be used again.
+   */
   constructor(incarnation: string, now: () => number, retired: (name: string) => void) {
     this.id = this.#incarnation = incarnation
     this.now = now
@@ -40,7 +45,7 @@ export class ReplicaWriter implements Writer {
   next(): number {
     return ++this.#last
   }
-  /** All names that only this replica may write under, with their last numbers. */
+  /** The writer names (ids in version vectors) that only this replica may use, each with its last change number. */
   get names(): ReadonlyMap<string, number> {
     return new Map([...this.#spare, [this.id, this.#last]])
   }
@@ -51,7 +56,7 @@ export class ReplicaWriter implements Writer {
   restore(name: string, last: number): void {
     if (last > 0) this.#spare.set(name, Math.max(last, this.#spare.get(name) ?? 0))
   }
-  /** Drops a name that the journal marks as retired. */
+  /** Stops reusing a writer name (an id in version vectors) that the journal marks as retired. */
   forget(name: string): void {
     this.#spare.delete(name)
   }
@@ -81,7 +86,8 @@ export class ReplicaWriter implements Writer {
       this.#spare.delete(name)
       if (this.#last > 0) this.#spare.set(this.id, this.#last)
       this.id = name
-      // a peer that knew later changes may be lost too: the gap still keeps numbers unique
+      // skip ahead, so that change numbers stay unique even if the disk is an old backup and no peer knows the later
+      // ones
       this.#last = last + RESTART_GAP
       return true
     }

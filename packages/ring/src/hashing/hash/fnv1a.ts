@@ -6,7 +6,7 @@ import type { Digest } from './hash.ts'
 
 const PRIME = 0x1b3
 
-/** The hash of the first `length` bytes. */
+/** Writes the 64-bit FNV-1a hash of the first `length` bytes to `into`. */
 export function fnv1a(bytes: Uint8Array, length: number, into: Digest): void {
   let hi = 0xcbf29ce4 | 0
   let lo = 0x84222325 | 0

@@ -43,7 +43,10 @@ export class Ketama {
   }
 }
 
-/** Returns each node's number of point groups, in C's arithmetic: a float share, times a double, floored as a float. */
+/**
+ * Returns how many groups of points each node gets on the hash circle. It rounds as libketama's C code does: a float
+ * share, times a double, floored as a float.
+ */
 export function groupsOf(weights: readonly number[]): number[] {
   const { fround, floor } = Math
   const total = fround(weights.reduce((sum, weight) => sum + weight, 0))

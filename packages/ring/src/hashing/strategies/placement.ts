@@ -36,7 +36,9 @@ export interface Placement {
   prefer(key: Key, take: (node: number) => boolean): void
   /** The memory that the placement uses, not counting the nodes themselves. */
   readonly bytes: number
-  /** The owners of all positions, if the strategy is table-based. */
+  /**
+   * The ranges of hash positions with the node that owns each; undefined if the strategy has no circle or lookup table.
+   */
   readonly spans?: Spans
   position?(key: Key): number
 }

@@ -8,12 +8,15 @@
 import { RingError } from '../ring-error.ts'
 import { CIRCLE, type Spans } from './spans.ts'
 
-/** The limit on points in a ring: 2^24 points take 200 MB. */
+/** The limit on points (virtual nodes) on a hash ring: 2^24 points take 200 MB. */
 const MAX_POINTS = 2 ** 24
 /** The radix sort handles this many bits per pass, the lowest first. */
 const RADIX_BITS = 11
 
-/** Collects points before they are sorted. Nodes must be added in the order of their indices. */
+/**
+ * Collects the points (virtual nodes) of a hash ring before they are sorted. Nodes must be added in the order of their
+ * indices.
+ */
 export class PointList {
   #positions: Uint32Array
   #nodes: Uint16Array

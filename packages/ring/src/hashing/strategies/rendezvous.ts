@@ -22,7 +22,10 @@ export class Rendezvous {
   readonly #nodes: Uint16Array
   readonly #his: Int32Array
   readonly #los: Int32Array
-  /** The distinct node weights, ascending. `#ends` has the slot after the last node of each weight. */
+  /**
+   * The distinct node weights, ascending. `#ends` has the index at which each weight's nodes end in the sorted
+   * `#nodes`.
+   */
   readonly #weights: number[] = []
   readonly #ends: number[] = []
 

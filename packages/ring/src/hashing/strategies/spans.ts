@@ -10,14 +10,15 @@ export const CIRCLE = 2 ** 32
 export interface Spans {
   readonly size: number
   readonly count: number
-  /** The last position of a span. */
+  /** Returns the last hash position of a span (a contiguous range of positions with one owner). */
   lastOf(span: number): number
-  /** Returns the index of the node that owns a span. */
+  /** Returns the index of the node that owns a span (a contiguous range of hash positions). */
   ownerOf(span: number): number
 }
 
 /**
- * Overlays two partitions of one space, and calls `visit` for each non-empty piece with its owner in each partition.
+ * Overlays two divisions of the hash space into ranges, and calls `visit` for each non-empty piece with its owner in
+ * each.
  */
 export function eachPiece(
   a: Spans,
