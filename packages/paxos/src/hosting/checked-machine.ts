@@ -57,7 +57,7 @@ export class CheckedMachine implements Machine<Sealed, Sealed> {
   readonly #timed: Machine<Sealed, Sealed>
   readonly #now: () => number
   divergence: Divergence | undefined = undefined
-  /** The log slot of the latest handler run that may have changed the state. */
+  /** The log slot of the latest handler run that may have changed the state. The next checksum ends there. */
   lastTurn = 0
   /**
    * True if this replica leads and has caught up. Its results then go to callers, and other replicas check theirs

@@ -26,6 +26,7 @@ import type { FrameHolder } from '../actors/live-actor.ts'
 import { MAX_PRIMITIVE_BYTES, writePrimitive } from '../values/primitives.ts'
 import { FIRST_REMOTE_THREAD, type Packed } from '../platform.ts'
 import { failForwarded } from './remote-ask.ts'
+import { entriesOf, sectionWords } from './sections.ts'
 import type { MessagingThread } from './thread.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, PARCEL } from '../frames/message.ts'
 
@@ -591,14 +592,4 @@ export class Outbound {
 /** Copies packed bytes out of the codec's buffer, which the next value overwrites. */
 function copyPacked({ bytes, start, end }: Packed): Packed {
   return { bytes: new Uint8Array(bytes.subarray(start, end)), start: 0, end: end - start }
-}
-/** Returns the number of words in the optional sections between a frame's header and its arguments. */
-function sectionWords(flags: number, chain: Chain | undefined): number {
-  const routed = (flags & frame.ROUTED) === 0 ? 0 : frame.ROUTED_WORDS
-  const sender = (flags & frame.SENDER) === 0 ? 0 : frame.SENDER_WORDS
-  const deadline = (flags & frame.DEADLINE) === 0 ? 0 : 1
-  return routed + sender + deadline + (chain === undefined ? 0 : 1 + entriesOf(chain) * frame.CHAIN_WORDS)
-}
-function entriesOf(chain: Chain): number {
-  return Math.min(chain.length, frame.MAX_CHAIN_ENTRIES)
 }

@@ -84,7 +84,7 @@ export class RecordShapes {
     return this.#keys[shape]!
   }
 
-  /** Returns the shape number of `fields`, or -1 if the shape has none. */
+  /** Returns the shape number of the keys in `fields` (key, value, key, value …), or -1 if they have none. */
   find(fields: Fields): number {
     const shape = this.#lookUp(fields)
     return shape < 0 && this.readTable() ? this.#lookUp(fields) : shape

@@ -1,5 +1,7 @@
 // The vault of a simulated thread. Like a real one it outlives the thread, and its records are complete whenever the
-// thread is lost. It has the same size limit, but counts only the bytes of its records.
+// thread is lost.
+//
+// The vault has the same size limit, but counts only the bytes of its records.
 import type { ActorNumbers, VaultRecordKind, Vault, VaultRecord } from '../../core/platform.ts'
 
 export class SimVault implements Vault {
