@@ -1,10 +1,11 @@
 // What metrics show of the other packages, and that docs/metrics.md has every metric as it is.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createSystem } from '@troupe/actors'
+import { behavior, createSystem } from '@troupe/actors'
 import { prometheus } from '@troupe/actors/metrics'
 import { lockServer, mutex } from '@troupe/lock'
 import { replicas, replicated } from '@troupe/paxos'
+import { sharded } from '@troupe/ring'
 import { expect, test } from 'vitest'
 import { account } from './fixtures/composed.ts'
 import { root } from './run.ts'
@@ -44,4 +45,25 @@ test('docs/metrics.md lists every metric with its unit and labels', async () => 
   )
   const page = readFileSync(join(root, 'docs/metrics.md'), 'utf8')
   expect(page.split('\n').filter(line => line.startsWith('| `troupe.'))).toEqual(rows)
+})
+
+const failing = behavior(import.meta, {
+  name: 'failing',
+  state: () => 0,
+  handlers: {
+    fail() {
+      throw new Error('on purpose')
+    },
+  },
+})
+
+test('faults of replicated actors are counted by group, and not by key', async () => {
+  await using system = await createSystem({ threads: 0 })
+  system.on('fault', () => {})
+  const metrics = await prometheus(system)
+  const group = await system.spawn(sharded(replicated(failing, { durable: false, replicas: 1 }), { name: 'lots' }))
+  for (const key of ['a#1', 'b/2']) await expect(group.at(key).ask.fail()).rejects.toThrow('on purpose')
+
+  const counts = async (): Promise<string[]> => (await metrics.text()).match(/^troupe_actor_faults.*/gm) ?? []
+  await expect.poll(counts, { timeout: 3_000 }).toEqual([expect.stringMatching(/troupe_behavior_display="lots".* 2$/)])
 })

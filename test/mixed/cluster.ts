@@ -102,14 +102,14 @@ export class MixedCluster {
     return [...this.#members.values()]
   }
   /** `programs`: the folder of those of its release. The first one founds the cluster. */
-  async start(name: string, programs: string): Promise<Member> {
+  async start(name: string, programs: string, within = PATIENCE): Promise<Member> {
     const address = (of: string): string => `unix:${join(this.#folder, `${of}.sock`)}`
     const node = {
       name,
       cluster: 'mixed',
       listen: address(name),
       join: [...this.#members.keys()].map(address),
-      within: PATIENCE,
+      within,
     }
     const options = { threads: 1, dataDir: join(this.#folder, name), node }
     const member = new Member(join(programs, 'node.ts'), options, () => this.#members.values())

@@ -111,13 +111,13 @@ export async function observe(
 function count(instruments: Instruments, event: keyof Events, data: unknown): void {
   instruments.events.add(event === 'deadLetter' ? (data as Events['deadLetter']).count : 1, { 'troupe.event': event })
   if (event === 'deadLetter') {
-    const { to, reason, count: letters } = data as Events['deadLetter']
-    instruments.dead.add(letters, { ...behaviorLabels(behaviorOf(to)), 'troupe.reason': reason })
+    const { to, key, reason, count: letters } = data as Events['deadLetter']
+    instruments.dead.add(letters, { ...actorLabels(to, key), 'troupe.reason': reason })
   } else if (event === 'moved') instruments.moves.record((data as Events['moved']).ms / 1_000)
   else if (event === 'fault') {
-    const { actor, method, error } = data as Events['fault']
+    const { actor, key, method, error } = data as Events['fault']
     const attributes: Attributes = {
-      ...behaviorLabels(behaviorOf(actor)),
+      ...actorLabels(actor, key),
       'troupe.method': method,
       'error.type': typeOf(error),
     }
@@ -129,9 +129,12 @@ function countRequest(instruments: Instruments, { door, ms, problem }: AnsweredR
   instruments.requests.record(ms / 1_000, attributes)
   if (problem !== undefined) instruments.refused.add(1, { ...attributes, 'error.type': problem })
 }
-/** Returns the behavior's name from an actor's id, which has the form `name#numbers`. */
-function behaviorOf(id: string): string {
-  return id.slice(0, Math.max(0, id.lastIndexOf('#')))
+/** Returns the labels of an actor by its id: `behavior#numbers`, or `group/key` for a hosted one. Keys are left out. */
+function actorLabels(id: string, key: string | undefined): Attributes {
+  const name = key !== undefined && id.endsWith(`/${key}`) ? id.slice(0, -key.length - 1) : id
+  const at = name.lastIndexOf('#')
+  if (at >= 0) return behaviorLabels(name.slice(0, at))
+  return { 'troupe.behavior': '', 'troupe.behavior.display': name.split('/')[0]! }
 }
 function typeOf(error: unknown): string {
   if (!(error instanceof Error)) return typeof error

@@ -54,7 +54,9 @@ export function addKey(error: TroupeError, key: string | undefined, id: string):
   // A Refusal's message belongs to the handler, and stays unchanged.
   if (error instanceof Refusal || error.message.includes(id)) return
   const { message, stack } = error
-  error.message = `${message} (key ${quoteKey(key)})`
+  const suffix = ` (key ${quoteKey(key)})`
+  if (message.endsWith(suffix)) return // the error has passed through an ask of the same key
+  error.message = message + suffix
   if (typeof stack === 'string') error.stack = stack.replace(message, () => error.message)
 }
 

@@ -4,6 +4,7 @@
 // - An actor never shares a value with a sender or an asker. Each side has its own copy.
 // - A message ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
+import { displayBehavior } from '../actors/display-names.ts'
 import { ActorRef, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
@@ -288,5 +289,5 @@ export abstract class Messaging implements RefReceiver {
 
 /** Returns the name of a message's argument in a NotSendable error. */
 function argumentName(to: Address, method: string, shape: number): string {
-  return `${to.protocol.name}.${method}: ${shape === MANY_ARGUMENTS ? 'arguments' : 'argument'}`
+  return `${displayBehavior(to.protocol.name)}.${method}: ${shape === MANY_ARGUMENTS ? 'arguments' : 'argument'}`
 }
