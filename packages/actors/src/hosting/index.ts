@@ -64,11 +64,7 @@ export {
   keepChildrenAvailable as merges,
   ONCE,
   remembersCalls,
-  // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
-  replicasKnowKeys,
   replicasKnowSenders,
-  // oxlint-disable-next-line typescript/no-deprecated -- released programs import it
-  replicasTakeRuns,
   pinToNode,
   /** @deprecated Use `pinToNode`. */
   pinToNode as resides,
@@ -79,6 +75,8 @@ export {
   stateOfParent,
   unpipe,
 } from './routing.ts'
+// oxlint-disable-next-line typescript/no-deprecated -- released programs import them
+export { replicasKnowKeys, replicasTakeRuns } from './routing.ts'
 export type { CallKey, Site } from './routing.ts'
 export { copyDataDirs, type DataCopy } from './data-copy.ts'
 export { handOver } from './hand-over.ts'
