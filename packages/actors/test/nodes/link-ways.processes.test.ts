@@ -1,6 +1,6 @@
 // What every way between two places promises, be it a lane between threads or a link between processes: order, exactly
 // once, contents, a stated limit, and that the end of the other side is heard of, after all that it had sent. (What
-// only links promise is in link-contract.processes.slow.test.ts.)
+// only links promise is in link-contract.processes.long.test.ts.)
 import { afterAll, describe, expect, test } from 'vitest'
 import { Lanes } from '../../src/runtime/lanes/lanes.ts'
 import { SharedMemory } from '../../src/runtime/lanes/shared-memory.ts'
