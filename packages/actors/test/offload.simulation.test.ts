@@ -61,7 +61,10 @@ const MANY = 400
 /** ms after which whatever was on its way to another thread has come. */
 const ARRIVED = 40
 const world = { count: 2, limits: defaultLimits, latency: 10, steps: 1e6 }
-const seeds = Array.from({ length: Math.ceil(Number(process.env['SEEDS'] ?? 100) / 5) }, (_, seed) => seed)
+/** Fewer seeds do not meet every kind of case that the tests require. */
+const MIN_SEEDS = 25
+const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 100))
+const seeds = Array.from({ length: Math.ceil(SEEDS / 5) }, (_, seed) => seed)
 
 describe('in a simulation', () => {
   test.each([0, 1, 2])('it gives what the function returns or throws (%i threads)', async threads => {

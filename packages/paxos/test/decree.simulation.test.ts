@@ -9,7 +9,9 @@ import { Decree, type Effect } from '../src/decree/decree.ts'
 import type { Message } from '../src/decree/messages.ts'
 import { quorumsOf } from '../src/quorum.ts'
 
-const SEEDS = Number(process.env['SEEDS'] ?? 20_000)
+/** Fewer seeds do not meet every kind of case that the tests require. */
+const MIN_SEEDS = 25
+const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 20_000))
 const FAULTY = 400
 const END = 20_000
 

@@ -3,7 +3,9 @@
 import { expect, test } from 'vitest'
 import { run, type RunOptions } from './simulation/run.ts'
 
-const SEEDS = Number(process.env['SEEDS'] ?? 2_000)
+/** Fewer seeds do not meet every kind of case that the tests require. */
+const MIN_SEEDS = 25
+const SEEDS = Math.max(MIN_SEEDS, Number(process.env['SEEDS'] ?? 2_000))
 
 test('a log under faults: one value a slot, nothing lost or done twice, linearizable; and all comes to an end', () => {
   const sums = { operations: 0, epochs: 0, faults: 0, damages: 0, troubles: 0, restored: 0 }
