@@ -4,25 +4,25 @@ import { EventSink, STALL_TIMEOUT_MS } from './event-sink.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-function connected(): { outlet: EventSink; hangUp: () => void } {
-  const outlet = new EventSink(':')
-  const hangUp = (outlet.onCut = vi.fn<() => void>())
-  return { outlet, hangUp }
+function connected(): { sink: EventSink; hangUp: () => void } {
+  const sink = new EventSink(':')
+  const hangUp = (sink.onCut = vi.fn<() => void>())
+  return { sink, hangUp }
 }
-function push(outlet: EventSink, count: number, chars: number): void {
+function push(sink: EventSink, count: number, chars: number): void {
   const text = 'x'.repeat(chars)
-  for (let n = 0; n < count; n++) outlet.push(text)
+  for (let n = 0; n < count; n++) sink.push(text)
 }
 
 test.for([
   [5_000, 10],
   [100, 300_000],
 ] as const)('a burst of %i messages of %i characters reaches a reader that is slow', async ([count, chars]) => {
-  const { outlet, hangUp } = connected()
-  push(outlet, count, chars)
-  outlet.end()
+  const { sink, hangUp } = connected()
+  push(sink, count, chars)
+  sink.end()
   let taken = 0
-  for (let chunk = await outlet.take(); chunk !== undefined; chunk = await outlet.take()) {
+  for (let chunk = await sink.take(); chunk !== undefined; chunk = await sink.take()) {
     taken += chunk.length
     vi.advanceTimersByTime(STALL_TIMEOUT_MS - 1)
   }
@@ -32,28 +32,28 @@ test.for([
 })
 
 test('a reader that is behind and takes nothing loses its connection', () => {
-  const { outlet, hangUp } = connected()
-  push(outlet, 300, 10)
+  const { sink, hangUp } = connected()
+  push(sink, 300, 10)
   vi.advanceTimersByTime(STALL_TIMEOUT_MS)
-  expect(outlet.hasEnded).toBe(true)
+  expect(sink.hasEnded).toBe(true)
   expect(hangUp).toHaveBeenCalledOnce()
 })
 
 test('so does one that never reads up to the end', () => {
-  const { outlet, hangUp } = connected()
-  push(outlet, 1, 10)
+  const { sink, hangUp } = connected()
+  push(sink, 1, 10)
   vi.advanceTimersByTime(10 * STALL_TIMEOUT_MS)
   expect(hangUp).not.toHaveBeenCalled()
-  outlet.end()
+  sink.end()
   vi.advanceTimersByTime(STALL_TIMEOUT_MS)
   expect(hangUp).toHaveBeenCalledOnce()
 })
 
 test('so does one that reads, but falls ever further behind', async () => {
-  const { outlet, hangUp } = connected()
-  for (let second = 0; second < 20 && !outlet.hasEnded; second++) {
-    push(outlet, 20, 100_000)
-    await outlet.take()
+  const { sink, hangUp } = connected()
+  for (let second = 0; second < 20 && !sink.hasEnded; second++) {
+    push(sink, 20, 100_000)
+    await sink.take()
     vi.advanceTimersByTime(1_000)
   }
   expect(hangUp).toHaveBeenCalledOnce()

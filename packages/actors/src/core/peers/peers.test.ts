@@ -64,9 +64,9 @@ test('news of ends and heirs may come in any order', () => {
         else peers.setReplacement(thread, thread === 5 ? NOBODY : thread + 1)
       }
       for (const one of threads) {
-        const [isLost, hasHeir] = [order.includes(`lose ${one}`), order.includes(`inherit ${one}`)]
+        const [isLost, hasReplacement] = [order.includes(`lose ${one}`), order.includes(`inherit ${one}`)]
         expect(peers.hasLost(one)).toBe(isLost)
-        expect(peers.awaitsReplacement(one)).toBe(isLost && !hasHeir)
+        expect(peers.awaitsReplacement(one)).toBe(isLost && !hasReplacement)
         const last = threads.find(next => next >= one && !order.includes(`inherit ${next}`)) ?? 5
         expect([peers.lastReplacement(one), peers.hasNoReplacement(one)]).toEqual([
           last,

@@ -340,7 +340,7 @@ describe('a thread that is gone', () => {
     for (const lanes of [a.lanes, new Lanes(memory, second)]) {
       const told: string[] = []
       lanes.onGone = thread => told.push(`${thread} gone`)
-      lanes.onReplacement = (lost, heir) => told.push(`${lost}: ${heir}`)
+      lanes.onReplacement = (lost, replacement) => told.push(`${lost}: ${replacement}`)
       lanes.onChange = () => told.push('told')
       for (let polls = 0; polls < 2; polls++) lanes.poll(a.take)
       expect(told).toEqual(['1 gone', '1: 3', '2 gone', '2: -1', 'told'])

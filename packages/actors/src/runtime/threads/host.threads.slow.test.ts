@@ -50,9 +50,9 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
     },
     blockedError: () => new Error('declared'),
   })
-  const heirs: [number, number][] = []
+  const replacements: [number, number][] = []
   platform.onGone = thread => void hosts.reasonOf(thread)
-  platform.onReplacement = (lost, heir) => heirs.push([lost, heir])
+  platform.onReplacement = (lost, replacement) => replacements.push([lost, replacement])
   platform.onChange = () => {
     hosts.handleTableChange()
     changed.resolve()
@@ -68,53 +68,53 @@ function hosted({ lives = 2, replaceThreads = true, url = new URL('../../system/
   const until = async (holds: () => boolean): Promise<void> => {
     while (!holds()) await changed.promise
   }
-  return { parts, board: threadTable, hosts, told, heirs, until }
+  return { parts, board: threadTable, hosts, told, replacements, until }
 }
 
 test('when numbers are used up a lost thread is not replaced, and that is said', async () => {
   const last = MAX_INCARNATIONS - 1
-  const { board, hosts, told, heirs, until } = hosted({ lives: last })
+  const { board, hosts, told, replacements, until } = hosted({ lives: last })
   await until(() => board.entered(1))
   board.declareLost(1)
-  await until(() => heirs.length === 1)
+  await until(() => replacements.length === 1)
   expect(hosts.living).toEqual([last])
   board.declareLost(last)
-  await until(() => heirs.length === 2)
+  await until(() => replacements.length === 2)
   expect(told).toEqual([
     '1 lost: declared',
     `1 replaced by ${last}`,
     `${last} lost: declared`,
     `${last} not replaced: a system can start 4095 threads in its life, and this one has; create a new system`,
   ])
-  expect(heirs).toEqual([
+  expect(replacements).toEqual([
     [1, last],
     [last, NO_REPLACEMENT],
   ])
   expect([hosts.living, board.current(1)]).toEqual([[], last])
 })
 
-test('a successor that is lost before it was there is no heir: who comes next is that of both', async () => {
-  const { board, told, heirs, until } = hosted()
+test('a successor that is lost before it was there is no replacement: who comes next is that of both', async () => {
+  const { board, told, replacements, until } = hosted()
   await until(() => board.entered(1))
   board.declareLost(1)
   await until(() => board.incarnations === 3)
   board.declareLost(2)
-  await until(() => heirs.length === 2)
+  await until(() => replacements.length === 2)
   expect(told.filter(line => line.includes('replaced'))).toEqual(['1 replaced by 3', '2 replaced by 3'])
-  expect(heirs).toEqual([
+  expect(replacements).toEqual([
     [1, 3],
     [2, 3],
   ])
   expect([board.current(1), board.current(2)]).toEqual([3, 3])
 })
 
-test('an heir inherits from all before it whose vaults have not been emptied, and from those that were never there', async () => {
+test('a replacement inherits from all before it whose vaults have not been emptied, and from those that were never there', async () => {
   const url = new URL('../../../test/fixtures/heir-host.ts', import.meta.url)
-  const { parts, board, heirs, until } = hosted({ url })
+  const { parts, board, replacements, until } = hosted({ url })
   const inherited = new Int32Array(parts.claims)
   const loses = async (thread: number): Promise<void> => {
     board.declareLost(thread)
-    await until(() => heirs.length === thread)
+    await until(() => replacements.length === thread)
   }
   await until(() => board.entered(1))
   await loses(1)
@@ -129,13 +129,13 @@ test('nobody takes the place of one that is not to be replaced, nor of one that 
   const not = hosted({ replaceThreads: false })
   await not.until(() => not.board.entered(1))
   not.board.declareLost(1)
-  await not.until(() => not.heirs.length === 1)
+  await not.until(() => not.replacements.length === 1)
   const closing = hosted()
   await closing.until(() => closing.board.entered(1))
   closing.hosts.close()
   closing.board.declareLost(1)
-  await closing.until(() => closing.heirs.length === 1)
-  for (const { heirs, told, hosts } of [not, closing]) {
-    expect([heirs, told, hosts.living]).toEqual([[[1, NO_REPLACEMENT]], ['1 lost: declared'], []])
+  await closing.until(() => closing.replacements.length === 1)
+  for (const { replacements, told, hosts } of [not, closing]) {
+    expect([replacements, told, hosts.living]).toEqual([[[1, NO_REPLACEMENT]], ['1 lost: declared'], []])
   }
 })
