@@ -175,7 +175,7 @@ onBoth((the, threads) => {
         [
           here,
           BehaviorUnavailable,
-          /offload\.processes\.test\.ts fails there.*: put the function into a file of its own\.$/s,
+          /offload\.processes\.slow\.test\.ts fails there.*: put the function into a file of its own\.$/s,
         ],
       ]
       for (const [what, Class, message] of cases) {
