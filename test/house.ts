@@ -53,7 +53,7 @@ const ROOMS: readonly Room[] = [
   ...folders('api hosting', NOTHING),
   ...folders('system http', ANYTHING),
   room('index', /^packages\/actors\/src\/[\w-]+\.ts$/, ANYTHING),
-  ...folders('metrics nats', ANYTHING),
+  ...folders('metrics nats inspect', ANYTHING),
   ...folders('testing', ANYTHING),
 
   room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),
@@ -243,7 +243,9 @@ export function packagesMeetByName(tree: Tree): string[] {
       const target = isRelative(specifier) ? resolved(path, specifier) : undefined
       const isTheirs = home === 'test' && target?.includes('/test/fixtures/') === true
       const leaves = target !== undefined && homeOf(target) !== home && !isTheirs
-      const deep = /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|mergeable)$)/.test(specifier)
+      const deep = /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|dashboard|mergeable)$)/.test(
+        specifier,
+      )
       if (leaves || deep) broken.push(`${path} imports ${specifier}: import the package by its public name`)
     }
   }

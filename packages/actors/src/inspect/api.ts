@@ -1,0 +1,121 @@
+// The API that sees and mends a running cluster. `inspect(system)` implements it in the process, and `connect` over
+// HTTP. It imports nothing of Node.js, so pages can load it.
+//
+// Invariants:
+// - Arguments and results are plain JSON, and the same in both implementations.
+// - Each action that is attempted appears in the log of the node that was asked.
+import type { KeyTarget, MessageTarget, Target, Unanswered, ValueText, Views } from './views.ts'
+
+export type * from './views.ts'
+
+/** Sees and mends a cluster. Its methods reject with InspectError. */
+export interface Inspector {
+  /** Takes a view of the whole cluster: `await inspector.view('actors', { by: 'mailbox' })`. */
+  view<N extends ViewName>(name: N, ...query: QueryArguments<N>): Promise<ViewResult<N>>
+  /** Carries out an action: `await inspector.act('drain', { node: 'b' })`. */
+  act<N extends ActionName>(name: N, input: ActionInput<N>): Promise<ActionResult<N>>
+  /** Yields the recent log lines of all nodes, and then new ones as they come, until `signal` aborts. */
+  logs(options?: LogOptions): AsyncIterable<LogLine>
+}
+
+export type ViewName = keyof Views
+export type ViewQuery<N extends ViewName> = Views[N]['query']
+export type ViewResult<N extends ViewName> = Views[N]['result']
+/** The query of a view, which may be left out if it requires nothing. */
+export type QueryArguments<N extends ViewName> =
+  Record<string, never> extends ViewQuery<N> ? [query?: ViewQuery<N>] : [query: ViewQuery<N>]
+
+/** Each action by its name, with its input and its result. Nodes are given by their names. */
+export interface Actions {
+  /** Moves all actors off a node, which then takes no new ones. */
+  drain: { input: { node: string }; result: Done & { moved: number; left: readonly { actor: string; why: string }[] } }
+  /** Declares a node down, so that the others go on without it. If it still runs, its system closes. */
+  down: { input: { node: string }; result: Done }
+  /** Moves an actor to a node, to a thread of its node, or to a thread of another node. */
+  move: { input: { target: Target; node?: string; thread?: number }; result: Done }
+  /** Ends an actor at once, without waiting for its turn. Its waiting messages become dead letters. */
+  end: { input: { target: Target }; result: Done }
+  /** Calls a handler, and waits for the reply. `args` may use the tags of doors, such as `{ "$bigint": "1" }`. */
+  call: { input: { target: Target; handler: string; args?: readonly unknown[] }; result: Done & { reply: ValueText } }
+  /** Ends a group's replica on one node, and starts one on another. The same node twice gets a fresh replica. */
+  replaceReplica: { input: { group: string; from: string; to: string }; result: Done }
+  /**
+   * For a cluster that has lost its majority for good: closes the system of `node`, which must be the one that answers,
+   * and marks its disk. Its next start founds a new cluster from that disk alone.
+   */
+  recover: { input: { node: string }; result: Done }
+  /** Takes a lock from the holder with `token`, or from all its holders. The next waiter gets a higher token. */
+  breakLock: { input: { server: string; lock: string; token?: string }; result: Done }
+  /** Lets a stuck run try again. */
+  resume: { input: KeyTarget; result: Done }
+  /** Cancels a run, which then undoes its steps. */
+  cancel: { input: KeyTarget & { reason?: string }; result: Done }
+  /** Sends a signal to a run. */
+  signal: { input: KeyTarget & { name: string; value?: unknown }; result: Done }
+  /** Tries a failing message again at once. */
+  retry: { input: MessageTarget; result: Done }
+  /** Deletes a failing message. */
+  discard: { input: MessageTarget; result: Done }
+  /** Writes a backup into a new folder, on the machine of the node that answers. */
+  backup: { input: { folder: string }; result: Done }
+}
+export interface Done {
+  /** What has happened, in a sentence for the operator. */
+  readonly message: string
+}
+export type ActionName = keyof Actions
+export type ActionInput<N extends ActionName> = Readonly<Actions[N]['input']>
+export type ActionResult<N extends ActionName> = Readonly<Actions[N]['result']>
+
+export interface LogOptions {
+  /** With `false`, yields the recent lines and ends. @default true */
+  readonly follow?: boolean
+  readonly signal?: AbortSignal
+}
+export interface LogLine {
+  readonly at: number
+  readonly node: string
+  /**
+   * `'event'`: another event of the system, such as a lost thread. `'action'`: an operator's action. `'gap'`: lines
+   * were left out, because they came too fast or a node did not answer.
+   */
+  readonly kind: 'log' | 'fault' | 'deadLetter' | 'event' | 'action' | 'gap'
+  readonly level: 'info' | 'warn' | 'error'
+  /** The actor that the line is about. */
+  readonly actor: { readonly label: string; readonly target: Target } | null
+  readonly handler: string | null
+  readonly text: string
+  /** A fault's stack; or the data of a log line, if state may be shown. */
+  readonly detail: string | null
+}
+
+/** The HTTP status of each error code. `'unreachable'` arises in the client. */
+export const STATUS_OF_ERROR = {
+  'bad-request': 400,
+  unauthorized: 401,
+  /** Actions are not allowed, or the request's Host or Origin is not. */
+  forbidden: 403,
+  'not-found': 404,
+  /** The action was attempted, and has failed. */
+  failed: 409,
+  'too-large': 413,
+  /** The node that has to act does not answer. The action may still take effect. */
+  unanswered: 504,
+  unreachable: 502,
+} as const
+export type InspectErrorCode = keyof typeof STATUS_OF_ERROR
+
+/** An inspector could not take a view or carry out an action. */
+export class InspectError extends Error {
+  override readonly name = 'InspectError'
+  readonly code: InspectErrorCode
+  constructor(code: InspectErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.code = code
+  }
+}
+
+/** Describes a silent node or thread in a few words, the same on the page and in the terminal. */
+export function describeUnanswered({ node, thread, detail }: Unanswered): string {
+  return `${thread === null ? '' : `thread ${thread} of `}node ${node} did not answer: ${detail}`
+}

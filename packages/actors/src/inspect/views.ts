@@ -1,0 +1,445 @@
+// The views of a running cluster: what each one takes, and what it returns. It imports nothing, so pages can load it.
+//
+// Invariants:
+// - Views are plain JSON. A missing value is `null`. Times are ms since 1970, durations are ms, and shares are 0 to 1.
+// - Keys, names, state and errors are users' text. Whoever shows them must keep them as text.
+// - A view never fails because a node is silent. It has what the others know, and names that node in `unanswered`.
+
+/** Each view by its name, with its query and its result. */
+export interface Views {
+  about: { query: NoQuery; result: About }
+  problems: { query: NoQuery; result: ProblemsView }
+  nodes: { query: NoQuery; result: NodesView }
+  behaviors: { query: NoQuery; result: BehaviorsView }
+  actors: { query: ActorsQuery; result: ActorsView }
+  actor: { query: Target; result: ActorView }
+  groups: { query: ListQuery; result: GroupsView }
+  shards: { query: NoQuery; result: ShardsView }
+  locks: { query: ListQuery; result: LocksView }
+  stored: { query: NoQuery; result: StoredView }
+  keys: { query: KeysQuery; result: KeysView }
+  messages: { query: MessagesQuery; result: MessagesView }
+  runs: { query: RunsQuery; result: RunsView }
+  run: { query: KeyTarget; result: RunView }
+  readers: { query: NoQuery; result: ReadersView }
+}
+export type NoQuery = Readonly<Record<string, never>>
+
+/** What every view has. */
+export interface View {
+  /** When the view was taken. Watchers share a view for up to a second. */
+  readonly at: number
+  /** The nodes and threads whose part is missing. */
+  readonly unanswered: readonly Unanswered[]
+}
+export interface Unanswered {
+  readonly node: string
+  /** The silent thread, or null if the whole node is silent. */
+  readonly thread: number | null
+  /** `'old-release'`: the node runs a release that cannot be inspected. */
+  readonly why: 'blocked' | 'unreachable' | 'timeout' | 'old-release' | 'failed'
+  readonly detail: string
+}
+
+export interface ListQuery {
+  /** Lists only what has this text in its name or key. */
+  readonly search?: string
+  /** The maximum number of rows: 50 by default, 1,000 at most. */
+  readonly limit?: number
+}
+
+/** Names an actor by its id, or a key of a group. */
+export type Target = ActorTarget | KeyTarget
+export interface ActorTarget {
+  /** The actor's id, or the name that it was spawned with. */
+  readonly actor: string
+}
+export interface KeyTarget {
+  readonly group: string
+  readonly key: string
+}
+
+/** A user's value, written as JavaScript. `text` is null if the inspector may not show state. */
+export interface ValueText {
+  readonly text: string | null
+  /** True if the text ends at `About.maxStateChars`. */
+  readonly truncated: boolean
+}
+
+/** The node that answers, and what it allows. */
+export interface About extends View {
+  /** The cluster's name, and the node's. A process that is no node has the node name `'local'`. */
+  readonly cluster: string
+  readonly node: string
+  readonly pid: number
+  readonly startedAt: number
+  readonly allowsActions: boolean
+  readonly allowsState: boolean
+  readonly maxStateChars: number
+}
+
+export interface ProblemsView extends View {
+  /** What needs attention, the worst first. At most 5 of each kind. */
+  readonly problems: readonly Problem[]
+}
+export interface Problem {
+  readonly kind: ProblemKind
+  readonly severity: 'error' | 'warning'
+  /** What is wrong, in one sentence. */
+  readonly text: string
+  readonly subject: Subject
+}
+export type ProblemKind =
+  | 'no-majority'
+  | 'silent-node'
+  | 'blocked-thread'
+  | 'full-heap'
+  | 'link-down'
+  | 'hot-actor'
+  | 'full-mailbox'
+  | 'long-turn'
+  | 'sick-group'
+  | 'held-lock'
+  | 'stuck-run'
+  | 'failing-message'
+  | 'lagging-reader'
+/** What a problem is about, with the fields that its view and its actions take. */
+export type Subject =
+  | { readonly kind: 'node'; readonly node: string; readonly thread: number | null }
+  | { readonly kind: 'actor'; readonly target: Target }
+  | { readonly kind: 'group'; readonly group: string }
+  | { readonly kind: 'lock'; readonly server: string; readonly lock: string }
+  | ({ readonly kind: 'run' } & KeyTarget)
+  | ({ readonly kind: 'message' } & MessageTarget)
+  | { readonly kind: 'reader'; readonly reader: string }
+
+// ── nodes ───────────────────────────────────────────────────────────────────────────────────────────────────
+export interface NodesView extends View {
+  /** Whether the node that answers reaches a majority of the voters. */
+  readonly majority: boolean
+  readonly nodes: readonly NodeRow[]
+}
+export interface NodeRow {
+  readonly node: string
+  /** `name~incarnation`. */
+  readonly id: string
+  readonly state: 'joining' | 'up' | 'suspect' | 'leaving' | 'left' | 'down'
+  /** The reason for the state. */
+  readonly why: string
+  readonly zone: string
+  /** The protocol release; 0 if it is not known. */
+  readonly release: number
+  /** Whether the node votes on membership. */
+  readonly votes: boolean
+  /** True for the node that answers. */
+  readonly self: boolean
+  /** The process, or null if the node has not answered. `rss` is in bytes. */
+  readonly process: {
+    readonly pid: number
+    readonly host: string
+    readonly startedAt: number
+    readonly rss: number
+  } | null
+  readonly threads: readonly ThreadRow[]
+  /** The node's connections to NATS and to the store. */
+  readonly links: readonly LinkRow[]
+}
+export interface ThreadRow {
+  /** The number that `thread(n)` takes. The main thread is 0. */
+  readonly thread: number
+  /** The share of time in which the thread works, and the used share of its heap. */
+  readonly busy: number
+  readonly heap: number
+  readonly actors: number
+  readonly turnsPerSecond: number
+  /** Set while the thread is blocked: for how long, and in which handler if that is known. */
+  readonly blocked: { readonly ms: number; readonly actor: string | null; readonly handler: string | null } | null
+}
+export interface LinkRow {
+  readonly kind: 'nats' | 'store'
+  /** A path, or an address without its password. */
+  readonly location: string
+  readonly up: boolean
+  readonly lastError: { readonly at: number; readonly message: string } | null
+}
+
+// ── behaviors and actors ────────────────────────────────────────────────────────────────────────────────────
+/** Rates are measured while somebody watches, over the last second or so. */
+export interface Load {
+  readonly callsPerSecond: number
+  /** The time spent in handlers, in threads: 0.5 is half of one thread. */
+  readonly busy: number
+}
+export interface BehaviorsView extends View {
+  /** The busiest first. */
+  readonly behaviors: readonly BehaviorRow[]
+}
+export interface BehaviorRow extends Load {
+  readonly behavior: string
+  /** True for the behaviors that Troupe runs for itself, such as shards and replicas. */
+  readonly internal: boolean
+  readonly actors: number
+  /** The messages that wait in the mailboxes of all its actors. */
+  readonly queued: number
+  /** The faults since the node was first inspected. */
+  readonly faults: number
+  readonly handlers: readonly HandlerRow[]
+}
+export interface HandlerRow extends Load {
+  readonly handler: string
+  /** The mean time for which a call keeps its thread busy, or null if there was none. */
+  readonly meanMs: number | null
+  readonly faults: number
+}
+
+export interface ActorsQuery extends ListQuery {
+  /** Ranks by time in handlers (the default), by calls, by waiting messages, or by the age of the running turn. */
+  readonly by?: 'busy' | 'calls' | 'mailbox' | 'turn'
+  readonly behavior?: string
+  readonly node?: string
+  /** Also lists the actors that Troupe runs for itself. */
+  readonly internal?: boolean
+}
+export interface ActorsView extends View {
+  /** The number of actors that match. */
+  readonly total: number
+  readonly actors: readonly ActorRow[]
+}
+/** An actor as a list names it. Pass `target` to the view `actor`, and to actions. */
+export interface ActorLabel {
+  readonly target: Target
+  /** The name to show: `group/key`, the actor's own name, or its id. */
+  readonly label: string
+  readonly behavior: string
+}
+export interface ActorRow extends ActorLabel, Load {
+  readonly id: string
+  readonly node: string
+  readonly thread: number
+  readonly status: string
+  /** The messages in its mailbox, and how many fit. */
+  readonly queued: number
+  readonly capacity: number
+  /** The oldest turn that has not ended. */
+  readonly turn: { readonly handler: string; readonly ms: number } | null
+}
+
+export interface ActorView extends View {
+  /** The running actor, or null if there is none. Looking at a key never starts its actor. */
+  readonly actor: ActorDetail | null
+  /** What the store has of a persistent key, or null. */
+  readonly stored: StoredKey | null
+}
+export interface ActorDetail extends ActorRow {
+  readonly version: number
+  readonly handlers: readonly string[]
+  readonly restarts: number
+  readonly pinned: boolean
+  readonly state: ValueText
+  /** The waiting messages by handler, the most frequent first. */
+  readonly mailbox: readonly { readonly handler: string; readonly count: number }[]
+  readonly timers: readonly { readonly handler: string; readonly dueInMs: number; readonly everyMs: number | null }[]
+  readonly parent: ActorLabel | null
+  /** The first 100 of its `childCount` children. */
+  readonly children: readonly ActorLabel[]
+  readonly childCount: number
+  /** Who has called it lately, and whom it has called. `peer` is null for code outside of actors. */
+  readonly callers: readonly Traffic[]
+  readonly callees: readonly Traffic[]
+}
+export interface Traffic {
+  readonly peer: ActorLabel | null
+  readonly callsPerSecond: number
+}
+
+// ── replicated groups, shards and locks ─────────────────────────────────────────────────────────────────────
+export interface GroupsView extends View {
+  readonly total: number
+  /** Groups without a leader come first, then those that lack a replica or lag. */
+  readonly groups: readonly GroupRow[]
+}
+export interface GroupRow {
+  readonly group: string
+  /** The leader's node, or null while there is none. */
+  readonly leader: string | null
+  /** The last slot of the log that is decided. */
+  readonly decided: number
+  readonly replicas: readonly ReplicaRow[]
+}
+export interface ReplicaRow {
+  readonly node: string
+  /** `'silent'`: a voter that has not answered. */
+  readonly role: 'leader' | 'candidate' | 'follower' | 'learner' | 'silent'
+  readonly votes: boolean
+  /** How many entries it is behind, or null if that is not known. */
+  readonly lag: number | null
+}
+
+export interface ShardsView extends View {
+  readonly groups: readonly ShardedGroupRow[]
+}
+export interface ShardedGroupRow {
+  readonly group: string
+  readonly behavior: string
+  /** The number of shards that the group has. `shards` lists those that have answered, by number. */
+  readonly shardCount: number
+  readonly shards: readonly ShardRow[]
+}
+export interface ShardRow {
+  readonly shard: number
+  readonly node: string
+  readonly thread: number
+  /** The keys that have a running actor. */
+  readonly keys: number
+}
+
+export interface LocksView extends View {
+  readonly total: number
+  /** The locks with the most waiters first. */
+  readonly locks: readonly LockRow[]
+}
+export interface LockRow {
+  /** The lock server, as the action `breakLock` takes it. */
+  readonly server: string
+  readonly lock: string
+  readonly permits: number
+  readonly holders: readonly (LockRequestRow & { readonly token: string; readonly leaseLeftMs: number })[]
+  /** The first 100 of its `waiterCount` waiters, in order of arrival. */
+  readonly waiters: readonly LockRequestRow[]
+  readonly waiterCount: number
+}
+export interface LockRequestRow {
+  readonly owner: string | null
+  readonly node: string | null
+  readonly permits: number
+  /** For how long it has held the lock, or has waited. */
+  readonly ageMs: number
+}
+
+// ── the store ───────────────────────────────────────────────────────────────────────────────────────────────
+export interface StoredView extends View {
+  /** Null if the system has no store. */
+  readonly store: { readonly kind: string; readonly location: string } | null
+  readonly groups: readonly StoredGroupRow[]
+}
+export interface StoredGroupRow {
+  readonly group: string
+  /** True if the keys are the runs of a workflow. */
+  readonly workflow: boolean
+  readonly keys: number
+  /** The number of keys for each status. */
+  readonly statuses: readonly { readonly status: string; readonly count: number }[]
+  readonly failing: number
+  /** For how long the oldest due message has waited, or null if none is due. */
+  readonly backlogMs: number | null
+}
+
+export interface PageQuery {
+  /** The `next` of the previous page. */
+  readonly after?: string
+  /** The maximum number of rows: 50 by default, 1,000 at most. */
+  readonly limit?: number
+}
+export interface PagedView extends View {
+  /** Pass it as `after` for the next page. Null on the last one. */
+  readonly next: string | null
+}
+
+export interface KeysQuery extends PageQuery {
+  readonly group: string
+  readonly status?: string
+}
+export interface KeysView extends PagedView {
+  readonly keys: readonly KeyRow[]
+}
+export interface KeyRow extends KeyTarget {
+  readonly version: number
+  readonly status: string | null
+}
+export interface StoredKey extends KeyRow {
+  readonly state: ValueText
+  /** Its first 100 reminders, tells and events. */
+  readonly messages: readonly MessageRow[]
+}
+
+export interface MessagesQuery extends PageQuery {
+  readonly group?: string
+  /** Requires `group`. */
+  readonly key?: string
+  /** Lists only reminders, or only messages whose handler has failed. */
+  readonly only?: 'reminders' | 'failing'
+}
+export interface MessagesView extends PagedView {
+  readonly messages: readonly MessageRow[]
+}
+/** Names a stored message, for the actions `retry` and `discard`. */
+export interface MessageTarget extends KeyTarget {
+  readonly name: string
+}
+export interface MessageRow extends MessageTarget {
+  readonly kind: 'reminder' | 'tell' | 'event'
+  readonly handler: string | null
+  readonly body: ValueText
+  readonly due: number
+  /** How a reminder repeats. */
+  readonly rule: string | null
+  /** The failed attempts, the last one's error, and the time of the next. */
+  readonly tries: number
+  readonly error: string | null
+  readonly retryAt: number | null
+}
+
+// ── workflows and events ────────────────────────────────────────────────────────────────────────────────────
+export interface RunsQuery extends PageQuery {
+  /** By default, the runs of all workflows. */
+  readonly group?: string
+  readonly status?: string
+}
+export interface RunsView extends PagedView {
+  /** The number of runs of each workflow and status, whatever the query. */
+  readonly counts: readonly { readonly group: string; readonly status: string; readonly count: number }[]
+  /** Stuck runs come first. */
+  readonly runs: readonly RunRow[]
+}
+export interface RunRow extends KeyTarget {
+  readonly version: number
+  readonly status: string
+}
+export interface RunView extends View {
+  readonly run: RunDetail | null
+}
+export interface RunDetail extends RunRow {
+  readonly startedAt: number | null
+  readonly endedAt: number | null
+  /** Why the run is stuck, has failed or was cancelled. */
+  readonly reason: string | null
+  readonly input: ValueText
+  readonly result: ValueText | null
+  /** The time line: the last 1,000 of its `stepCount` steps, in order. */
+  readonly steps: readonly StepRow[]
+  readonly stepCount: number
+}
+export interface StepRow {
+  readonly name: string
+  /** `'step'`, `'sleep'`, `'receive'`, `'undo'`, and the like. */
+  readonly kind: string
+  readonly status: 'running' | 'waiting' | 'done' | 'failed'
+  readonly startedAt: number | null
+  readonly endedAt: number | null
+  readonly attempts: number
+  readonly error: string | null
+  readonly result: ValueText | null
+}
+
+export interface ReadersView extends View {
+  readonly readers: readonly ReaderRow[]
+}
+/** A reader of durable events. */
+export interface ReaderRow {
+  readonly reader: string
+  readonly event: string
+  readonly node: string
+  /** How many events it has not handled yet, or null if that is not known. */
+  readonly lag: number | null
+  readonly error: string | null
+}
