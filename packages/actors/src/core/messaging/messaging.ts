@@ -4,7 +4,6 @@
 // - An actor never shares a value with a sender or an asker. Each side has its own copy.
 // - A message ends as a turn, a failed ask or a dead letter.
 // - The messages of a sender that has just moved are held until its earlier ones have arrived.
-import { displayBehavior } from '../actors/display-names.ts'
 import { ActorRef, type RefReceiver } from '../actors/ref.ts'
 import type { Address } from '../actors/address.ts'
 import { Ask, type Asker, type PendingAsks, type From } from '../actors/ask.ts'
@@ -18,6 +17,7 @@ import type { Peers } from '../peers/peers.ts'
 import { FIRST_REMOTE_THREAD, type SystemLimits, type Platform } from '../platform.ts'
 import type { Timers } from '../timers.ts'
 import type { MessagingThread } from './thread.ts'
+import { unsendableArgument } from './unsendable.ts'
 import { checkCallChain } from '../turns/turns.ts'
 import { Copier } from '../values/copy.ts'
 import { ASKED, MANY_ARGUMENTS, METHOD_SHIFT, ONE_ARGUMENT, UNBOUND } from '../frames/message.ts'
@@ -126,8 +126,7 @@ export abstract class Messaging implements RefReceiver {
     try {
       sent = this.outbound.tell(to, owner?.address, method, shape, argument, outbox ?? fence)
     } catch (error) {
-      const name = methods.text(method)
-      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
+      throw unsendableArgument(this.failures, error, { to, method: methods.text(method), shape, argument })
     }
     if (!sent) this.deadLetter(to, methods.text(method), 'full', argument)
   }
@@ -147,8 +146,12 @@ export abstract class Messaging implements RefReceiver {
     try {
       return this.#copy(argument, cell, shape)
     } catch (error) {
-      const name = this.platform.methods.text(method)
-      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
+      throw unsendableArgument(this.failures, error, {
+        to,
+        method: this.platform.methods.text(method),
+        shape,
+        argument,
+      })
     }
   }
   #copy(argument: unknown, cell: LiveActor, shape: number): unknown {
@@ -183,7 +186,8 @@ export abstract class Messaging implements RefReceiver {
     try {
       this.#send(ask, owner, method, shape, argument)
     } catch (error) {
-      ask.fail(this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no'))
+      const sent = ask.via === undefined ? name : this.platform.methods.text(method)
+      ask.fail(unsendableArgument(this.failures, error, { to, method: sent, shape, argument }))
     }
     if (!ask.settled) this.timers.set(ask, ask.until)
     return promise
@@ -254,8 +258,12 @@ export abstract class Messaging implements RefReceiver {
     try {
       held = this.outbound.mail(to, head, from, argument, true)
     } catch (error) {
-      const name = this.platform.methods.text(method)
-      throw this.failures.unsendable(error, argumentName(to, name, shape), to.id, name, 'no')
+      throw unsendableArgument(this.failures, error, {
+        to,
+        method: this.platform.methods.text(method),
+        shape,
+        argument,
+      })
     }
     asker?.retarget(to)
     const holder = outbox ?? fence
@@ -285,9 +293,4 @@ export abstract class Messaging implements RefReceiver {
     if (thread === this.platform.thread) this.asks.find(number)?.fail(copy)
     else this.outbound.fail(thread, number, copy, inOrder)
   }
-}
-
-/** Returns the name of a message's argument in a NotSendable error. */
-function argumentName(to: Address, method: string, shape: number): string {
-  return `${displayBehavior(to.protocol.name)}.${method}: ${shape === MANY_ARGUMENTS ? 'arguments' : 'argument'}`
 }

@@ -1,0 +1,40 @@
+// Builds the error for an argument that cannot travel, in the terms of the call that the user wrote.
+//
+// Invariant: a message to a key carries the key and the method before the user's arguments. The error counts neither.
+import type { Address } from '../actors/address.ts'
+import { displayBehavior } from '../actors/display-names.ts'
+import type { Failures } from '../actors/failures.ts'
+import { ROUTE, STOP_KEY } from '../actors/keyed-ref.ts'
+import { handlerIn, hasCaller, ONCE } from '../behaviors/built-in.ts'
+import { NotSendable, type TroupeError } from '../errors.ts'
+import { MANY_ARGUMENTS } from '../frames/message.ts'
+
+/** The message whose argument was refused. */
+interface UnsentMessage {
+  readonly to: Address
+  readonly method: string
+  readonly shape: number
+  readonly argument: unknown
+}
+
+export function unsendableArgument(failures: Failures, error: unknown, message: UnsentMessage): TroupeError {
+  const { to, method, shape } = message
+  const inKeyedCall = error instanceof NotSendable ? inCallToKey(error, message) : undefined
+  const root = `${displayBehavior(to.protocol.name)}.${method}: ${shape === MANY_ARGUMENTS ? 'arguments' : 'argument'}`
+  return inKeyedCall ?? failures.unsendable(error, root, to.id, method, 'no')
+}
+
+/** Returns the error for the user's own call, if the message is a router's `route(key, method, ...args)`. */
+function inCallToKey(error: NotSendable, { to, method, shape, argument }: UnsentMessage): NotSendable | undefined {
+  if (method !== ROUTE || shape !== MANY_ARGUMENTS || !to.protocol.methods.has(STOP_KEY)) return undefined
+  const routed = argument as readonly unknown[]
+  const methodAt = routed[1] === ONCE ? 3 : 1
+  const sent = String(routed[methodAt])
+  const first = methodAt + (hasCaller(sent) ? 2 : 1)
+  const [, index, rest = ''] = /^\[(\d+)\](.*)$/s.exec(error.path) ?? []
+  if (index === undefined || Number(index) < first) return undefined
+  const about = { actor: to.id, method: handlerIn(sent), ran: 'no' } as const
+  return routed.length === first + 1
+    ? new NotSendable(rest, error.what, { ...about, root: `${about.method}: argument` })
+    : new NotSendable(`[${Number(index) - first}]${rest}`, error.what, { ...about, root: `${about.method}: arguments` })
+}
