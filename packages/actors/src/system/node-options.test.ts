@@ -83,3 +83,9 @@ test.each([0, 1.5, 1_025, '3'])('expect: %j is refused', size => {
     /expect is .*; it must be an integer from 1 to 1024/,
   )
 })
+
+test.each([-1, Number.NaN, '5s'])('within: %j is refused', within => {
+  expect(() => nodeSettings({ name: 'a', within: within as number }, 1, socketsOf)).toThrow(
+    /within is .*; it must be a number of ms/,
+  )
+})

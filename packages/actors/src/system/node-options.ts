@@ -144,6 +144,11 @@ export function nodeSettings(options: NodeOptions, now: number, socketsOf: Socke
     throw new InvalidCall(
       `createSystem: node: expect is ${describeValue(expect)}; it must be an integer from 1 to ${MAX_NODES}`,
     )
+  const { within } = options
+  if (within !== undefined && !(typeof within === 'number' && within >= 0))
+    throw new InvalidCall(
+      `createSystem: node: within is ${describeValue(within)}; it must be a number of ms, 0 or more`,
+    )
   if (paths !== undefined && typeof paths !== 'boolean')
     throw new InvalidCall(`createSystem: node: paths is ${describeValue(paths)}; it must be true or false`)
   if (typeof zone !== 'string' || zone.length > MAX_ZONE_LENGTH)
