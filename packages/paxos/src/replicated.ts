@@ -4,7 +4,6 @@
 // Invariant: invalid options are refused here, before anything starts. Options do not change a group that exists.
 import {
   ActorStopped,
-  after,
   type AnyBehavior,
   type AnyRef,
   type Behavior,
@@ -12,7 +11,6 @@ import {
   type ProtocolOf,
   type Ref,
   type ReplyOf,
-  select,
 } from '@troupe/actors'
 import {
   clock,
@@ -21,6 +19,7 @@ import {
   type HostOptions,
   keyed,
   type Opener,
+  retry,
   withKey,
 } from '@troupe/actors/hosting'
 import { BEGIN, CALL, groupProxy, STALE } from './hosting/replica-client.ts'
@@ -161,7 +160,7 @@ async function open(
     )
   const until = clock(system) + OPEN_DEADLINE_MS
   const options = { ...spec.options, ...(key !== undefined && { isKeyed: true as const }) }
-  for (;;) {
+  const opened = await retry({ every: OPEN_RETRY_DELAY_MS }, async () => {
     try {
       return await attempt(system, b, { ...spec, group, options }, init, key)
     } catch (error) {
@@ -169,9 +168,10 @@ async function open(
       // idle
       const mayRetry = isTransient(error) || (key !== undefined && error instanceof ActorStopped)
       if (!mayRetry || clock(system) > until) throw error
+      return undefined
     }
-    await select({ later: after(OPEN_RETRY_DELAY_MS) })
-  }
+  })
+  return opened!
 }
 async function attempt(
   system: Opener,

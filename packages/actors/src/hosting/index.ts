@@ -111,4 +111,5 @@ export { interceptReply, type Reply, type ReplyInterceptor } from './intercept-r
 export { holdMessage, isEnding, type LastingScope, lastingScope } from './local-actor.ts'
 export { copyValue, isEqualValue } from './values.ts'
 export { findOrSpawn } from './find-or-spawn.ts'
+export { retry, type RetryOptions } from './retry.ts'
 export { describeUnknownOption } from './unknown-option.ts'

@@ -210,18 +210,22 @@ export async function startReplica(
 ): Promise<void> {
   const { member } = spec
   const on = await place
-  const start = (): Promise<unknown> => spawnRoot(by, kind, spec, { name: member, pinned: true, on })
+  const start = (): Promise<boolean> => wasSpawned(spawnRoot(by, kind, spec, { name: member, pinned: true, on }))
   const isRunning = async (): Promise<boolean> => {
     const other = await by.lookup(kind, member)
     return other !== undefined && (await statusOf(other)) !== 'ended'
   }
+  // the name may have belonged to a replica that was just ending
+  if (!(await start()) && !(await isRunning())) await start()
+}
+/** Returns false if another actor has the name. */
+async function wasSpawned(spawned: Promise<unknown>): Promise<boolean> {
   try {
-    await start().catch(async (error: unknown) => {
-      if (!(error instanceof NameTaken)) throw error
-      if (!(await isRunning())) await start()
-    })
+    await spawned
+    return true
   } catch (error) {
-    if (!(error instanceof NameTaken)) throw error
+    if (error instanceof NameTaken) return false
+    throw error
   }
 }
 /**

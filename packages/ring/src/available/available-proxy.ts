@@ -5,8 +5,8 @@
 // - The proxy forwards messages in arrival order.
 // - If no host is found for LOOKUP_TIMEOUT_MS, the waiting messages fail. In a closing system the proxy gives up
 //   earlier, which is not a fault.
-import { after, behavior, type Context, InvalidCall, type Ref, select } from '@troupe/actors'
-import { closing, direct, isGone, keepsSessions, type Router, sites } from '@troupe/actors/hosting'
+import { behavior, type Context, InvalidCall, type Ref } from '@troupe/actors'
+import { closing, direct, isGone, keepsSessions, retry, type Router, sites } from '@troupe/actors/hosting'
 import { closingError } from '../sharding/closed.ts'
 import { SESSION } from './envelope.ts'
 import { HOST, hostName } from './settings.ts'
@@ -49,20 +49,19 @@ function forwardToHost(ctx: Ctx, forward: (host: Ref<Router>) => void): void | P
 async function findHost(ctx: Ctx): Promise<void> {
   const { state } = ctx
   const isClosing = closing(ctx)
-  for (let waited = 0; waited < LOOKUP_TIMEOUT_MS; waited += RETRY_DELAY_MS) {
+  const isFound = await retry({ every: RETRY_DELAY_MS, within: LOOKUP_TIMEOUT_MS }, async () => {
     for (const { id, state: nodeState } of sites(ctx)) {
       if (nodeState === 'suspect') continue
       // looks the behavior up by name to avoid an import cycle: its module (replica-host.ts) imports this one
       const found = await ctx.lookup({ name: HOST } as never, hostName(id, state.group)).catch(() => undefined)
       if (found === undefined || isGone(ctx, found)) continue
       state.host = found
-      return
+      return true
     }
-    if (isClosing()) {
-      ctx.stop() // the proxy may have started after the system stopped all other actors
-      throw closingError(state.group)
-    }
-    await select({ later: after(RETRY_DELAY_MS) })
-  }
-  throw new InvalidCall(`there is no group '${state.group}' of copies: open it with system.spawn on some node`)
+    if (!isClosing()) return false
+    ctx.stop() // the proxy may have started after the system stopped all other actors
+    throw closingError(state.group)
+  })
+  if (!isFound)
+    throw new InvalidCall(`there is no group '${state.group}' of copies: open it with system.spawn on some node`)
 }

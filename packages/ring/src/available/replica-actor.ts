@@ -7,8 +7,16 @@
 // - A reply leaves once the turn's changes are on `write` disks, and what it read is on this node's disk. This holds
 //   for returned, deferred and forwarded replies.
 // - A turn makes one change for each stretch between two awaits. Remote changes may be merged while it waits.
-import { after, type Behavior, type Context, InvalidCall, Refusal, refusal, select } from '@troupe/actors'
-import { composed, deadLetter, interceptReply, remainingTime, pinToNode, stateOfParent } from '@troupe/actors/hosting'
+import { type Behavior, type Context, InvalidCall, Refusal, refusal } from '@troupe/actors'
+import {
+  composed,
+  deadLetter,
+  interceptReply,
+  remainingTime,
+  pinToNode,
+  retry,
+  stateOfParent,
+} from '@troupe/actors/hosting'
 import type { Replica } from './protocol/replica.ts'
 import { MissingChangeSearch } from './protocol/search.ts'
 import type { UntypedRef } from '../sharding/keyed-actor.ts'
@@ -175,8 +183,7 @@ function retryWhenCaughtUp(
  * of a long version vector). Otherwise a node that lacks only that could reject the session.
  */
 async function waitForMilestone(replica: Replica<object>): Promise<void> {
-  for (let waited = 0; !replica.isMilestoneSpread && waited < MILESTONE_WAIT_MS; waited += PEER_POLL_MS)
-    await select({ later: after(PEER_POLL_MS) })
+  await retry({ every: PEER_POLL_MS, within: MILESTONE_WAIT_MS }, () => replica.isMilestoneSpread)
 }
 /**
  * Catches up with `read` replicas before a handler runs. The wait is bounded, as a silent replica may be unreachable.
@@ -185,17 +192,16 @@ async function waitForReadQuorum(ctx: Context): Promise<void> {
   const host = hostOf(ctx)!
   const replica = host.copyOf(ctx.key ?? '')
   const asked = replica.requestStatuses()
-  for (let waited = 0; !replica.isUpTo(asked, host.read) && waited < CATCH_UP_TIMEOUT_MS; waited += PEER_POLL_MS)
-    await select({ later: after(PEER_POLL_MS) })
+  await retry({ every: PEER_POLL_MS, within: CATCH_UP_TIMEOUT_MS }, () => replica.isUpTo(asked, host.read))
 }
 async function waitForChanges(id: string, replica: Replica<object>, seen: VersionVector): Promise<void> {
   const search = new MissingChangeSearch(replica, seen)
-  for (let waited = 0, found = search.poll(); found !== 'here'; waited += SESSION_POLL_MS, found = search.poll()) {
+  const hasArrived = await retry({ every: SESSION_POLL_MS, within: CATCH_UP_TIMEOUT_MS }, () => {
+    const found = search.poll()
     if (found === 'lost') throw behindError(id, true, 'on no disk any more: begin a new one')
-    if (waited >= CATCH_UP_TIMEOUT_MS)
-      throw behindError(id, false, 'on the other side of a split network: try again later')
-    await select({ later: after(SESSION_POLL_MS) })
-  }
+    return found === 'here'
+  })
+  if (!hasArrived) throw behindError(id, false, 'on the other side of a split network: try again later')
 }
 function behindError(id: string, lost: boolean, what: string): Refusal {
   return new Refusal(Behind.code, { lost }, { message: `${id}: what this session has seen is ${what}`, ran: 'no' })

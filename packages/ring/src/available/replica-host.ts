@@ -4,8 +4,8 @@
 // Invariants:
 // - No other node takes its keys away, so it keeps serving them when this node is cut off.
 // - The host never moves. If its thread is lost or its disk fails, it restarts from what is on the disk.
-import { after, behavior, type Context, type Later, type Ref, select } from '@troupe/actors'
-import { expendable, keepChildrenAvailable, pinToNode, type Sealed } from '@troupe/actors/hosting'
+import { behavior, type Context, type Later, type Ref } from '@troupe/actors'
+import { expendable, keepChildrenAvailable, pinToNode, retry, type Sealed } from '@troupe/actors/hosting'
 import type { MemberTable } from './protocol/members.ts'
 import type { AnswerPart, HandoffWire, Message } from './protocol/messages.ts'
 import type { Summary } from './protocol/summary.ts'
@@ -137,5 +137,5 @@ function replace(ctx: Ctx, group: ReplicaGroup, node: string): Later<unknown> {
   return reply
 }
 async function waitUntilReady({ state }: Ctx): Promise<void> {
-  while (!state.group!.isReady) await select({ later: after(READY_POLL_MS) })
+  await retry({ every: READY_POLL_MS }, () => state.group!.isReady)
 }

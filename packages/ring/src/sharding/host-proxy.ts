@@ -6,18 +6,7 @@
 // Invariants:
 // - Messages bypass the shard, which could be lost with them. The host's delivery guarantees apply.
 // - Messages keep their order. Until the host is known they wait in this actor's mailbox, which bounds them.
-import {
-  after,
-  behavior,
-  type Context,
-  Expired,
-  InvalidCall,
-  type Later,
-  NodeLost,
-  refusal,
-  select,
-  ThreadLost,
-} from '@troupe/actors'
+import { behavior, type Context, Expired, InvalidCall, type Later, NodeLost, refusal, ThreadLost } from '@troupe/actors'
 import {
   behaviorNamed,
   closing,
@@ -29,6 +18,7 @@ import {
   routesOwnKeys,
   tellOnce,
   withKey,
+  retry,
 } from '@troupe/actors/hosting'
 import { closingError } from './closed.ts'
 import type { UntypedRef } from './keyed-actor.ts'
@@ -123,7 +113,7 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
   const isClosing = closing(ctx)
   const proxy = await behaviorNamed(ctx, 'shard gateway')
   const shard = keyed(ctx, proxy, proxy as never, group).at(key) as unknown as UntypedRef
-  for (;;) {
+  const host = await retry({ every: RETRY_DELAY_MS }, async () => {
     try {
       // No deadline: later messages wait for this lookup too, so it must outlive the first ask. Starting the key's
       // actor, which may wait in a queue, would also inherit a deadline.
@@ -134,7 +124,8 @@ async function findHost(ctx: Ctx): Promise<UntypedRef> {
       // finds it
       if (!(error instanceof NodeLost || error instanceof ThreadLost || error instanceof Expired || NoShard.is(error)))
         throw error
+      return undefined
     }
-    await select({ later: after(RETRY_DELAY_MS) })
-  }
+  })
+  return host!
 }

@@ -7,17 +7,7 @@
 //   directly meanwhile. The mailbox bounds the waiting messages, and an ask waits no longer than its deadline.
 // - If no coordinator is found for LOOKUP_TIMEOUT_MS, the proxy fails all waiting messages and stops. In a closing
 //   system it gives up earlier, which is not a fault.
-import {
-  after,
-  behavior,
-  type Context,
-  InvalidCall,
-  type Later,
-  type Ref,
-  select,
-  SystemClosed,
-  TurnEnded,
-} from '@troupe/actors'
+import { behavior, type Context, InvalidCall, type Later, type Ref, SystemClosed, TurnEnded } from '@troupe/actors'
 import {
   answersCensus,
   CENSUS,
@@ -29,6 +19,7 @@ import {
   detached,
   type Router,
   slotOf,
+  retry,
 } from '@troupe/actors/hosting'
 import { countActors, type ReportingShard } from './census.ts'
 import { closingError } from './closed.ts'
@@ -212,7 +203,7 @@ async function followTables(ctx: Ctx): Promise<void> {
 /** Waits for a table newer than `last`. Returns undefined if no coordinator is found. */
 async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable | undefined> {
   const isClosing = closing(ctx)
-  for (let waited = 0; waited < LOOKUP_TIMEOUT_MS; waited += RETRY_DELAY_MS) {
+  const found = await retry({ every: RETRY_DELAY_MS, within: LOOKUP_TIMEOUT_MS }, async () => {
     try {
       const coordinator = await ctx.lookup(shardCoordinator, ctx.state.group)
       if (coordinator !== undefined) {
@@ -222,10 +213,9 @@ async function nextTable(ctx: Ctx, last: ReceivedTable): Promise<ReceivedTable |
         return { by: coordinator.id, table: await asked }
       }
     } catch (error) {
-      if (error instanceof SystemClosed || error instanceof TurnEnded) break
+      if (error instanceof SystemClosed || error instanceof TurnEnded) return 'closing'
     }
-    if (isClosing()) break
-    await select({ later: after(RETRY_DELAY_MS) })
-  }
-  return undefined
+    return isClosing() ? 'closing' : undefined
+  })
+  return found === 'closing' ? undefined : found
 }

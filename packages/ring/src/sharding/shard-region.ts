@@ -16,7 +16,7 @@ import {
   SystemClosed,
   thread,
 } from '@troupe/actors'
-import { composed, expendable, sites, spawnRoot, spawnOnWorker } from '@troupe/actors/hosting'
+import { composed, expendable, findOrSpawn, sites, spawnRoot, spawnOnWorker } from '@troupe/actors/hosting'
 import { describeDifference, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
@@ -69,17 +69,18 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
       async seek(ctx) {
         const group = groupOf(inner, settings)
         try {
-          const coordinator =
-            (await ctx.lookup(shardCoordinator, group.name)) ??
-            (await spawnOnWorker(ctx, shardCoordinator, group, group.name))
+          const coordinator = await findOrSpawn(
+            () => ctx.lookup(shardCoordinator, group.name),
+            () => spawnOnWorker(ctx, shardCoordinator, group, group.name),
+          )
           const { state } = ctx
           state.by = coordinator.id
           ctx.watch(coordinator, 'seek')
           state.other = await coordinator.ask.join(ctx.self, state.node, group, state.table)
           if (state.other !== undefined) replyToOpeners(ctx, state.other)
         } catch (error) {
-          // retry: another region may have spawned the coordinator first, or the name registry was just lost
-          if (!(error instanceof SystemClosed)) ctx.after(error instanceof NameTaken ? 0 : RETRY_DELAY_MS, 'seek')
+          // retry: the coordinator or the name registry may just have been lost
+          if (!(error instanceof SystemClosed)) ctx.after(RETRY_DELAY_MS, 'seek')
         }
       },
       opened(ctx, wanted) {

@@ -1,0 +1,28 @@
+// Repeats an attempt with pauses, for hosts that wait for a peer, a leader or a table.
+//
+// Invariant: the pauses are timers of the calling actor's system, so they run in simulated time, too.
+import { after, select } from '../api/select.ts'
+
+/** How often `retry` repeats an attempt, and for how long. */
+export interface RetryOptions {
+  /** The pause between two attempts, in ms. @default required */
+  readonly every: number
+  /** The most time that the pauses take together, in ms. The attempts' own time does not count. @default no limit */
+  readonly within?: number
+}
+
+/**
+ * Calls `attempt` until it returns something other than `undefined` or `false`, and returns that. Returns `undefined`
+ * if the time is up. An attempt that throws ends the retries with its error, as it should when the system is `closing`.
+ */
+export async function retry<T>(
+  { every, within = Infinity }: RetryOptions,
+  attempt: () => T | undefined | false | Promise<T | undefined | false>,
+): Promise<T | undefined> {
+  for (let paused = 0; ; paused += every) {
+    const result = await attempt()
+    if (result !== undefined && result !== false) return result
+    if (paused >= within) return undefined
+    await select({ paused: after(every) })
+  }
+}
