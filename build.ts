@@ -16,6 +16,8 @@ interface Manifest {
   name: string
   version: string
   license: string
+  /** The source of each command. */
+  bin?: Record<string, string>
   /** The source of each entry … */
   exports: Record<string, { default: string }>
   /** … and what is published of it. */
@@ -102,7 +104,7 @@ const encoderAtOnce = {
 }
 
 async function build(folder: string): Promise<void> {
-  const { exports, publishConfig, dependencies, peerDependencies } = manifestOf(folder)
+  const { bin = {}, exports, publishConfig, dependencies, peerDependencies } = manifestOf(folder)
   const entries = Object.entries(publishConfig.exports).map(
     ([entry, published]) => [basename(published.default, '.js'), normalize(exports[entry]!.default)] as const,
   )
@@ -126,6 +128,9 @@ async function build(folder: string): Promise<void> {
   const made = [await shared.write({ ...output, dir })]
   const alone = threads.filter(([name]) => name === ALONE)
   if (alone.length > 0) made.push(await (await bundle(alone)).write({ ...output, dir, codeSplitting: false }))
+  // a command is one file, and loads nothing of the engine
+  for (const command of Object.entries(bin))
+    made.push(await (await bundle([command])).write({ ...output, dir, codeSplitting: false }))
   if (entries.some(([name]) => name === 'client')) made.push(await page(folder, dir))
   finish(dir, made)
   besideTheOthers(dir, join(root, 'dist', basename(folder)))
@@ -196,7 +201,7 @@ function licencesOf(modules: string[]): string {
   )
   const texts = [...folders].toSorted().map(folder => {
     const { name, version, license } = manifestOf(folder)
-    const [file] = globSync('LICEN[CS]E*', { cwd: folder })
+    const [file] = globSync('{LICEN[CS]E,licen[cs]e}*', { cwd: folder })
     if (file === undefined) throw new Error(`${name} would become part of a package, but has no text of its licence`)
     return `These files contain ${name} ${version} (${license}):\n\n${readFileSync(join(folder, file), 'utf8').trim()}\n`
   })

@@ -53,7 +53,7 @@ const ROOMS: readonly Room[] = [
   ...folders('api hosting', NOTHING),
   ...folders('system http', ANYTHING),
   room('index', /^packages\/actors\/src\/[\w-]+\.ts$/, ANYTHING),
-  ...folders('metrics nats inspect', ANYTHING),
+  ...folders('metrics nats inspect command', ANYTHING),
   ...folders('testing', ANYTHING),
 
   room('agreement', /^packages\/paxos\/src\/(ballot|quorum|membership|paxos-error)\.ts$/, NOTHING, true),

@@ -1,0 +1,196 @@
+// The commands that change a cluster: one for each action of the Inspector.
+//
+// Invariants:
+// - An action runs only after a person has confirmed it, or with `--yes`. The question names the cluster and the harm.
+// - A dashboard that allows no actions is found out before the question.
+import { resolve } from 'node:path'
+import type { ActionInput, ActionName, ActionResult } from '../inspect/api.ts'
+import { type Command, CommandError, defined, EXIT, type Invocation } from './command.ts'
+import { valueOf } from './figures.ts'
+import type { Screen } from './screen.ts'
+import { KEY_OPTION, keyOf, labelOf, targetOf } from './target.ts'
+
+interface ActionCommand<N extends ActionName> extends Omit<Command, 'run'> {
+  input(call: Invocation): ActionInput<N>
+  question(input: ActionInput<N>): string
+  /** Writes what the result has beside its message. */
+  draw?(screen: Screen, result: ActionResult<N>): void
+}
+
+function commandFor<N extends ActionName>(action: N, command: ActionCommand<N>): Command {
+  const { name, takes = [], summary } = command
+  return {
+    name,
+    takes,
+    summary,
+    options: { ...command.options, yes: { short: 'y', help: 'do not ask first' } },
+    async run(call) {
+      const input = command.input(call)
+      if (!call.flag('yes')) await confirm(call, command.question(input))
+      const result = await call.inspector().act(action, input)
+      call.output.write(result, screen => {
+        screen.line(result.message)
+        command.draw?.(screen, result)
+      })
+      return EXIT.ok
+    },
+  }
+}
+
+async function confirm(call: Invocation, question: string): Promise<void> {
+  const { cluster, node, pid, allowsActions } = await call.inspector().view('about')
+  if (!allowsActions)
+    throw new CommandError(
+      EXIT.refused,
+      'this dashboard is read-only; start it with dashboard(system, { actions: true })',
+    )
+  if (call.output.terminal.stdin.isTTY !== true)
+    throw new CommandError(
+      EXIT.usage,
+      `nothing was done, as there is no terminal to ask. To confirm, pass --yes:\n${question}`,
+    )
+  const where = node === 'local' ? `process ${pid}` : `cluster ${cluster}`
+  if (!(await call.output.confirm(`In ${where}: ${question}`))) throw new CommandError(EXIT.failed, 'nothing was done')
+}
+
+/** Reads an argument as JSON. A word that is no JSON is a string, unless it begins like an object, array or string. */
+function valueIn(word: string): unknown {
+  try {
+    return JSON.parse(word)
+  } catch (error) {
+    if (!/^\s*["[{]/.test(word)) return word
+    throw new CommandError(EXIT.usage, `${word} is not valid JSON: ${(error as Error).message}`)
+  }
+}
+
+export const ACTIONS: readonly Command[] = [
+  commandFor('drain', {
+    name: 'drain',
+    takes: ['NODE'],
+    summary: 'move all actors off a node',
+    input: ({ args }) => ({ node: args[0]! }),
+    question: ({ node }) => `Move all actors off node ${node}? It takes no new ones afterwards.`,
+    draw(screen, { left }) {
+      for (const { actor, why } of left) screen.line(`  ${actor} stays: ${why}`)
+    },
+  }),
+  commandFor('down', {
+    name: 'down',
+    takes: ['NODE'],
+    summary: 'declare a node down, so that the others go on',
+    input: ({ args }) => ({ node: args[0]! }),
+    question: ({ node }) => `Declare node ${node} down? What it has only in memory is lost.`,
+  }),
+  commandFor('move', {
+    name: 'move',
+    takes: ['ACTOR'],
+    summary: 'move an actor to another node or thread',
+    options: {
+      node: { value: 'NODE', help: 'the node to move it to' },
+      thread: { value: 'N', help: 'the thread to move it to' },
+      ...KEY_OPTION,
+    },
+    input(call) {
+      const place = defined({ node: call.text('node'), thread: call.integer('thread') })
+      if (Object.keys(place).length === 0)
+        throw new CommandError(EXIT.usage, 'say where to: pass --node, --thread or both')
+      return { target: targetOf(call), ...place }
+    },
+    question: ({ target, ...place }) =>
+      `Move ${labelOf(target)} to ${Object.entries(place)
+        .map(([what, which]) => `${what} ${which}`)
+        .join(', ')}?`,
+  }),
+  commandFor('end', {
+    name: 'end',
+    takes: ['ACTOR'],
+    summary: 'end an actor at once',
+    options: KEY_OPTION,
+    input: call => ({ target: targetOf(call) }),
+    question: ({ target }) => `End ${labelOf(target)}? Its mailbox, and state that is not stored, are lost.`,
+  }),
+  commandFor('call', {
+    name: 'call',
+    takes: ['ACTOR', 'HANDLER', '[ARG…]'],
+    summary: 'call a handler; an ARG is JSON or a plain word',
+    options: KEY_OPTION,
+    input: call => ({ target: targetOf(call), handler: call.args[1]!, args: call.args.slice(2).map(valueIn) }),
+    question: ({ target, handler, args = [] }) =>
+      `Call ${handler}(${JSON.stringify(args).slice(1, -1)}) of ${labelOf(target)}?`,
+    draw: (screen, { reply }) => void screen.block(valueOf(reply)),
+  }),
+  commandFor('replaceReplica', {
+    name: 'replace-replica',
+    takes: ['GROUP', 'FROM', 'TO'],
+    summary: 'replace a replica by one on another node',
+    input: ({ args }) => ({ group: args[0]!, from: args[1]!, to: args[2]! }),
+    question: ({ group, from, to }) => `Delete the replica of ${group} on node ${from}, and start one on node ${to}?`,
+  }),
+  commandFor('recover', {
+    name: 'recover',
+    takes: ['NODE'],
+    summary: "found the cluster again from one node's disk",
+    input: ({ args }) => ({ node: args[0]! }),
+    question: ({ node }) =>
+      `Close node ${node}, so that its next start founds a new cluster from its disk alone? Confirmed changes may be lost. The other nodes must never return with their data.`,
+  }),
+  commandFor('breakLock', {
+    name: 'break-lock',
+    takes: ['SERVER', 'LOCK', '[TOKEN]'],
+    summary: 'take a lock from its holders, or from one',
+    input: ({ args }) => ({ server: args[0]!, lock: args[1]!, ...defined({ token: args[2] }) }),
+    question: ({ lock, token }) =>
+      `Take the lock ${lock} from ${token === undefined ? 'its holders' : `the holder of token ${token}`}? Work that does not check its fencing token may overlap with the next holder's.`,
+  }),
+  commandFor('resume', {
+    name: 'resume',
+    takes: ['RUN'],
+    summary: 'let a stuck run try again',
+    options: KEY_OPTION,
+    input: keyOf,
+    question: run => `Resume the run ${labelOf(run)}?`,
+  }),
+  commandFor('cancel', {
+    name: 'cancel',
+    takes: ['RUN', '[REASON]'],
+    summary: 'cancel a run, which undoes its steps',
+    options: KEY_OPTION,
+    input: call => ({ ...keyOf(call), ...defined({ reason: call.args[1] }) }),
+    question: run => `Cancel the run ${labelOf(run)}, and undo its steps?`,
+  }),
+  commandFor('signal', {
+    name: 'signal',
+    takes: ['RUN', 'NAME', '[VALUE]'],
+    summary: 'send a signal to a run',
+    options: KEY_OPTION,
+    input: call => ({
+      ...keyOf(call),
+      name: call.args[1]!,
+      ...(call.args.length > 2 && { value: valueIn(call.args[2]!) }),
+    }),
+    question: input => `Send the signal ${input.name} to the run ${labelOf(input)}?`,
+  }),
+  commandFor('retry', {
+    name: 'retry',
+    takes: ['GROUP/KEY', 'NAME'],
+    summary: 'try a failing message again at once',
+    options: KEY_OPTION,
+    input: call => ({ ...keyOf(call), name: call.args[1]! }),
+    question: input => `Try the message ${input.name} of ${labelOf(input)} again?`,
+  }),
+  commandFor('discard', {
+    name: 'discard',
+    takes: ['GROUP/KEY', 'NAME'],
+    summary: 'delete a failing message',
+    options: KEY_OPTION,
+    input: call => ({ ...keyOf(call), name: call.args[1]! }),
+    question: input => `Delete the message ${input.name} of ${labelOf(input)} for good?`,
+  }),
+  commandFor('backup', {
+    name: 'backup',
+    takes: ['FOLDER'],
+    summary: "write a backup, on the node's machine",
+    input: ({ args, isLocal, output }) => ({ folder: isLocal ? resolve(output.terminal.cwd, args[0]!) : args[0]! }),
+    question: ({ folder }) => `Write a backup into ${folder}, on the machine of the node that answers?`,
+  }),
+]

@@ -1,0 +1,171 @@
+// The commands that show actors: `behaviors`, `actors`, and `inspect` for a single one.
+//
+// Invariant: the first column of `actors` is what `inspect` and the actions take.
+import type { ActorDetail, ActorRow, ActorsQuery, ActorView, StoredKey, Traffic } from '../inspect/api.ts'
+import { type Command, CommandError, defined, EXIT, type Invocation, type Option } from './command.ts'
+import { count, duration, percent, rate, valueOf } from './figures.ts'
+import { drawRest, LIST_OPTIONS, listQuery } from './lists.ts'
+import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
+import { drawMessages } from './store-views.ts'
+import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+
+const internal: Option = { help: "also Troupe's own, such as shards and replicas" }
+
+export const behaviors: Command = {
+  name: 'behaviors',
+  summary: 'calls, time and faults of each handler',
+  options: { internal },
+  async run(call) {
+    const whole = await call.inspector().view('behaviors')
+    const view = { ...whole, behaviors: whole.behaviors.filter(row => !row.internal || call.flag('internal')) }
+    const rows = view.behaviors.flatMap(({ behavior, handlers, actors: running, queued, ...load }) => [
+      { ...load, name: styled('bold', behavior), actors: count(running), queued: count(queued), meanMs: null },
+      ...handlers.map(row => ({ ...row, name: `  ${row.handler}`, actors: '', queued: '' })),
+    ])
+    return call.output.view(view, screen =>
+      screen.table(
+        rows,
+        [
+          textColumn('behavior, handler', row => row.name),
+          figureColumn('actors', row => row.actors),
+          figureColumn('queued', row => row.queued),
+          figureColumn('calls/s', row => rate(row.callsPerSecond)),
+          figureColumn('busy', row => percent(row.busy)),
+          figureColumn('a call', row => (row.meanMs === null ? '' : duration(row.meanMs))),
+          figureColumn('faults', row => styled(row.faults > 0 ? 'red' : undefined, count(row.faults))),
+        ],
+        'No actors are running.',
+      ),
+    )
+  },
+}
+
+export type Ranking = NonNullable<ActorsQuery['by']>
+export const RANKINGS: readonly Ranking[] = ['busy', 'calls', 'mailbox', 'turn']
+export const BY_OPTION: Option = { value: 'WHAT', help: 'rank by busy (the default), calls, mailbox or turn' }
+
+export function rankingOf(call: Invocation): Ranking {
+  const by = call.text('by') ?? 'busy'
+  const ranking = RANKINGS.find(one => one === by)
+  if (ranking === undefined) throw new CommandError(EXIT.usage, `--by takes ${RANKINGS.join(', ')}, and not '${by}'`)
+  return ranking
+}
+
+export const actors: Command = {
+  name: 'actors',
+  summary: 'busiest actors, fullest mailboxes, old turns',
+  options: {
+    by: BY_OPTION,
+    behavior: { value: 'NAME', help: 'only the actors of this behavior' },
+    node: { value: 'NODE', help: 'only the actors on this node' },
+    internal,
+    ...LIST_OPTIONS,
+  },
+  async run(call) {
+    const filter = defined({ behavior: call.text('behavior'), node: call.text('node') })
+    const query = { ...listQuery(call), ...filter, by: rankingOf(call), internal: call.flag('internal') }
+    const view = await call.inspector().view('actors', query)
+    return call.output.view(view, screen => {
+      drawActors(screen, view.actors)
+      drawRest(screen, view.actors.length, view.total)
+    })
+  },
+}
+export function drawActors(screen: Screen, rows: readonly ActorRow[]): void {
+  screen.table(
+    rows,
+    [
+      textColumn('actor', row => row.label),
+      textColumn('behavior', row => row.behavior),
+      textColumn('node', row => row.node),
+      figureColumn('thread', row => (row.thread === 0 ? 'main' : String(row.thread))),
+      figureColumn('calls/s', row => rate(row.callsPerSecond)),
+      figureColumn('busy', row => percent(row.busy)),
+      figureColumn('queued', queuedOf),
+      textColumn('turn', turnOf),
+    ],
+    'No running actor matches.',
+  )
+}
+const queuedOf = ({ queued, capacity }: ActorRow): Cell =>
+  queued >= capacity ? styled('red', `${count(queued)} (full)`) : count(queued)
+const turnOf = ({ turn }: ActorRow): string => (turn === null ? '' : `${turn.handler}, ${duration(turn.ms)}`)
+
+export const inspect: Command = {
+  name: 'inspect',
+  takes: ['ACTOR'],
+  summary: 'its place, state, mailbox, timers and callers',
+  options: KEY_OPTION,
+  async run(call) {
+    const target = targetOf(call)
+    const view = await call.inspector().view('actor', target)
+    const isUnknown = view.actor === null && view.stored === null
+    if (isUnknown && view.unanswered.length === 0)
+      throw new CommandError(
+        EXIT.failed,
+        `'${labelOf(target)}' is neither running nor stored; \`troupe actors\` lists what runs`,
+      )
+    return call.output.view(view, screen => {
+      if (isUnknown) screen.line(`'${labelOf(target)}' is not running on the threads that answered.`)
+      if (view.actor !== null) drawActor(screen, view.actor)
+      if (view.stored !== null) drawStored(screen, view.stored, view)
+    })
+  },
+}
+
+function drawActor(screen: Screen, actor: ActorDetail): void {
+  screen.heading(actor.label).fields({
+    behavior: `${actor.behavior}, version ${actor.version}`,
+    id: actor.id === actor.label ? null : actor.id,
+    place: `node ${actor.node}, ${actor.thread === 0 ? 'main thread' : `thread ${actor.thread}`}${actor.pinned ? ', pinned' : ''}`,
+    status: `${actor.status}${actor.restarts > 0 ? `, restarts: ${count(actor.restarts)}` : ''}`,
+    load: `${rate(actor.callsPerSecond)} calls/s, ${percent(actor.busy)} of a thread`,
+    turn: turnOf(actor) || null,
+    mailbox: `${count(actor.queued)} of ${count(actor.capacity)}`,
+    handlers: actor.handlers.join(', ') || null,
+    parent: actor.parent?.label ?? null,
+  })
+  screen.heading('State').block(valueOf(actor.state))
+  if (actor.mailbox.length > 0)
+    screen
+      .gap()
+      .table(actor.mailbox, [
+        textColumn('waiting for', row => row.handler),
+        figureColumn('messages', row => count(row.count)),
+      ])
+  if (actor.timers.length > 0)
+    screen
+      .gap()
+      .table(actor.timers, [
+        textColumn('timer', row => row.handler),
+        figureColumn('due in', row => duration(row.dueInMs)),
+        figureColumn('every', row => (row.everyMs === null ? '' : duration(row.everyMs))),
+      ])
+  if (actor.childCount > 0)
+    screen
+      .gap()
+      .table(actor.children, [
+        textColumn(`children (${count(actor.childCount)})`, row => row.label),
+        textColumn('behavior', row => row.behavior),
+      ])
+  drawTraffic(screen, 'called by', actor.callers)
+  drawTraffic(screen, 'calls', actor.callees)
+}
+function drawTraffic(screen: Screen, title: string, rows: readonly Traffic[]): void {
+  if (rows.length === 0) return
+  screen
+    .gap()
+    .table(rows, [
+      textColumn(title, ({ peer }) => peer?.label ?? styled('dim', 'code outside of actors')),
+      figureColumn('calls/s', row => rate(row.callsPerSecond)),
+    ])
+}
+function drawStored(screen: Screen, stored: StoredKey, { actor, at }: ActorView): void {
+  if (actor === null) {
+    screen
+      .heading(labelOf(stored))
+      .fields({ place: 'at rest in the store', version: String(stored.version), status: stored.status })
+    screen.heading('State').block(valueOf(stored.state))
+  }
+  if (stored.messages.length > 0) drawMessages(screen.heading('Stored messages'), stored.messages, at, false)
+}

@@ -1,0 +1,132 @@
+// The commands that show a cluster as a whole: `problems`, `nodes` and `systems`.
+//
+// Invariant: each problem names the command that shows it in full, and the one that usually mends it.
+import type { NodeRow, NodesView, Problem, ThreadRow } from '../inspect/api.ts'
+import { runningDashboards } from '../inspect/running.ts'
+import { type Command, EXIT } from './command.ts'
+import { count, duration, megabytes, percent, rate, relative } from './figures.ts'
+import { type Cell, figureColumn, type Screen, styled, textColumn } from './screen.ts'
+import { quoted, targetArguments } from './target.ts'
+
+export const problems: Command = {
+  name: 'problems',
+  summary: 'what needs attention (then the exit code is 1)',
+  async run(call) {
+    const view = await call.inspector().view('problems')
+    const code = call.output.view(view, screen => {
+      if (view.problems.length === 0) screen.line('No problems.')
+      for (const problem of view.problems) {
+        drawProblem(screen.gap(), problem)
+        const [see, mend] = commandsFor(problem)
+        screen.line(styled('dim', '         see   '), `troupe ${see}`)
+        if (mend !== undefined) screen.line(styled('dim', '         mend  '), `troupe ${mend}`)
+      }
+    })
+    return view.problems.length > 0 ? EXIT.failed : code
+  },
+}
+export function drawProblem(screen: Screen, { severity, text }: Problem): void {
+  screen.line(styled(severity === 'error' ? 'red' : 'yellow', severity.padEnd(9)), text)
+}
+
+function commandsFor({ kind, subject }: Problem): [see: string, mend?: string] {
+  switch (subject.kind) {
+    case 'node':
+      return kind === 'silent-node' ? ['nodes', `down ${quoted(subject.node)}`] : ['nodes']
+    case 'actor': {
+      const target = targetArguments(subject.target)
+      return [`inspect ${target}`, kind === 'hot-actor' ? `move ${target} --node NODE` : `end ${target}`]
+    }
+    case 'group':
+      return [`groups --search=${quoted(subject.group)}`]
+    case 'lock':
+      return [`locks --search=${quoted(subject.lock)}`, `break-lock ${quoted(subject.server)} ${quoted(subject.lock)}`]
+    case 'run':
+      return [`runs ${targetArguments(subject)}`, `resume ${targetArguments(subject)}`]
+    case 'message':
+      return [`inspect ${targetArguments(subject)}`, `retry ${targetArguments(subject)} ${quoted(subject.name)}`]
+    case 'reader':
+      return ['readers']
+  }
+}
+
+export const nodes: Command = {
+  name: 'nodes',
+  summary: 'nodes, threads, links to NATS and the store',
+  async run(call) {
+    const view = await call.inspector().view('nodes')
+    return call.output.view(view, screen => {
+      if (!view.majority) screen.line(styled('red', 'The node that answers reaches no majority.')).gap()
+      screen.table(view.nodes, [
+        textColumn('node', row => row.node),
+        textColumn('state', stateOf),
+        textColumn('votes', row => (row.votes ? 'yes' : 'no')),
+        textColumn('zone', row => row.zone),
+        figureColumn('release', row => (row.release === 0 ? '' : String(row.release))),
+        textColumn('host', ({ process }) => process?.host ?? ''),
+        figureColumn('pid', ({ process }) => (process === null ? '' : String(process.pid))),
+        figureColumn('uptime', ({ process }) => (process === null ? '' : duration(view.at - process.startedAt))),
+        figureColumn('memory', ({ process }) => (process === null ? '' : megabytes(process.rss))),
+        textColumn('why', row => (row.state === 'up' ? '' : row.why)),
+      ])
+      drawThreads(screen.gap(), view)
+      drawLinks(screen, view)
+    })
+  },
+}
+const stateOf = ({ state }: NodeRow): Cell =>
+  styled(state === 'up' ? 'green' : state === 'down' || state === 'suspect' ? 'red' : 'yellow', state)
+
+export function drawThreads(screen: Screen, view: NodesView): void {
+  const threads = view.nodes.flatMap(({ node, threads: ofNode }) => ofNode.map(thread => ({ node, ...thread })))
+  screen.table(threads, [
+    textColumn('node', row => row.node),
+    textColumn('thread', row => (row.thread === 0 ? 'main' : String(row.thread))),
+    figureColumn('busy', row => percent(row.busy)),
+    figureColumn('heap', row => percent(row.heap)),
+    figureColumn('actors', row => count(row.actors)),
+    figureColumn('turns/s', row => rate(row.turnsPerSecond)),
+    textColumn('blocked', row => styled('red', blockageOf(row))),
+  ])
+}
+function blockageOf({ blocked }: ThreadRow): string {
+  if (blocked === null) return ''
+  const { ms, actor, handler } = blocked
+  return `for ${duration(ms)}${handler === null ? '' : ` in ${handler}`}${actor === null ? '' : ` of ${actor}`}`
+}
+
+function drawLinks(screen: Screen, view: NodesView): void {
+  const links = view.nodes.flatMap(({ node, links: ofNode }) => ofNode.map(link => ({ node, ...link })))
+  if (links.length === 0) return
+  screen
+    .gap()
+    .table(links, [
+      textColumn('node', row => row.node),
+      textColumn('link', row => row.kind),
+      textColumn('state', row => (row.up ? styled('green', 'up') : styled('red', 'down'))),
+      textColumn('location', row => row.location),
+      textColumn('last error', ({ lastError }) =>
+        lastError === null ? '' : `${relative(lastError.at, view.at)}: ${lastError.message}`,
+      ),
+    ])
+}
+
+export const systems: Command = {
+  name: 'systems',
+  summary: 'your systems with a dashboard on this machine',
+  options: { links: { help: 'also show the links to their pages, with the tokens' } },
+  async run(call) {
+    const running = runningDashboards().map(({ token, ...dashboard }) => {
+      const [url] = dashboard.url.split('#')
+      return { ...dashboard, url: call.flag('links') ? `${url}#token=${encodeURIComponent(token)}` : url! }
+    })
+    call.output.write(running, screen => {
+      if (running.length === 0) screen.line('No system of yours has a dashboard on this machine.')
+      for (const { pid, cluster, node, program, startedAt, url } of running)
+        screen
+          .gap()
+          .fields({ pid: String(pid), cluster, node, program, started: relative(startedAt, Date.now()), page: url })
+    })
+    return EXIT.ok
+  },
+}

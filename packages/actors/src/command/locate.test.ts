@@ -1,0 +1,49 @@
+// The command finds the system that the user means, or asks. It sends a local token nowhere else.
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import type { RunningDashboard } from '../inspect/running.ts'
+import { locate, type Wanted } from './locate.ts'
+
+const [SHOP, BLOG] = [join('/', 'shop'), join('/', 'blog')]
+function running(pid: number, cwd: string, node = 'local'): RunningDashboard {
+  return {
+    pid,
+    cwd,
+    node,
+    cluster: 'troupe',
+    url: `http://127.0.0.1:${pid}/`,
+    token: `token-${pid}`,
+    startedAt: 0,
+    program: 'main.ts',
+  }
+}
+const wanted = (fields: Partial<Wanted>): Wanted => ({
+  url: undefined,
+  token: undefined,
+  pid: undefined,
+  cwd: '/',
+  ...fields,
+})
+const [shop, blog] = [running(4001, SHOP), running(4002, BLOG)]
+
+test('of several systems, the one of the current project is meant', () => {
+  expect(locate(wanted({ cwd: join(BLOG, 'src') }), [shop, blog])).toBe(blog)
+  expect(locate(wanted({ cwd: BLOG, pid: 4001 }), [shop, blog])).toBe(shop)
+  expect(locate(wanted({ cwd: BLOG }), [shop])).toBe(shop)
+})
+
+test('the command does not guess between two systems', () => {
+  expect(() => locate(wanted({ cwd: `${SHOP}ping` }), [shop, blog])).toThrow(/--pid 4001 .*\n--pid 4002 /)
+  expect(() => locate(wanted({ cwd: SHOP }), [shop, running(4003, SHOP)])).toThrow('several systems')
+})
+
+test('any node of one cluster will do', () => {
+  const nodes = [running(4001, SHOP, 'a'), running(4002, SHOP, 'b')]
+  expect(locate(wanted({}), nodes)).toBe(nodes[0])
+})
+
+test('a local token goes only to its own dashboard', () => {
+  expect(locate(wanted({ url: 'http://127.0.0.1:4001' }), [shop]).token).toBe('token-4001')
+  expect(() => locate(wanted({ url: 'http://127.0.0.1:4002' }), [shop])).toThrow('needs its token')
+  expect(locate(wanted({ url: 'http://127.0.0.1:4002/#token=linked', token: 'other' }), [shop]).token).toBe('linked')
+})

@@ -1,0 +1,143 @@
+// Runs one command line of `troupe`: finds its subcommand, checks its arguments, and turns errors into exit codes.
+//
+// Invariant: wrong usage is refused before anything is sent to a dashboard.
+import { parseArgs, type ParseArgsOptionsConfig } from 'node:util'
+import { InspectError, type InspectErrorCode, type Inspector } from '../inspect/api.ts'
+import { connect } from '../inspect/client.ts'
+import { runningDashboards } from '../inspect/running.ts'
+import { ACTIONS } from './actions.ts'
+import { actors, behaviors, inspect } from './actor-views.ts'
+import { nodes, problems, systems } from './cluster-views.ts'
+import { type Command, CommandError, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
+import { groups, locks, shards } from './group-views.ts'
+import { COMMON_OPTIONS, generalHelp, helpOf, usageOf } from './help.ts'
+import { locate } from './locate.ts'
+import { logs } from './logs.ts'
+import { Output, type Terminal } from './output.ts'
+import { keys, messages, readers, runs } from './store-views.ts'
+import { top } from './top.ts'
+
+const SECTIONS: Readonly<Record<string, readonly Command[]>> = {
+  See: [
+    problems,
+    top,
+    nodes,
+    behaviors,
+    actors,
+    inspect,
+    groups,
+    shards,
+    locks,
+    keys,
+    messages,
+    runs,
+    readers,
+    logs,
+    systems,
+  ],
+  'Mend (each asks first; the dashboard must allow actions)': ACTIONS,
+}
+export const COMMANDS: readonly Command[] = Object.values(SECTIONS).flat()
+
+const EXIT_OF_ERROR: Readonly<Record<InspectErrorCode, ExitCode>> = {
+  'bad-request': EXIT.usage,
+  'too-large': EXIT.usage,
+  unauthorized: EXIT.refused,
+  forbidden: EXIT.refused,
+  'not-found': EXIT.failed,
+  failed: EXIT.failed,
+  unanswered: EXIT.incomplete,
+  unreachable: EXIT.unreachable,
+}
+
+export async function run(argv: readonly string[], terminal: Terminal): Promise<ExitCode> {
+  try {
+    const named = commandIn(argv)
+    const command = named === undefined ? undefined : commandNamed(named.name)
+    const rest = argv.filter((word, at) => at !== named?.at && !(at === 0 && word === 'help'))
+    if (command === undefined || argv[0] === 'help') {
+      parse(rest, COMMON_OPTIONS, '')
+      return showHelp(command === undefined ? generalHelp(SECTIONS) : helpOf(command), terminal)
+    }
+    const call = invocationOf(command, rest, terminal)
+    if (call.flag('help')) return showHelp(helpOf(command), terminal)
+    checkCount(command, call.args.length)
+    return await command.run(call)
+  } catch (error) {
+    if (!(error instanceof CommandError || error instanceof InspectError)) throw error
+    new Output(terminal, false).remark(error.message)
+    return error instanceof CommandError ? error.exitCode : EXIT_OF_ERROR[error.code]
+  }
+}
+
+function showHelp(text: string, { stdout }: Terminal): ExitCode {
+  stdout.write(`${text}\n`)
+  return EXIT.ok
+}
+
+/** Finds the subcommand's name, which the common options and `help` may precede. */
+function commandIn(argv: readonly string[]): { name: string; at: number } | undefined {
+  const { tokens } = parseArgs({ args: [...argv], options: configOf(COMMON_OPTIONS), strict: false, tokens: true })
+  const words = tokens.filter(token => token.kind === 'positional')
+  const word = words[argv[0] === 'help' ? 1 : 0]
+  return word && { name: word.value, at: word.index }
+}
+function commandNamed(name: string): Command {
+  const command = COMMANDS.find(one => one.name === name)
+  if (command !== undefined) return command
+  const similar = COMMANDS.filter(one => one.name.startsWith(name.slice(0, 3))).map(one => one.name)
+  const advice = similar.length > 0 && name !== '' ? `did you mean ${similar.join(' or ')}?` : 'see `troupe --help`'
+  throw new CommandError(EXIT.usage, `there is no command '${name}'; ${advice}`)
+}
+
+function invocationOf(command: Command, argv: readonly string[], terminal: Terminal): Invocation {
+  const { values, positionals } = parse(argv, { ...COMMON_OPTIONS, ...command.options }, `${command.name} `)
+  const { env, cwd } = terminal
+  const url = (values['url'] as string | undefined) ?? (env['TROUPE_URL'] || undefined)
+  let inspector: Inspector | undefined
+  const call: Invocation = {
+    args: positionals,
+    isLocal: url === undefined,
+    output: new Output(terminal, values['json'] === true),
+    text: option => values[option] as string | undefined,
+    flag: option => values[option] === true,
+    integer(option) {
+      const text = call.text(option)
+      if (text === undefined) return undefined
+      if (/^\d{1,15}$/.test(text)) return Number(text)
+      throw new CommandError(EXIT.usage, `--${option} takes a whole number, and not '${text}'`)
+    },
+    inspector() {
+      const token = call.text('token') ?? (env['TROUPE_TOKEN']?.trim() || undefined)
+      return (inspector ??= connect(locate({ url, token, pid: call.integer('pid'), cwd }, runningDashboards())))
+    },
+  }
+  return call
+}
+
+type Parsed = { values: Readonly<Record<string, unknown>>; positionals: string[] }
+function parse(argv: readonly string[], options: Readonly<Record<string, Option>>, prefix: string): Parsed {
+  try {
+    return parseArgs({ args: [...argv], options: configOf(options), allowPositionals: true })
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    const unknown = code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION' ? /'(.*?)'/s.exec(message)?.[1] : undefined
+    const advice = /^-\d/.test(unknown ?? '') ? 'put `--` before a negative number' : `see \`troupe ${prefix}--help\``
+    throw new CommandError(EXIT.usage, unknown === undefined ? message : `there is no option ${unknown}; ${advice}`)
+  }
+}
+function configOf(options: Readonly<Record<string, Option>>): ParseArgsOptionsConfig {
+  const entries = Object.entries(options).map(([name, { value, short }]) => {
+    return [name, { type: value === undefined ? 'boolean' : 'string', ...(short !== undefined && { short }) }] as const
+  })
+  return Object.fromEntries(entries)
+}
+
+function checkCount(command: Command, given: number): void {
+  const { takes = [] } = command
+  const least = takes.filter(word => !word.startsWith('[')).length
+  const most = takes.at(-1)?.endsWith('…]') === true ? Infinity : takes.length
+  if (given >= least && given <= most) return
+  const fault = given < least ? `${takes[given]} is missing` : 'there are too many arguments'
+  throw new CommandError(EXIT.usage, `${fault}. Usage: troupe ${usageOf(command)}`)
+}

@@ -1,0 +1,50 @@
+// Tables line up and fit the terminal, and no text of a user reaches it as a control character.
+import fc from 'fast-check'
+import stringWidth from 'string-width'
+import { expect, test } from 'vitest'
+import { figureColumn, Screen, styled, textColumn } from './screen.ts'
+
+type Row = readonly [name: string, calls: string]
+const COLUMNS = [
+  textColumn<Row>('actor', ([name]) => name),
+  textColumn<Row>('turn', () => ''),
+  figureColumn<Row>('calls', ([, calls]) => calls),
+]
+const tableOf = (rows: readonly Row[], columns = Infinity): string[] =>
+  new Screen({ columns, hasColor: false }).table(rows, COLUMNS).lines
+
+test('columns line up beside wide characters, and an empty one is left out', () => {
+  expect(
+    tableOf([
+      ['cart/東京', '5'],
+      ['cart/a', '1,000,000'],
+    ]),
+  ).toEqual(['ACTOR          CALLS', 'cart/東京          5', 'cart/a     1,000,000'])
+})
+
+test('a terminal cuts the text of a wide table and no figure; a pipe gets all of it', () => {
+  const rows: Row[] = [[`cart/${'🛒'.repeat(500)}`, '1,000,000']]
+  const [, line] = tableOf(rows, 40)
+  expect(line).toMatch(/^cart\/(🛒)+… +1,000,000$/u)
+  expect(stringWidth(line!)).toBe(40)
+  expect(tableOf(rows)[1]).toContain(rows[0]![0])
+})
+
+test('no text puts a control character on the screen, or starts a line of its own', () => {
+  const hostile = fc.string({
+    unit: fc.constantFrom('a', '\x1b', '[2J', '\r', '\n', '\x9b', '\u202e', '\u2028', '\ud800', '\x07'),
+  })
+  fc.assert(
+    fc.property(hostile, text => {
+      const screen = new Screen({ columns: 30, hasColor: false })
+      screen
+        .line(styled('red', text))
+        .fields({ key: text })
+        .table([[text, '1'] as const], COLUMNS)
+      expect(screen.lines).toHaveLength(4)
+      const block = new Screen({ columns: 30, hasColor: false }).block(text).lines
+      expect([...screen.lines, ...block].join('')).toMatch(/^[ -~…]*$/)
+      expect(block.filter(line => /^\S/.test(line))).toEqual([])
+    }),
+  )
+})

@@ -1,0 +1,199 @@
+// The commands that show what is stored: `keys`, `messages`, `runs`, and `readers` of durable events.
+//
+// Invariant: none of them wakes a key.
+import type { KeyTarget, MessageRow, RunDetail, RunsView, StepRow, StoredView } from '../inspect/api.ts'
+import { type Command, CommandError, defined, EXIT, type ExitCode, type Invocation, type Option } from './command.ts'
+import { count, duration, relative, valueOf } from './figures.ts'
+import { drawNext, PAGE_OPTIONS, pageQuery } from './lists.ts'
+import { type Cell, figureColumn, type Screen, type Style, styled, textColumn } from './screen.ts'
+import { KEY_OPTION, labelOf, targetOf } from './target.ts'
+
+const status: Option = { value: 'STATUS', help: 'only those with this status' }
+
+const STYLE_OF_STATUS: ReadonlyMap<string, Style> = new Map([
+  ['stuck', 'red'],
+  ['failed', 'red'],
+  ['running', 'green'],
+])
+const statusCell = (text: string): Cell => styled(STYLE_OF_STATUS.get(text), text)
+
+/** Reads an optional first argument that is a group, or one of its keys. */
+function scopeOf(call: Invocation): Partial<KeyTarget> {
+  if (call.args.length === 0) return {}
+  const target = targetOf(call)
+  return 'actor' in target ? { group: target.actor } : target
+}
+
+export const keys: Command = {
+  name: 'keys',
+  takes: ['[GROUP]'],
+  summary: 'persistent groups, or the stored keys of one',
+  options: { status, ...PAGE_OPTIONS },
+  async run(call) {
+    const [group] = call.args
+    if (group === undefined) {
+      const stored = await call.inspector().view('stored')
+      return call.output.view(stored, screen => drawStore(screen, stored))
+    }
+    const view = await call
+      .inspector()
+      .view('keys', { group, ...defined({ status: call.text('status') }), ...pageQuery(call) })
+    return call.output.view(view, screen => {
+      screen.table(
+        view.keys,
+        [
+          textColumn('key', labelOf),
+          figureColumn('version', row => String(row.version)),
+          textColumn('status', row => statusCell(row.status ?? '')),
+        ],
+        'No stored key matches.',
+      )
+      drawNext(screen, view)
+    })
+  },
+}
+function drawStore(screen: Screen, { store, groups }: StoredView): void {
+  if (store === null) return void screen.line('The system has no store.')
+  screen.line(`${store.kind}: ${store.location}`).gap()
+  screen.table(
+    groups,
+    [
+      textColumn('group', row => row.group),
+      textColumn('kind', row => (row.workflow ? 'workflow' : 'actors')),
+      figureColumn('keys', row => count(row.keys)),
+      figureColumn('failing messages', row => styled(row.failing > 0 ? 'red' : undefined, count(row.failing))),
+      figureColumn('oldest due', row => (row.backlogMs === null ? '' : duration(row.backlogMs))),
+    ],
+    'Nothing is stored yet.',
+  )
+}
+
+export const messages: Command = {
+  name: 'messages',
+  takes: ['[GROUP[/KEY]]'],
+  summary: 'reminders and stored tells, and why they fail',
+  options: {
+    failing: { help: 'only messages whose handler has failed' },
+    reminders: { help: 'only reminders' },
+    ...KEY_OPTION,
+    ...PAGE_OPTIONS,
+  },
+  async run(call) {
+    const [only, ...others] = (['failing', 'reminders'] as const).filter(option => call.flag(option))
+    if (others.length > 0) throw new CommandError(EXIT.usage, 'pass --failing or --reminders, and not both')
+    const view = await call.inspector().view('messages', { ...scopeOf(call), ...defined({ only }), ...pageQuery(call) })
+    return call.output.view(view, screen => {
+      drawMessages(screen, view.messages, view.at, true)
+      drawNext(screen, view)
+    })
+  },
+}
+export function drawMessages(screen: Screen, rows: readonly MessageRow[], now: number, showsKey: boolean): void {
+  screen.table(
+    rows,
+    [
+      textColumn('key', row => (showsKey ? labelOf(row) : '')),
+      textColumn('name', row => row.name),
+      textColumn('kind', row => row.kind),
+      textColumn('handler', row => row.handler ?? ''),
+      figureColumn('next', row => relative(row.retryAt ?? row.due, now)),
+      textColumn('repeats', row => row.rule ?? ''),
+      figureColumn('tries', row => (row.tries === 0 ? '' : count(row.tries))),
+      textColumn('last error', row => styled('red', row.error ?? '')),
+    ],
+    'No stored message matches.',
+  )
+}
+
+export const runs: Command = {
+  name: 'runs',
+  takes: ['[WORKFLOW[/KEY]]'],
+  summary: 'runs by status, or the time line of one',
+  options: { status, ...KEY_OPTION, ...PAGE_OPTIONS },
+  async run(call) {
+    const { group, key } = scopeOf(call)
+    if (group !== undefined && key !== undefined) return await showRun(call, { group, key })
+    const view = await call
+      .inspector()
+      .view('runs', { ...defined({ group, status: call.text('status') }), ...pageQuery(call) })
+    return call.output.view(view, screen => drawRuns(screen, view))
+  },
+}
+function drawRuns(screen: Screen, view: RunsView): void {
+  for (const [group, counts] of Map.groupBy(view.counts, row => row.group))
+    screen.line(styled('bold', group), `: ${counts.map(row => `${count(row.count)} ${row.status}`).join(', ')}`)
+  screen
+    .gap()
+    .table(
+      view.runs,
+      [
+        textColumn('run', labelOf),
+        textColumn('status', row => statusCell(row.status)),
+        figureColumn('version', row => String(row.version)),
+      ],
+      'No run matches.',
+    )
+  drawNext(screen, view)
+}
+
+async function showRun(call: Invocation, target: KeyTarget): Promise<ExitCode> {
+  const view = await call.inspector().view('run', target)
+  const { run } = view
+  if (run === null && view.unanswered.length === 0)
+    throw new CommandError(EXIT.failed, `there is no run '${labelOf(target)}'; \`troupe runs\` lists them`)
+  return call.output.view(view, screen =>
+    run === null ? screen.line('The run could not be read.') : drawRun(screen, run, view.at),
+  )
+}
+function drawRun(screen: Screen, run: RunDetail, now: number): void {
+  const { startedAt, endedAt, steps, stepCount } = run
+  screen.heading(labelOf(run)).fields({
+    status: statusCell(run.status),
+    reason: run.reason,
+    version: String(run.version),
+    started: startedAt === null ? null : relative(startedAt, now),
+    ended: endedAt === null ? null : relative(endedAt, now),
+  })
+  screen.heading('Input').block(valueOf(run.input))
+  if (run.result !== null) screen.heading('Result').block(valueOf(run.result))
+  const offsetOf = (step: StepRow): string =>
+    step.startedAt === null || startedAt === null ? '' : `+${duration(step.startedAt - startedAt)}`
+  screen
+    .gap()
+    .table(
+      steps,
+      [
+        figureColumn('at', offsetOf),
+        textColumn('step', step => step.name),
+        textColumn('kind', step => step.kind),
+        textColumn('status', step => statusCell(step.status)),
+        figureColumn('took', step => (step.startedAt === null ? '' : duration((step.endedAt ?? now) - step.startedAt))),
+        figureColumn('attempts', step => (step.attempts > 1 ? count(step.attempts) : '')),
+        textColumn('last error', step => styled('red', step.error ?? '')),
+      ],
+      'The run has no steps yet.',
+    )
+  if (steps.length < stepCount)
+    screen.line(styled('dim', `These are the last ${count(steps.length)} of ${count(stepCount)} steps.`))
+}
+
+export const readers: Command = {
+  name: 'readers',
+  summary: 'readers of durable events, and their lag',
+  async run(call) {
+    const view = await call.inspector().view('readers')
+    return call.output.view(view, screen =>
+      screen.table(
+        view.readers,
+        [
+          textColumn('reader', row => row.reader),
+          textColumn('event', row => row.event),
+          textColumn('node', row => row.node),
+          figureColumn('lag', row => (row.lag === null ? '?' : count(row.lag))),
+          textColumn('last error', row => styled('red', row.error ?? '')),
+        ],
+        'There is no reader of durable events.',
+      ),
+    )
+  },
+}

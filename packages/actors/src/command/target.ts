@@ -1,0 +1,43 @@
+// Reads the name of an actor or a key from the command line, and writes one so that a shell gives it back unchanged.
+//
+// `GROUP/KEY` is split at its first slash. An actor's id may have slashes too, but only after its `#`. A group with a
+// slash or a `#` in its name needs `--key`. Pure.
+import type { KeyTarget, Target } from '../inspect/api.ts'
+import { CommandError, EXIT, type Invocation, type Option } from './command.ts'
+import { UNPRINTABLE } from './screen.ts'
+
+export const KEY_OPTION: Readonly<Record<string, Option>> = {
+  key: { value: 'KEY', help: 'the key, if the first argument is only the name of its group' },
+}
+
+export function parseTarget(name: string, key: string | undefined): Target {
+  if (key !== undefined) return { group: name, key }
+  const [, group, rest] = /^([^#/]+)\/(.*)$/s.exec(name) ?? []
+  return group === undefined ? { actor: name } : { group, key: rest! }
+}
+/** The actor or key that the first argument names. */
+export const targetOf = (call: Invocation): Target => parseTarget(call.args[0]!, call.text('key'))
+
+export function keyOf(call: Invocation): KeyTarget {
+  const target = targetOf(call)
+  if ('group' in target) return target
+  throw new CommandError(EXIT.usage, `'${target.actor}' names no key: write GROUP/KEY`)
+}
+export const labelOf = (target: Target): string => ('actor' in target ? target.actor : `${target.group}/${target.key}`)
+
+/** Writes the arguments that name a target, for a command that the user may copy. */
+export function targetArguments(target: Target): string {
+  if ('actor' in target || !/[#/]/.test(target.group)) return quoted(labelOf(target))
+  return `${quoted(target.group)} --key=${quoted(target.key)}`
+}
+
+/** Quotes a word for sh. One with control characters needs the `$'…'` of bash and zsh. */
+export function quoted(word: string): string {
+  if (/^\w[\w./:@+#-]*$/.test(word)) return word
+  if (word.search(UNPRINTABLE) < 0) return `'${word.replaceAll("'", String.raw`'\''`)}'`
+  const bytesOf = (char: string): string =>
+    Buffer.from(char)
+      .toString('hex')
+      .replaceAll(/../g, String.raw`\x$&`)
+  return `$'${word.replaceAll(/['\\]/g, String.raw`\$&`).replaceAll(UNPRINTABLE, bytesOf)}'`
+}
