@@ -73,9 +73,9 @@ const ROOMS: readonly Room[] = [
   room('protocol', /^packages\/ring\/src\/available\/protocol\//, NOTHING, true),
   room('travel', /^packages\/ring\/src\/mergeable\/codec\.ts$/, ACTORS),
   room('index', /^packages\/ring\/src\/mergeable\/index\.ts$/, NOTHING),
-  room('sharding', /^packages\/ring\/src\/sharding\/(?!sharded\.ts)/, ACTORS),
+  room('sharding', /^packages\/ring\/src\/sharding\/(?!(sharded|singleton)\.ts)/, ACTORS),
   room('available', /^packages\/ring\/src\/available\//, ACTORS),
-  room('sharded', /^packages\/ring\/src\/sharding\/sharded\.ts$/, ACTORS),
+  room('sharded', /^packages\/ring\/src\/sharding\/(sharded|singleton)\.ts$/, ACTORS),
   room('index', /^packages\/ring\/src\/index\.ts$/, NOTHING),
 
   room(

@@ -13,6 +13,8 @@ export interface GroupSettings {
   readonly init: unknown
   readonly idle: number
   readonly table: Ref<TableCopy> | undefined
+  /** Set if the group has one key, whose actor its shard keeps running (singleton.ts). */
+  readonly isSingleton?: true
 }
 
 /**
@@ -32,9 +34,12 @@ export interface GroupWire {
   readonly isHosted?: boolean | undefined
   /** An additional copy of the shard table, in an actor that the user provides. */
   readonly table?: Ref<TableCopy> | undefined
+  /** Regions of release 8 leave it out. */
+  readonly isSingleton?: true
 }
 
-export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }: GroupSettings): GroupWire {
+export function groupOf(inner: AnyBehavior, settings: GroupSettings): GroupWire {
+  const { group, shards, idle, init, table, isSingleton } = settings
   return {
     name: group,
     behavior: inner.name,
@@ -43,6 +48,7 @@ export function groupOf(inner: AnyBehavior, { group, shards, idle, init, table }
     init: describeValue(init),
     isHosted: isHosted(inner),
     table,
+    ...(isSingleton && { isSingleton }),
   }
 }
 
@@ -58,6 +64,15 @@ export function describeDifference(existing: GroupWire, requested: GroupWire): s
   if (existing.idle !== requested.idle) return `with idle ${existing.idle}; this one has ${requested.idle}`
   if (existing.init !== requested.init) return `with the init ${existing.init}; this one has ${requested.init}`
   return undefined
+}
+
+/**
+ * Like `describeDifference`, for a program that opens the group: a singleton also differs from a sharded group. The
+ * coordinator cannot compare that, as it would turn away the regions of release 8.
+ */
+export function describeConflict(existing: GroupWire, requested: GroupWire): string | undefined {
+  if (existing.isSingleton === requested.isSingleton) return describeDifference(existing, requested)
+  return `as ${existing.isSingleton ? 'a singleton' : 'a sharded group'} of '${existing.behavior}'`
 }
 
 /** How many nesting levels of an init value `describeValue` prints. The limit also stops it on cyclic values. */

@@ -17,7 +17,7 @@ import {
   thread,
 } from '@troupe/actors'
 import { composed, expendable, findOrSpawn, sites, spawnRoot, spawnOnWorker } from '@troupe/actors/hosting'
-import { describeDifference, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
+import { describeConflict, type GroupWire, groupOf, type GroupSettings, regionName } from './group.ts'
 import { shard } from './shard.ts'
 import { type Shard, shardCoordinator, type ShardCoordinator } from './shard-coordinator.ts'
 import { type TableState, NO_TABLE, type Table, write } from './shard-table.ts'
@@ -88,7 +88,7 @@ export const shardRegion = composed<GroupSettings, Behavior<[], State, Handlers>
         if (other !== undefined) ctx.stop() // the settings conflict with the running group's, so this region is useless
         if (other !== undefined) return other
         const group = groupOf(inner, settings)
-        if (describeDifference(group, wanted) !== undefined) return group
+        if (describeConflict(group, wanted) !== undefined) return group
         if (table.epoch > 0) return undefined
         const later = ctx.later<GroupWire | undefined>()
         opening.push(later)

@@ -39,6 +39,7 @@ import { initialColocation, type Colocation, colocationHandlers } from './coloca
 import { failureLogger, type HostNaming, passKeyToNextHost, openHost, watchNodes } from './open-host.ts'
 import type { GroupSettings } from './group.ts'
 import { isRepeat, type SeenTells } from './seen-tells.ts'
+import { isPublished, scheduleStarts, SINGLETON_KEY, type SingletonStart } from './singleton-start.ts'
 import type { ShardCoordinator } from './shard-coordinator.ts'
 
 /** A shard's location and load, as reported to its coordinator. Sent between nodes: the field names are fixed. */
@@ -51,7 +52,7 @@ export interface ShardReport {
 }
 
 /** A shard's state. It moves between nodes, so the field names are fixed. */
-interface State extends Colocation, HostNaming {
+interface State extends Colocation, HostNaming, SingletonStart {
   passed: number
   readonly live: Map<string, KeyedActor>
   /** The states of passivated actors, by key. */
@@ -114,6 +115,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
       return ctx.self.tell.gather!()
     }
     if (settings.idle < Infinity) ctx.every(Math.max(1, settings.idle / 2), 'sweep')
+    if (settings.isSingleton) scheduleStarts(ctx)
     if (why === 'spawned') return ctx.watch(ctx.state.maker!, 'abandoned')
     // the shard restarted without its records: stop its former actors on other threads, so that no key gets two
     await stopOrphans(ctx, [ctx.self])
@@ -142,11 +144,7 @@ export const shard = composed<GroupSettings, ShardBehavior>(import.meta, 'shard'
     /** Handles the termination of a key's actor, for any reason. The next message spawns a new actor. */
     ended: (ctx, key) => ended(ctx, inner, settings, key),
     rest: (ctx, key) => keepState(ctx, inner, settings, key),
-    /**
-     * Passivates idle actors. Replicated actors are never passivated: for them it instead passes the sharding key to
-     * those that a node of release 8 started without it.
-     */
-    sweep: ctx => (isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)),
+    sweep: ctx => sweep(ctx, inner, settings),
     report: (ctx, key, has) => report(ctx, inner, settings, key, has) as never,
     /** Stops a shard whose coordinator stopped before it had published the shard, so nothing can refer to it. */
     abandoned: ctx => ctx.stop(),
@@ -256,6 +254,20 @@ function fromWire({ live, ...rest }: ShardStateWire): State {
   return { ...rest, isNaming: false, live: new Map(all) }
 }
 
+/**
+ * Passivates idle actors. Replicated actors are never passivated: for them it instead passes the sharding key to those
+ * that a node of release 8 started without it. The shard of a singleton starts that actor if it is missing.
+ */
+function sweep(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): void | Promise<void> {
+  if (settings.isSingleton) return startSingleton(ctx, inner, settings)
+  return isHosted(inner) ? passKeyToNextHost(ctx, inner, settings) : passivateIdle(ctx, settings)
+}
+async function startSingleton(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings): Promise<void> {
+  const { live } = ctx.state
+  if (live.has(SINGLETON_KEY) || !(await isPublished(ctx, settings.group))) return
+  if (!live.has(SINGLETON_KEY)) spawnActor(ctx, inner, settings, SINGLETON_KEY)
+}
+
 function passivateIdle(ctx: Ctx, { idle }: GroupSettings): void {
   const now = ctx.now()
   for (const [key, actor] of ctx.state.live) {
@@ -303,6 +315,8 @@ function ended(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: strin
   resume(actor)
 }
 function spawnActor(ctx: Ctx, inner: AnyBehavior, settings: GroupSettings, key: string): KeyedActor {
+  if (settings.isSingleton && key !== SINGLETON_KEY)
+    throw new InvalidCall(`singleton '${settings.group}': it has no other keys`)
   const actor = isHosted(inner) ? hostActor(ctx, inner, settings, key) : spawnChild(ctx, inner, settings, key)
   ctx.state.live.set(key, actor)
   return actor

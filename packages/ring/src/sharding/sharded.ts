@@ -18,7 +18,7 @@ import { findOrSpawn, hosted, isHosted, keyed, type Opener, type Site, sites, sp
 import { isAvailable, openAvailableGroup } from '../available/available.ts'
 import { hasCheckpoint } from './passivation.ts'
 import { type CacheSpec, readCache } from './read-cache.ts'
-import { describeDifference, groupOf, type GroupSettings, regionName } from './group.ts'
+import { describeConflict, groupOf, type GroupSettings, regionName } from './group.ts'
 import { shardProxy } from './shard-proxy.ts'
 import { type OpenableRegion, shardRegion } from './shard-region.ts'
 import type { TableCopy } from './shard-coordinator.ts'
@@ -76,7 +76,7 @@ export function sharded<I extends unknown[], S, H>(
     // a behavior wrapped in `available(…)` does its own placement and routing
     return isAvailableBehavior
       ? openAvailableGroup(system, b, { init, shards, idle, group: options[0]?.name })
-      : open(system, b, settings)
+      : openGroup(system, b, settings)
   }) as never
 }
 
@@ -105,15 +105,20 @@ function checkSpawn(group: string, spawned: SpawnOptions): void {
     )
   }
 }
-async function open(system: Opener, inner: AnyBehavior, settings: GroupSettings): Promise<Keyed<AnyBehavior>> {
+/** Opens a sharded group on this node, or finds it. Rejects with InvalidCall if it exists with other settings. */
+export async function openGroup(
+  system: Opener,
+  inner: AnyBehavior,
+  settings: GroupSettings,
+): Promise<Keyed<AnyBehavior>> {
   const { group } = settings
   const [{ id }] = sites(system) as [Site]
   const region = await findOrSpawnRegion(system, inner, settings, id)
   const requested = groupOf(inner, settings)
   const other = await region.with({ deadline: Infinity }).ask.opened(requested)
-  if (other !== undefined)
-    throw new InvalidCall(`sharded '${group}': a group of this name exists, ${describeDifference(other, requested)}`)
-  return keyed(system, inner, shardProxy, group)
+  if (other === undefined) return keyed(system, inner, shardProxy, group)
+  const call = settings.isSingleton ? 'singleton' : 'sharded'
+  throw new InvalidCall(`${call} '${group}': a group of this name exists, ${describeConflict(other, requested)}`)
 }
 
 /**

@@ -1,0 +1,40 @@
+// Decides when the shard of a singleton may start its actor without a message.
+//
+// Invariant: it does so only after the coordinator has published it. A coordinator that is lost earlier leaves a shard
+// that no table names, and its successor spawns another. Messages never reach the first, but a timer would.
+import type { Context } from '@troupe/actors'
+import { shardCoordinator } from './shard-coordinator.ts'
+
+/** The key of a singleton in its group. With the empty key, the id of its ref is the group's name. */
+export const SINGLETON_KEY = ''
+/** The interval at which the shard checks that its singleton runs. It also paces the restarts of one that fails. */
+const CHECK_INTERVAL_MS = 1_000
+
+/** The part of a shard's state for running a singleton. Sent between nodes: the field name is fixed. */
+export interface SingletonStart {
+  /** True once the shard has found itself in a published table. It then stays the group's shard until it ends. */
+  isPublished?: true
+}
+
+/** Makes a new shard check at once, and from then on regularly, that its singleton runs. */
+export function scheduleStarts(ctx: Context<SingletonStart, 'sweep'>): void {
+  ctx.after(0, 'sweep')
+  ctx.every(CHECK_INTERVAL_MS, 'sweep')
+}
+
+/** Resolves with true if the calling shard is the published shard of its group. With false, the caller tries again. */
+export async function isPublished(ctx: Context<SingletonStart>, group: string): Promise<boolean> {
+  const { state, self } = ctx
+  try {
+    const coordinator = state.isPublished ? undefined : await ctx.lookup(shardCoordinator, group)
+    // the table that names a new shard is published after the shard has started, so wait for newer tables
+    for (let epoch = 0; coordinator !== undefined && !state.isPublished;) {
+      const table = await coordinator.ask.table(epoch)
+      if (table.routers[0]?.id === self.id) state.isPublished = true
+      epoch = table.epoch
+    }
+  } catch {
+    // the coordinator is lost, or has published nothing new within the ask's deadline
+  }
+  return state.isPublished === true
+}
