@@ -113,6 +113,12 @@ const actors: Package = {
       whole: ['SpawnOptions', 'RootSpawnOptions', 'Keyed'],
       rows: ['thread', 'node', 'Place', 'Thread', 'Node', 'Spot', 'SpawnArgs', 'Scope', 'Hosted', 'HandleOf'],
     },
+    {
+      title: 'resource',
+      text: 'The guide is [resources.md](resources.md).',
+      whole: ['resource', 'ResourceDefinition', 'Resource'],
+      rows: ['ResourceScope'],
+    },
     { title: 'pool', whole: ['pool', 'PoolOptions'] },
     { title: 'wrapper', whole: ['wrapper', 'api/wrapper.ts#WrapperDefinition', 'Call'] },
     {
@@ -233,7 +239,7 @@ const ring: Package = {
     {
       title: 'sharded',
       text: 'From `@troupe/ring`. The guide is [sharding.md](sharding.md).',
-      whole: ['sharded', 'ShardOptions', 'copies'],
+      whole: ['sharded', 'ShardOptions', 'groupOf', 'singleton', 'SingletonOptions', 'copies'],
       rows: ['shardTable'],
     },
     {
@@ -459,6 +465,7 @@ const testing: Package = {
         'Sent',
         'stub',
         'Answers',
+        'stubResource',
         'assertDeterministic',
         'CallOf',
         'NotAlike',

@@ -85,6 +85,11 @@ class ActorProbe {
     this.tell = ref.tell
   }
 
+  /** For `stubResource`. */
+  get platform(): ProbePlatform {
+    return this.#platform
+  }
+
   get state(): unknown {
     const { status, address, loaded } = this.#cell
     let { state } = this.#cell

@@ -12,11 +12,9 @@ export interface ContextThread extends FailoverThread {
   readonly core: ContextThread
   readonly spawning: Spawning
   /** Runs functions outside of the actors' threads, for `run` (core/offload/runs.ts). */
-  readonly offloads: {
+  readonly offloads: FailoverThread['offloads'] & {
     /** Starts an offloaded function call. It is cancelled when the incarnation of `owner` ends. */
     run(work: unknown, args: readonly unknown[], owner: Cell | undefined): Promise<unknown>
-    /** True if the actor has an offloaded function call in progress. */
-    has(cell: Cell): boolean
   }
   /** The number of unsettled `ctx.pipe` promises on this thread. Their actors may have moved away since. */
   piping: number

@@ -8,6 +8,7 @@
 import { MailboxFull } from '../errors.ts'
 import type { Job, JobOutcome } from './job.ts'
 import type { FrameCodec, SystemLimits } from '../platform.ts'
+import type { Resources } from '../resources.ts'
 
 /** The thread pool that runs blocking or CPU-heavy functions away from the actors' threads. */
 export interface Offloading {
@@ -15,8 +16,13 @@ export interface Offloading {
   readonly codec: FrameCodec
   /** The maximum number of offloaded calls that run at the same time. */
   readonly width: number
-  /** Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. */
-  run(job: Job, signal: AbortSignal): Promise<JobOutcome>
+  /**
+   * Runs a job; only on thread 0. Rejects with ThreadLost, or when the signal aborts, which terminates the run. A pool
+   * without threads of its own lets the job use `resources`, those of thread 0.
+   */
+  run(job: Job, signal: AbortSignal, resources: Resources): Promise<JobOutcome>
+  /** Closes the resources of the pool's idle threads, and resolves within `withinMs`. */
+  closeResources?(withinMs: number): Promise<void>
   /** Shuts the pool down. Resolves when its threads have ended. */
   close(): Promise<void>
 }
@@ -57,15 +63,17 @@ export class QueuedRun {
 export class RunQueue {
   readonly #offloading: Offloading
   readonly #limits: SystemLimits
+  readonly #resources: Resources
   #active = 0
   #count = 0
   #bytes = 0
   #first: QueuedRun | undefined = undefined
   #last: QueuedRun | undefined = undefined
 
-  constructor(offloading: Offloading, limits: SystemLimits) {
+  constructor(offloading: Offloading, limits: SystemLimits, resources: Resources) {
     this.#offloading = offloading
     this.#limits = limits
+    this.#resources = resources
   }
 
   /**
@@ -82,7 +90,7 @@ export class RunQueue {
   #start(run: QueuedRun): void {
     this.#active++
     run.abort = new AbortController()
-    this.#offloading.run(run.job, run.abort.signal).then(
+    this.#offloading.run(run.job, run.abort.signal, this.#resources).then(
       outcome => {
         this.#ended()
         run.resolve(outcome)

@@ -13,6 +13,7 @@ import { Aborted, ActorStopped, SystemClosed, type TroupeError } from '../errors
 import { type Job, jobOf, type JobOutcome, resultOf } from './job.ts'
 import { checkedOffload } from './offload.ts'
 import { type QueuedRun, RunQueue } from './queue.ts'
+import { resourcesOf } from '../resources.ts'
 import type { OffloadThread } from './thread.ts'
 
 /** The caller's side of one call of an offloaded function, on the thread that made the call. */
@@ -162,7 +163,7 @@ export class Offloads {
   // ── on thread 0 ───────────────────────────────────────────────────────────────────────────────────────────────
 
   get #pool(): RunQueue {
-    return (this.#queue ??= new RunQueue(this.#core.platform.offloading, this.#core.limits))
+    return (this.#queue ??= new RunQueue(this.#core.platform.offloading, this.#core.limits, resourcesOf(this.#core)))
   }
 
   #remoteCaller(thread: number): RemoteCaller {
@@ -210,6 +211,10 @@ export class Offloads {
     for (const run of this.#open) this.#end(run, closedError(run.name))
     for (const { open } of this.#remoteCallers.values()) for (const run of open.values()) run.end(cancelledError())
     if (this.#core.platform.thread === 0) await this.#core.platform.offloading.close()
+  }
+  /** On thread 0: closes the resources of the pool's threads. */
+  async closeResources(withinMs: number): Promise<void> {
+    await this.#core.platform.offloading.closeResources?.(withinMs)
   }
 }
 

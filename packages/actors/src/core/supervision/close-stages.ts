@@ -1,6 +1,7 @@
 // One thread's part in closing a system. close.ts, on the main thread, starts each stage.
 //
-// The stages are: begin; stop and settle for each behavior with a `stopping` hook, newest first; finish; cut off.
+// The stages are: begin; stop and settle for each behavior with a `stopping` hook, newest first; finish; cut off;
+// close resources.
 //
 // Invariants:
 // - While hooks run, all other actors still serve, so a hook can use them to save its state.
@@ -10,6 +11,7 @@
 import { inMessage } from '../actors/display-names.ts'
 import { type Cell, NO_STATE } from '../turns/cell.ts'
 import { type CutOff, Expired, SystemClosed } from '../errors.ts'
+import { resourcesOf } from '../resources.ts'
 import { HookMessages } from './hook-messages.ts'
 import { revoke } from '../turns/turns.ts'
 import { beginStopping, requestStop, stopped } from './lifecycle.ts'
@@ -34,10 +36,12 @@ export type CloseRequest =
   | { readonly stage: 'passOn' }
   /** The thread replies once all actors that earlier `stop` stages selected have stopped. */
   | { readonly stage: 'await' }
+  /** The thread replies once all its actors have stopped. The reply is true if it has resources to close. */
   | { readonly stage: 'finish'; readonly graceMs: number }
   /** The thread replies with a counter that grows while its close makes progress, to detect a stall. */
   | { readonly stage: 'progress' }
   | { readonly stage: 'cutOff' }
+  | { readonly stage: 'resources'; readonly withinMs: number }
 
 export class CloseStages {
   readonly #core: SupervisionThread
@@ -122,6 +126,8 @@ export class CloseStages {
         return this.#progress
       case 'cutOff':
         return this.#cutOff()
+      case 'resources':
+        return resourcesOf(this.#core).close(request.withinMs)
     }
   }
 
@@ -172,10 +178,11 @@ export class CloseStages {
     await Promise.all(others.map(thread => handoffs.senders.flushed(thread)))
   }
 
-  #finish(graceMs: number): Promise<void> {
+  async #finish(graceMs: number): Promise<boolean> {
     this.#activate()
     this.#noteUnhandled()
-    return stopAll(this.#core, Math.min(CLOSE_GRACE_MS, graceMs))
+    await stopAll(this.#core, Math.min(CLOSE_GRACE_MS, graceMs))
+    return !resourcesOf(this.#core).isEmpty
   }
 
   #noteUnhandled(): void {

@@ -1,5 +1,5 @@
-// Stops all actors of a system. Runs on the main thread, starts each stage of close-stages.ts on all threads, and times
-// it.
+// Stops all actors of a system, and then closes its resources. Runs on the main thread, starts each stage of
+// close-stages.ts on all threads, and times it.
 //
 // Invariants:
 // - A stalled stage delays the next but never prevents it, because a hook may wait for an actor of a later stage to
@@ -9,6 +9,7 @@
 // - A system without hooks goes straight to the last stage.
 import { CloseIncomplete, type CutOff, InvalidCall, describeValue } from '../errors.ts'
 import { checkOptionKeys } from '../behaviors/definition.ts'
+import { RESOURCE_CLOSE_TIMEOUT_MS } from '../resources.ts'
 import type { CloseRequest, Ranked } from './close-stages.ts'
 import { CLOSE_GRACE_MS } from './shutdown.ts'
 import type { SupervisionThread } from './thread.ts'
@@ -16,7 +17,7 @@ import type { SupervisionThread } from './thread.ts'
 /** The options of `system.close`. */
 export interface CloseOptions {
   /**
-   * The time in ms after which `stopping` hooks are cut off; may be `Infinity`. By default there is no such limit while
+   * The time in ms after which `stopping` hooks, and the closing of resources, are cut off; may be `Infinity`. By default there is no such limit while
    * hooks keep ending, and they are cut off when none has ended for 10 s.
    */
   readonly deadline?: number | undefined
@@ -33,6 +34,8 @@ const ANSWER_TIMEOUT_MS = CLOSE_GRACE_MS + 1_000
 const MIN_LAST_STAGE_MS = 500
 /** How long the close waits for a thread to report the `stopping` hooks that it has aborted. */
 const CUT_OFF_TIMEOUT_MS = 1_000
+/** How long after its time limit the close still waits for a thread to report the resources that are left open. */
+const REPLY_MARGIN_MS = 200
 const PROGRESS_INTERVAL_MS = 100
 /** The close waits for a message from a `stopping` hook through at most this many forwarding hops. */
 const MAX_SETTLED_HOPS = 8
@@ -46,7 +49,7 @@ export function checkCloseOptions(options: CloseOptions): void {
 }
 
 /**
- * Stops the actors of this thread and of `others`. `hooksOn` reads a thread's count of unfinished hooks, even if that
+ * Stops the actors of this thread and of `others`, and closes their resources. `hooksOn` reads a thread's count of unfinished hooks, even if that
  * thread is blocked. Resolves with the error to report if a hook was cut off.
  */
 export async function stopActors(
@@ -65,6 +68,7 @@ export async function stopActors(
   const answers = hadHooks || hasHooks() ? await close.cutOff(pendingOn) : new Map<number, CutOff[]>()
   const actors = [...core.cutOffByLeave, ...[...answers.values()].flat()]
   const unnamed = close.threads.reduce((sum, thread) => sum + (answers.has(thread) ? 0 : pendingOn(thread)), 0)
+  await close.closeResources()
   if (actors.length + unnamed === 0) return undefined
   return new CloseIncomplete(describeCutOff(actors, unnamed), actors, unnamed)
 }
@@ -109,6 +113,8 @@ class Close {
    * thread was blocked is not included.
    */
   #stalledMs = 0
+  /** For each thread that has finished the last stage: whether it has resources to close. */
+  #hasResources = new Map<number, boolean>()
 
   constructor(core: SupervisionThread, others: readonly number[], deadline: number | undefined) {
     this.#core = core
@@ -146,7 +152,7 @@ class Close {
   /** Runs the close's last stage: stops all remaining actors, and waits for the unfinished `stopping` hooks. */
   async finish(hasHooks: () => boolean, pendingOn: (thread: number) => number): Promise<void> {
     const graceMs = Math.max(this.#remainingMs, MIN_LAST_STAGE_MS) / 3
-    await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
+    this.#hasResources = await this.#ask(this.threads, { stage: 'finish', graceMs }, (waitedMs, waiting) => {
       if (waitedMs < MIN_LAST_STAGE_MS) return false
       if (this.#remainingMs <= 0) return true
       if (!hasHooks())
@@ -166,6 +172,17 @@ class Close {
   cutOff(pendingOn: (thread: number) => number): Promise<Map<number, CutOff[]>> {
     const threads = this.threads.filter(thread => !this.#isBlocked(thread) || pendingOn(thread) > 0)
     return this.#ask(threads, { stage: 'cutOff' }, waitedMs => waitedMs >= CUT_OFF_TIMEOUT_MS)
+  }
+
+  /** Closes the resources of all threads, including those for offloaded functions. Each reports its own failures. */
+  async closeResources(): Promise<void> {
+    const withinMs =
+      this.#until === undefined ? RESOURCE_CLOSE_TIMEOUT_MS : Math.max(this.#remainingMs, MIN_LAST_STAGE_MS)
+    const threads = this.#responsive.filter(thread => this.#hasResources.get(thread) !== false)
+    await Promise.all([
+      this.#ask(threads, { stage: 'resources', withinMs }, waitedMs => waitedMs >= withinMs + REPLY_MARGIN_MS),
+      this.#core.offloads.closeResources(withinMs),
+    ])
   }
 
   get #remainingMs(): number {

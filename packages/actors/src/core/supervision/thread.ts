@@ -28,6 +28,8 @@ export interface SupervisionThread extends ChannelThread {
      * True if the actor is waiting for a function that it passed to `ctx.run`, which runs outside the actors' threads.
      */
     has(cell: Cell): boolean
+    /** Closes the resources of the threads that run such functions. */
+    closeResources(withinMs: number): Promise<void>
   }
   readonly replacements: Replacements
   /** The name registry (core/cluster/names.ts). */

@@ -13,6 +13,7 @@ import { ActorStopped, SystemClosed, UpgradeFailed } from '../errors.ts'
 import { isGroupProxy } from '../groups/groups.ts'
 import { moveAway } from '../moving/evacuation.ts'
 import { requestStop } from '../supervision/lifecycle.ts'
+import { RESOURCE_CLOSE_TIMEOUT_MS, resourcesOf } from '../resources.ts'
 import type { UpgradeThread } from './thread.ts'
 
 /** The poll interval while actors are leaving. */
@@ -103,6 +104,8 @@ export async function leave(core: UpgradeThread): Promise<void> {
     try {
       await new Evacuation(core, forever).run()
       await core.groups.end() // no actor is left here to use or create group proxies
+      const resources = resourcesOf(core)
+      if (!resources.isEmpty) await resources.release(RESOURCE_CLOSE_TIMEOUT_MS)
       if (isQuiet(core) && (await leaveChannels(core.channels, platform.current(platform.thread))) && isQuiet(core))
         break
     } catch (error) {
@@ -121,7 +124,9 @@ export async function leave(core: UpgradeThread): Promise<void> {
   core.onEnd(true)
 }
 
-function isQuiet({ directory, handoffs, asks, routes, platform }: UpgradeThread): boolean {
+function isQuiet(core: UpgradeThread): boolean {
+  const { directory, handoffs, asks, routes, platform } = core
+  if (!resourcesOf(core).isEmpty) return false
   if (directory.size > 0 || handoffs.pending > 0 || asks.size > 0 || platform.stalled?.() === true) return false
   for (const { held } of routes.all()) if (held.length > 0) return false
   return true

@@ -3,8 +3,9 @@
 // It uses import() because Piscina `require`s this file. system/import-worker.ts explains the problem with some
 // loaders.
 import type { Job, JobOutcome } from '../../core/offload/job.ts'
+import type { CloseResources } from './offload-worker.ts'
 
-export async function run(job: Job): Promise<JobOutcome> {
+export async function run(task: Job | CloseResources): Promise<JobOutcome | string[]> {
   const thread = await import('./offload-worker.ts')
-  return await thread.run(job)
+  return await thread.run(task)
 }

@@ -1,5 +1,8 @@
 // The real pool: its threads, what ends them, and what is left of a run whose thread has ended.
-import { afterEach, describe, expect, test } from 'vitest'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { heart } from '../../../test/fixtures/heart.ts'
 import {
   beat,
@@ -13,6 +16,7 @@ import {
   stray,
   where,
 } from '../../../test/fixtures/offloads.ts'
+import { useOffloaded } from '../../../test/fixtures/resources.ts'
 import { ThreadLost } from '../../core/errors.ts'
 import { type Job, jobOf, resultOf } from '../../core/offload/job.ts'
 import type { OffloadValue } from '../../core/offload/offload.ts'
@@ -31,7 +35,6 @@ afterEach(() => Promise.all(open.splice(0).map(pool => pool.close())))
 function opened(threads: number, idle?: number, { memory } = shapes) {
   const left: Error[] = []
   const pool = new OffloadPool({
-    threads,
     shapes: memory,
     codec,
     stray: error => left.push(error),
@@ -44,6 +47,7 @@ function opened(threads: number, idle?: number, { memory } = shapes) {
   const queue = new RunQueue(
     { width: threads, codec, run: job => pool.run(job, never), close: () => pool.close() },
     defaultLimits,
+    undefined as never, // this pool's threads have their own resources
   )
   const run = async (work: object, ...args: unknown[]): Promise<any> =>
     resultOf(await queue.add(job(work, ...args)).outcome, (work as OffloadValue).name, codec)
@@ -157,4 +161,13 @@ test('close ends all threads, whatever they do', async () => {
   expect(await lost).toBeInstanceOf(ThreadLost)
   await stopped()
   expect(pool.threads).toBe(0)
+})
+
+test('a thread that ends because it is idle first closes its resources', async () => {
+  const { run, pool } = opened(1, 20)
+  const file = join(mkdtempSync(join(tmpdir(), 'troupe-idle-')), 'closed')
+  onTestFinished(() => rmSync(dirname(file), { recursive: true }))
+  const name = await run(useOffloaded, file)
+  await expect.poll(() => pool.threads, { timeout: 15_000 }).toBe(0)
+  expect(readFileSync(file, 'utf8')).toBe(`${name}\n`)
 })

@@ -33,6 +33,9 @@ export class PoolOffloading implements Offloading {
     const pool = await (this.#pool ??= this.#open())
     return await pool.run(job, signal)
   }
+  async closeResources(withinMs: number): Promise<void> {
+    await (await this.#pool)?.closeResources(withinMs)
+  }
   async close(): Promise<void> {
     await (await this.#pool)?.close()
   }
@@ -40,6 +43,6 @@ export class PoolOffloading implements Offloading {
   async #open(): Promise<OffloadPool> {
     // Piscina takes 10 ms to load, so it is imported on demand.
     const { OffloadPool } = await import('./offload-pool.ts')
-    return new OffloadPool({ threads: this.width, shapes: this.#shapes.memory, codec: this.codec, stray: this.#stray })
+    return new OffloadPool({ shapes: this.#shapes.memory, codec: this.codec, stray: this.#stray })
   }
 }

@@ -5,12 +5,16 @@
 // - A function takes no virtual time. `pause` delays its call, and then its result.
 // - A job that is cancelled before its call never runs. A later cancellation only discards its result.
 // - The number of concurrent jobs and their order do not depend on the machine.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Job, JobOutcome } from '../../core/offload/job.ts'
 import { perform } from '../../core/offload/job.ts'
 import { definedOffload } from '../../core/offload/offload.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
+import { offloadedResources, type Resources } from '../../core/resources.ts'
 import { Codec } from '../../runtime/codec/codec.ts'
 import { SharedTable } from '../../runtime/codec/shared-table.ts'
+
+const runningResources = new AsyncLocalStorage<Resources>()
 
 export class OffloadingInPlace implements Offloading {
   readonly width = 4
@@ -21,11 +25,13 @@ export class OffloadingInPlace implements Offloading {
     this.#pause = pause
   }
 
-  async run(job: Job, signal: AbortSignal): Promise<JobOutcome> {
+  async run(job: Job, signal: AbortSignal, resources: Resources): Promise<JobOutcome> {
     await this.#pause()
     signal.throwIfAborted()
     // The function is always defined here, because the caller runs in this same process.
-    const outcome = await perform(definedOffload(job)!.work, job, this.codec)
+    const { work } = definedOffload(job)!
+    offloadedResources.find = () => runningResources.getStore()
+    const outcome = await runningResources.run(resources, () => perform(work, job, this.codec))
     await this.#pause()
     signal.throwIfAborted()
     return outcome
