@@ -49,8 +49,10 @@ const ROOMS: readonly Room[] = [
   room('store', /^packages\/actors\/src\/store\/[\w-]+\.ts$/, NOTHING, true),
   ...folders('store/sql', ANYTHING),
   ...folders('runtime/net runtime/codec runtime/lanes runtime/paths', ANYTHING),
-  ...folders('runtime/modules runtime/offload runtime/watchdog runtime/threads runtime/hub', ANYTHING),
+  ...folders('runtime/modules runtime/offload runtime/watchdog runtime/store runtime/threads runtime/hub', ANYTHING),
   ...folders('api hosting', NOTHING),
+  room('index', /^packages\/actors\/src\/persistent\/index\.ts$/, ANYTHING),
+  ...folders('persistent', NOTHING, true),
   ...folders('system http', ANYTHING),
   room('index', /^packages\/actors\/src\/[\w-]+\.ts$/, ANYTHING),
   ...folders('metrics nats inspect command', ANYTHING),
@@ -243,9 +245,10 @@ export function packagesMeetByName(tree: Tree): string[] {
       const target = isRelative(specifier) ? resolved(path, specifier) : undefined
       const isTheirs = home === 'test' && target?.includes('/test/fixtures/') === true
       const leaves = target !== undefined && homeOf(target) !== home && !isTheirs
-      const deep = /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|dashboard|mergeable)$)/.test(
-        specifier,
-      )
+      const deep =
+        /^@troupe\/\w+\/(?!(testing|hosting|http|client|react|metrics|nats|dashboard|persistent|mergeable)$)/.test(
+          specifier,
+        )
       if (leaves || deep) broken.push(`${path} imports ${specifier}: import the package by its public name`)
     }
   }

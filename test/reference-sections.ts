@@ -458,6 +458,7 @@ const testing: Package = {
         'simulateNodes',
         'NodesOptions',
         'SimulatedNodes',
+        'SimulatedStore',
         'probe',
         'Probe',
       ],
@@ -515,9 +516,22 @@ const overNats: Package = {
   ],
 }
 
+const persistence: Package = {
+  of: 'actors/persistent',
+  sections: [
+    {
+      title: 'Stores',
+      text: 'From `@troupe/actors/persistent`. The guide is [stores.md](stores.md).',
+      whole: ['sqlite', 'postgres', 'PostgresOptions', 'StoreHealth'],
+      rows: ['StoreDescription', 'postgresSchema', 'backupStore', 'copyStore', 'CopyResult'],
+    },
+  ],
+}
+
 /** `@troupe/actors/hosting` is for authors of packages: docs/hosting.md is its reference, too. */
 export const packages: readonly Package[] = [
   actors,
+  persistence,
   overNats,
   http,
   client,

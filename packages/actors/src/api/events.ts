@@ -1,6 +1,7 @@
 // The events that a system emits, by name: `system.on('deadLetter', …)`.
 //
 // Invariant: each event is plain data, and names the actor, thread or node that it concerns.
+import type { StoreHealth } from '../store/health.ts'
 import type { DeadLetter } from '../core/actors/dead-letters.ts'
 import type { ActorId } from '../core/errors.ts'
 import type { MemberState } from '../core/membership/events.ts'
@@ -90,6 +91,16 @@ export interface Events {
    * names.
    */
   groupChanged: { group: string; leader: string | undefined; voters: readonly string[] }
+  /**
+   * The store of persistent actors has opened, become slow, gone down or recovered (docs/stores.md). `error` says why it
+   * is down.
+   */
+  storeChanged: { from: StoreHealth['state']; to: StoreHealth['state']; location: string; error: string | undefined }
+  /**
+   * The store has lost commits that it had confirmed, as when a backup is restored or a lagging replica takes over. This
+   * node's persistent actors load their state again.
+   */
+  storeRewound: { location: string }
   /** A handler has called `ctx.log`. `trace` is set if its message belongs to a distributed trace (docs/metrics.md). */
   log: {
     actor: ActorId

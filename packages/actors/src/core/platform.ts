@@ -156,6 +156,33 @@ export interface Platform {
    * it.
    */
   emptyVault(thread: number): void
+  /** The connection to the store of persistent actors, if the system has one. */
+  readonly store?: StoreConnection | undefined
+}
+
+/** One thread's connection to its node's store (store/service.ts). The first call opens the store. */
+export interface StoreConnection {
+  /** How many batches of commits the thread may have in flight. */
+  readonly lanes: number
+  /** True if the store is the default one in the node's `dataDir`, because the program has named none. */
+  readonly isInDataDir: boolean
+  /** Makes one attempt at a call. Arguments and results are plain data. */
+  call(name: string, args: readonly unknown[]): Promise<unknown>
+  /** Called when any thread of the node finds that the store has lost confirmed commits. */
+  onRewound: () => void
+  /** Returns a string that no other thread or process ever gets. */
+  uniqueId(): string
+  /** Calls `run` after the current work, as `setImmediate` does. */
+  defer(run: () => void): void
+}
+
+/** A node's answer to another one that compares their stores. These names are part of the protocol between nodes. */
+export interface StoreIdentity {
+  /** Undefined for the store of a `dataDir` that nobody has created. */
+  readonly id: string | undefined
+  readonly location: string
+  /** True if the node has found that it shares the store with the others, and runs persistent actors on it. */
+  readonly isInUse: boolean
 }
 
 /** The addresses at which a thread accepts direct connections, and a key that is valid for one connection. */

@@ -46,6 +46,7 @@ const EVENTS: Readonly<Record<keyof Events, true>> = {
   ...{ threadLost: true, threadReplaced: true, threadNotReplaced: true, threadBlocked: true },
   ...{ threadFull: true, threadStuck: true, nodeChanged: true, majority: true, minority: true, expelled: true },
   ...{ linkFailed: true, nameLost: true, groupChanged: true, log: true },
+  ...{ storeChanged: true, storeRewound: true },
 }
 
 /**

@@ -29,6 +29,8 @@ export const WAKE_GRACE_MS = 2_000
 export const EMPTY_KEY_RETENTION_MS = 86_400_000
 /** How long the store remembers a writer's last batch, in order to recognize a retry of it. */
 export const WRITER_RETENTION_MS: number = 7 * 86_400_000
+/** How long the outcome of a call with an idempotency key is kept, so that a repeated call gets the same answer. */
+export const RECEIPT_RETENTION_MS: number = 7 * 86_400_000
 /** The maximum number of messages of each kind that one read of an inbox returns. */
 export const MAX_INBOX_MESSAGES = 100
 /** The maximum number of receipts (stored outcomes of idempotent calls) that are loaded when an actor is activated. */

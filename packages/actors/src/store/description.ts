@@ -47,6 +47,9 @@ export interface PostgresOptions {
   readonly migrate?: boolean | undefined
 }
 
+/** The name of the store in a `dataDir`. */
+export const STORE_FILE = 'store.sqlite'
+
 const MAX_LANES = 16
 const MAX_TIMEOUT_MS = 3_600_000
 const OPTIONS = ['schema', 'lanes', 'timeout', 'migrate']

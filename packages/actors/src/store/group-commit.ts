@@ -196,15 +196,18 @@ export class GroupCommit {
     return new Promise(resolve => this.#drainWaiters.push(resolve))
   }
 
-  /** Fails all pending and future operations. The store itself stays open. */
-  close(): void {
+  /** Fails all pending and future operations, and returns how many commits it has failed. The store stays open. */
+  close(): number {
+    let commits = 0
     this.#isClosed = true
     for (const end of this.#pauses) end()
     for (const lane of this.#lanes) {
+      commits += lane.underWay.filter(({ operation, done }) => operation.kind === 'commit' && done).length
       for (const entry of lane.underWay) this.#settle(entry, entry.isSent ? CUT_OFF : CLOSED)
-      this.#failQueue(lane)
+      commits += this.#failQueue(lane)
     }
     this.#wakeDrainWaiters()
+    return commits
   }
 
   async #run(lane: Lane): Promise<void> {
@@ -318,10 +321,15 @@ export class GroupCommit {
     for (const entry of entries) this.#settle(entry, outcome)
   }
 
-  #failQueue(lane: Lane): void {
+  /** Fails the operations that wait in a lane, and returns how many of them are commits. */
+  #failQueue(lane: Lane): number {
+    let commits = 0
     for (const { make, done } of lane.queue.splice(0)) {
-      if (this.#guarded(make) !== undefined) this.#guarded(() => done(CLOSED))
+      const operation = this.#guarded(make)
+      if (operation?.kind === 'commit') commits++
+      if (operation !== undefined) this.#guarded(() => done(CLOSED))
     }
+    return commits
   }
 
   #wakeDrainWaiters(): void {

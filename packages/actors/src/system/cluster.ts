@@ -10,6 +10,7 @@ import type { MemberState } from '../core/membership/events.ts'
 import { SystemClosed, TroupeError } from '../core/errors.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
 import type { HubNotification, HubCommand, Unconfirmed } from '../core/peers/node-settings.ts'
+import type { StoreHealth } from '../store/health.ts'
 
 /** A node of the cluster, as this node sees it. */
 export interface Member {
@@ -41,6 +42,11 @@ export interface Health {
    * back.
    */
   readonly groupsWithoutMajority?: readonly string[]
+  /**
+   * The health of the store of persistent actors (docs/stores.md). Absent until this node needs its store. While its
+   * `state` is `'down'`, their writes wait.
+   */
+  readonly store?: StoreHealth
 }
 
 /** The cluster operations of a system. */

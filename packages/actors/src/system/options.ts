@@ -2,7 +2,7 @@
 //
 // Invariant: options that pass work on this machine, as far as that can be known before the system starts.
 import { availableParallelism } from 'node:os'
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { checkOptionKeys } from '../core/behaviors/definition.ts'
 import { type BalanceOptions, balanceSettings } from '../core/balance/rounds.ts'
 import { InvalidCall, describeValue } from '../core/errors.ts'
@@ -10,6 +10,7 @@ import { defaultLimits, type SystemLimits } from '../core/platform.ts'
 import { socketsOf } from '../runtime/net/socket-path.ts'
 import type { ResourceLimits } from '../runtime/threads/workers.ts'
 import type { WatchLimits } from '../runtime/watchdog/watch.ts'
+import { postgres, sqlite, STORE_FILE, type StoreDescription } from '../store/description.ts'
 import { type NodeOptions, nodeSettings, type UnresolvedNodeSettings } from './node-options.ts'
 import { checkedTracing, type Tracing } from './tracing.ts'
 
@@ -144,11 +145,18 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
   /** Makes this process a node of a cluster (docs/nodes.md). @default no cluster */
   node?: NodeOptions
   /**
-   * The folder in which this node keeps the data of its replicated actors, and the addresses of the other nodes, so
-   * that it finds both after a restart (docs/replicated.md). Needs `node`.
+   * The folder for data that outlives the process. Without `store`, it holds persistent actors in the file
+   * `store.sqlite`, which is created on first need (docs/stores.md). A node also keeps its replicated actors there, and
+   * the addresses of the other nodes (docs/replicated.md).
    * @default nothing is kept on disk
    */
   dataDir?: string
+  /**
+   * The database of persistent actors: `postgres(url)` or `sqlite(path)` of `@troupe/actors/persistent`. All nodes of a
+   * cluster need the same one (docs/stores.md).
+   * @default SQLite in `dataDir`
+   */
+  store?: StoreDescription | undefined
   /**
    * Memory limits for each host thread, as `new Worker` of Node.js takes them. Buffers do not count.
    * @default those of Node.js
@@ -162,9 +170,16 @@ export interface SystemOptions extends ThreadOptions, LimitOptions {
   endWhileInspected?: boolean
 }
 
+export interface StoreSettings {
+  readonly description: StoreDescription
+  /** True if the program has named no store, so that this is the file in its `dataDir`. */
+  readonly isInDataDir: boolean
+}
+
 export interface SystemSettings {
   node: UnresolvedNodeSettings | undefined
   dataDir: string | undefined
+  store: StoreSettings | undefined
   threads: number
   limits: SystemLimits
   balance: ReturnType<typeof balanceSettings>
@@ -180,6 +195,7 @@ const OPTIONS = [
   'tracing',
   'node',
   'dataDir',
+  'store',
   'resourceLimits',
   'endWhileInspected',
   ...threadOptions,
@@ -199,9 +215,11 @@ export function checkSystemOptions(options: SystemOptions): SystemSettings {
   const rules = checkThreadOptions('createSystem', options)
   const endWhileInspected = checkFlag('createSystem', 'endWhileInspected', options.endWhileInspected, false)
   const node = options.node && nodeSettings(options.node, Date.now(), socketsOf)
+  const dataDir = checkDataDir(options)
   return {
     node,
-    dataDir: checkDataDir(options),
+    dataDir,
+    store: checkStore(options.store, dataDir),
     threads,
     limits,
     balance,
@@ -220,10 +238,20 @@ function defaultThreads(isEager: boolean): number {
   return isEager ? availableParallelism() : Math.max(1, availableParallelism() - 1)
 }
 
-function checkDataDir({ dataDir, node }: SystemOptions): string | undefined {
+function checkDataDir({ dataDir }: SystemOptions): string | undefined {
   if (dataDir === undefined) return undefined
   if (typeof dataDir !== 'string' || dataDir === '')
     throw new InvalidCall(`createSystem: dataDir is ${describeValue(dataDir)}; it must be the path of a folder`)
-  if (node === undefined) throw new InvalidCall(`createSystem: dataDir needs a node: add node: { name: … }`)
   return resolve(dataDir)
+}
+
+/** Validates the description again, as a program may have written it by hand. No error quotes it: it may be a URL. */
+function checkStore(store: StoreDescription | undefined, dataDir: string | undefined): StoreSettings | undefined {
+  if (store === undefined)
+    return dataDir === undefined ? undefined : { description: sqlite(join(dataDir, STORE_FILE)), isInDataDir: true }
+  if (store?.kind === 'sqlite') return { description: sqlite(resolve(sqlite(store.path).path)), isInDataDir: false }
+  if (store?.kind !== 'postgres')
+    throw new InvalidCall("createSystem: store must be postgres(url) or sqlite(path), from '@troupe/actors/persistent'")
+  const { kind: _, url, ...rest } = store
+  return { description: postgres(url, rest), isInDataDir: false }
 }

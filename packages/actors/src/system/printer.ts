@@ -70,6 +70,10 @@ export class Printer {
       }
       case 'quarantined':
         return console.error(quarantinedLine(data as Events['quarantined']))
+      case 'storeChanged':
+        return printStoreChange(data as Events['storeChanged'])
+      case 'storeRewound':
+        return console.error(rewoundLine(data as Events['storeRewound']))
       case 'moved':
       case 'revived':
       case 'restarted':
@@ -154,6 +158,15 @@ function printClusterEvent(event: ClusterEventName, data: unknown): void {
     default:
       return assertNever(event)
   }
+}
+function printStoreChange({ from, to, location, error }: Events['storeChanged']): void {
+  // The error comes from a server, and may quote a key.
+  if (to === 'down') console.error(`the store is down, and writes wait for it: ${escapeControls(error ?? location)}`)
+  else if (to === 'slow') console.error(`the store at ${location} is slow: calls take over a second`)
+  else if (from !== 'opening') console.error(`the store at ${location} is up again`)
+}
+function rewoundLine({ location }: Events['storeRewound']): string {
+  return `the store at ${location} has lost commits that it had confirmed, as after a restore or a failover to a lagging replica; persistent actors load their state again`
 }
 function fullLine({ thread, heap }: Events['threadFull']): string {
   return `the heap of thread ${thread} is ${Math.round(heap * 100)} % full: it takes no new actors while another thread has room`

@@ -2,8 +2,8 @@
 //
 // Invariants:
 // - An open system keeps the process alive, and a closed one leaves no handle open.
-// - Closing goes in this order: refuse new actors, stop all actors on all threads, reject pending asks, end the
-//   threads.
+// - Closing goes in this order: refuse new actors, stop all actors on all threads, wait for their commits, reject
+//   pending asks, end the threads, close the store.
 import { availableParallelism } from 'node:os'
 import { setImmediate } from 'node:timers' // Imported, so that a test's fake timers do not replace it.
 import { EventEmitter } from 'eventemitter3'
@@ -45,6 +45,8 @@ import type { AnyRef } from '../api/ref.ts'
 import { MAJORITY_REPORT, type MajorityReport } from '../hosting/group-majority.ts'
 import { Gateways, gateways } from './gateways.ts'
 import { GroupHealth } from './group-health.ts'
+import type { NodeStore } from './node-store.ts'
+import { drainStore } from './store-close.ts'
 import { type RemoteCluster, remoteCluster } from './remote.ts'
 import { type SystemSettings, checkSystemOptions, type SystemOptions } from './options.ts'
 import { coreMaker, FLUSH_SPANS_WITHIN_MS, type MakeCore } from './tracing.ts'
@@ -123,7 +125,7 @@ const THREAD_EXIT_TIMEOUT_MS = 1_000
 /** Implements `createSystem`, except on the worker threads that a system starts for its actors. */
 export async function startSystem(options: SystemOptions): Promise<System> {
   const within = options.node?.within ?? JOIN_TIMEOUT_MS
-  const until = performance.now() + within
+  let until = performance.now() + within
   for (;;) {
     const settings = checkSystemOptions(options)
     if (settings.threads > 0 || settings.node !== undefined) assertNotBundled('createSystem')
@@ -132,7 +134,13 @@ export async function startSystem(options: SystemOptions): Promise<System> {
     const makeCore = await coreMaker(settings.tracing?.module)
     const openPaths = await loadPathOpener(settings.node && { reach: settings.node.paths })
     const prepared = options.node && (await (await import('./recovery.ts')).prepareNode(options.node, settings.dataDir))
-    const system = new LocalSystem(settings, makeCore, hosts?.HostThreads, openPaths)
+    const stores = settings.store && (await import('./node-store.ts'))
+    const system = new LocalSystem(settings, makeCore, hosts?.HostThreads, openPaths, stores?.NodeStore)
+    if (settings.store?.isInDataDir === false) {
+      const startedAt = performance.now()
+      await system.openStore()
+      until += performance.now() - startedAt
+    }
     if (settings.node === undefined) return system as unknown as System
     const { HubThread } = await import('../runtime/hub/thread.ts')
     // A node that is declared down before it becomes a member retries with a new incarnation.
@@ -155,6 +163,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
   readonly #core: Core
   readonly #platform: NodePlatform
   readonly #hosts: HostThreads | undefined
+  readonly #store: NodeStore | undefined
   readonly #wakePorts = new WakePorts()
   readonly #rollout: Rollout
   readonly #deps: SharedSystem
@@ -171,6 +180,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     makeCore: MakeCore,
     Hosts: typeof HostThreads | undefined,
     openPaths: OpenPaths | undefined,
+    Store?: typeof NodeStore,
   ) {
     super()
     const { threads, limits, node, dataDir } = settings
@@ -190,9 +200,11 @@ class LocalSystem extends SystemScope implements Methods<System> {
     this.#deps = parts
     this.#settings = settings
     this.#makeCore = makeCore
+    this.#store = Store && new Store(settings.store!, threads, (event, data) => this.#emit(event, data))
     // Start the threads first, so that they load in parallel with the rest of the setup.
     this.#hosts = Hosts && this.#startHosts(Hosts, settings, parts)
     this.#platform = new NodePlatform(parts, 0, (event, data) => this.#emit(event, data), openPaths)
+    this.#platform.store = this.#store
     this.#core = makeCore(this.#platform, limits)
     this.#endListening = onStrayRejection(reason => this.#takeRejection(reason))
     this.#platform.start(this.#core, this.#wakePorts)
@@ -214,7 +226,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       memory: new SharedMemory(parts.memory!),
       task: { parts, limits, coreFrom: tracing?.module },
       quarantined: () => quarantine.all,
-      pool: { url, count, resourceLimits, wakePorts: this.#wakePorts },
+      pool: { url, count, resourceLimits, wakePorts: this.#wakePorts, store: this.#store },
       rules,
       events: {
         lost: (thread, error, turn) => {
@@ -240,6 +252,20 @@ class LocalSystem extends SystemScope implements Methods<System> {
     platform.onReplacement = (lost, replacement) => core.setReplacement(lost, replacement)
     platform.onChange = () => hosts.handleTableChange()
     if (balance !== undefined) startBalancing(core, balance)
+  }
+
+  /** Opens the store that the program has named. Closes the system if that fails. */
+  async openStore(): Promise<void> {
+    // The program cannot listen yet, and learns of a failure from the error. A short outage stays in `lastError`.
+    const ignore = (): void => {}
+    this.on('storeChanged', ignore)
+    try {
+      await this.#store!.open(this.#core)
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+    this.off('storeChanged', ignore)
   }
 
   /**
@@ -268,7 +294,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
       const tls = source && (await (await import('../runtime/hub/certificates.ts')).certificatesOf(source))
       const task = { parts: this.#deps, settings: { ...settings, tls } }
       const isMember = await this.#cluster.join(events => new Hub(task, events, source), within, remainingMs)
-      if (!isMember) await this.close()
+      await (isMember ? this.#compareStores() : this.close())
       return isMember
     } catch (error) {
       await this.close()
@@ -276,6 +302,15 @@ class LocalSystem extends SystemScope implements Methods<System> {
     } finally {
       // Deliver the buffered events only after the program has had the chance to add listeners.
       setImmediate(() => this.#announcements.open())
+    }
+  }
+  /** Leaves the cluster, and rejects, if it uses another store than this node has opened. */
+  async #compareStores(): Promise<void> {
+    try {
+      await this.#store?.compare(this.#core)
+    } catch (error) {
+      await this.leave({ deadline: HANDOFF_DRAIN_TIMEOUT_MS }).catch(() => {})
+      throw error
     }
   }
   /**
@@ -286,7 +321,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     if (join.length === 0 && this.#settings.node!.over === undefined) throw new NodeRefused('no other node is known')
     const overrides = { incarnation: Date.now(), listen: [], advertise: [], paths: undefined }
     const node = { ...this.#settings.node!, ...overrides, join }
-    const settings = { ...this.#settings, threads: 0, dataDir: undefined, node }
+    const settings = { ...this.#settings, threads: 0, dataDir: undefined, store: undefined, node }
     const system = new LocalSystem(settings, this.#makeCore, undefined, undefined)
     for (const event of SUPPRESSED_EVENTS) system.on(event, () => {})
     if (!(await system.join(Hub, node, JOIN_TIMEOUT_MS, JOIN_TIMEOUT_MS)))
@@ -327,7 +362,8 @@ class LocalSystem extends SystemScope implements Methods<System> {
     const isClosing = this.#closing !== undefined
     const health = this.#cluster?.health(isClosing) ?? standaloneHealth(this.#core, isClosing)
     const groupsWithoutMajority = isClosing ? [] : this.#groupHealth.withoutMajority(performance.now())
-    return groupsWithoutMajority.length === 0 ? health : { ...health, groupsWithoutMajority }
+    const store = this.#store?.health
+    return { ...health, ...(groupsWithoutMajority.length > 0 && { groupsWithoutMajority }), ...(store && { store }) }
   }
 
   async [links](): ReturnType<Linked[typeof links]> {
@@ -372,11 +408,13 @@ class LocalSystem extends SystemScope implements Methods<System> {
   async #close(options: CloseOptions): Promise<void> {
     const core = this.#core
     const hosts = this.#hosts
+    const until = options.deadline === undefined ? undefined : core.platform.now() + options.deadline
     for (const closed of this.#onClose) closed()
     const answered = Array.from(this[gateways].endpoints, endpoint => endpoint.close())
     hosts?.close()
     // A thread that a handler blocks does not reply. It is terminated below in any case.
-    const incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)
+    let incomplete = await stopActors(core, hosts?.living ?? [], thread => hosts!.hooksOn(thread), options)
+    if (this.#store !== undefined) incomplete = await drainStore(core, hosts?.living ?? [], until, incomplete)
     rejectAsks(core)
     await core.offloads.close()
     hosts?.expectEnd()
@@ -386,7 +424,7 @@ class LocalSystem extends SystemScope implements Methods<System> {
     for (const thread of hosts?.all ?? []) core.lostThread(thread)
     await Promise.all(answered)
     this.#platform.part()
-    await this.#cluster?.close()
+    await Promise.all([this.#cluster?.close(), this.#store?.close()])
     core.deadLetters.publish()
     core.isClosed = true
     this.#platform.close()

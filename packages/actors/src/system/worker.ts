@@ -20,9 +20,11 @@ export async function host({
   limits,
   coreFrom,
   wakePort,
+  store,
 }: HostTask): Promise<void> {
   const makeCore = await coreMaker(coreFrom)
   const platform = new NodePlatform(parts, thread, undefined, await loadPathOpener(parts.node))
+  platform.store = store && new (await import('../runtime/store/port-connection.ts')).PortConnection(store)
   const core = makeCore(platform, limits)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   const inOrder = await new Promise<boolean>(done => {

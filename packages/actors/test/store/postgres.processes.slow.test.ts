@@ -33,7 +33,7 @@ async function open(url: string, options: PostgresOptions = {}): Promise<StateSt
 async function counter(store: StateStore) {
   const events: StoreEvent[] = []
   const commits = new GroupCommit(store, realPlatform, { lanes: 1, onEvent: event => events.push(event) })
-  onTestFinished(() => commits.close())
+  onTestFinished(() => void commits.close())
   const { epoch } = (await commits.send(commitOf(a, 0, { state: '0' }))) as { epoch: number }
   let count = 0
   const step = async (): Promise<string> => {

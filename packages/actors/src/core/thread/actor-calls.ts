@@ -159,6 +159,10 @@ const calls = {
   balance: byNode((core, notice: BalanceNotice) => receiveNotice(core, notice)),
   ...stallCalls,
   hasEnded: byAll(['ref'], (core, [ref]: [ActorRef]) => hasStopped(cellOf(core, ref))),
+  /** To a node's main thread: names its store, if it has one (store/same-store.ts). */
+  identifyStore: byAll(['flag'], (core, args: [withDataDir: boolean]) => core.platform.store?.call('identify', args)),
+  /** At the system's close: waits up to `ms` for the thread's commits, and returns how many are unconfirmed. */
+  closeStore: byNode((core, [ms]: [number]) => core.storeClient?.close(ms)),
 }
 export type CallName = keyof typeof calls
 export const callNames: readonly string[] = Object.keys(calls)

@@ -38,6 +38,8 @@ export type CallSchema =
 
 /** The services of the receiving thread that the handlers of internal RPCs between threads may use. */
 export interface CalledThread extends BalanceThread {
+  /** This thread's client of the store of persistent actors (store/client.ts), once an actor has needed it. */
+  readonly storeClient: { close(ms: number): Promise<number> } | undefined
   readonly calls: BalanceThread['calls'] & {
     childLost(parent: Address, child: Address): void
     endedOn(thread: number, watcher: Cell, how: Ended): void

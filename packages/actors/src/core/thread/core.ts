@@ -10,6 +10,7 @@ import { handlerIn } from '../behaviors/built-in.ts'
 import { Behaviors, Upgrades } from '../behaviors/registry.ts'
 import { ActorCalls } from './actor-calls.ts'
 import type { BalanceThread } from '../balance/thread.ts'
+import type { CalledThread } from './call-schemas.ts'
 import { Channels } from '../channels/channels.ts'
 import { Context } from '../context/context.ts'
 import { Checkpoints } from '../failover/checkpoints.ts'
@@ -102,6 +103,7 @@ export class Core extends Messaging implements BalanceThread {
   readonly upgrades = new Upgrades(this)
   readonly lastHandoffs = new Map<string, LastHandoff>()
   readonly deadLetters: DeadLetters
+  storeClient: CalledThread['storeClient'] = undefined
   readonly #systems = new Map<number, Address>()
   readonly #mailboxes: Mailbox[] = []
   readonly #large: Mailbox[] = []

@@ -19,11 +19,16 @@ const MONOREPO_NAME = 'troupe'
 // Not `typeof require`: bundlers inject a `require` into modules.
 export const isRequired = typeof __filename === 'string'
 
-/** Throws a TroupeError with the code `bundled` if no thread can be started. `call` names the API that needs one. */
-export function assertNotBundled(call: string): void {
+/** True if this package is part of the program's bundle, and so can start no thread. */
+export function isBundled(): boolean {
   // A CommonJS bundle has no import.meta.
   const name = typeof import.meta.url === 'string' ? packageAbove(workerEntryUrl()) : undefined
-  if (name === NAME || name === MONOREPO_NAME) return
+  return name !== NAME && name !== MONOREPO_NAME
+}
+
+/** Throws a TroupeError with the code `bundled` if no thread can be started. `call` names the API that needs one. */
+export function assertNotBundled(call: string): void {
+  if (!isBundled()) return
   throw new TroupeError(
     'bundled',
     `${call}: ${NAME} is bundled into the program, and cannot start threads without files of its own: mark ${NAME} as external in your bundler, and install it where the program runs. (createSystem({ threads: 0 }) works without.)`,

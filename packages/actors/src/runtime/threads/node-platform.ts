@@ -12,7 +12,13 @@ import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { ServedThread, ThreadPlatform } from '../../core/thread/platform.ts'
 import { HUB } from '../../core/peers/thread-ids.ts'
 import { systemSerializers } from '../../core/thread/serializers.ts'
-import { FIRST_REMOTE_THREAD, type LocalNode, type PathAnswer, type VaultRecord } from '../../core/platform.ts'
+import {
+  FIRST_REMOTE_THREAD,
+  type LocalNode,
+  type PathAnswer,
+  type StoreConnection,
+  type VaultRecord,
+} from '../../core/platform.ts'
 import './bare-clock.ts'
 import { Clock } from './clock.ts'
 import { Codec } from '../codec/codec.ts'
@@ -67,6 +73,7 @@ export class NodePlatform implements ThreadPlatform {
   readonly vault: VaultWriter | undefined
   readonly #vaults: readonly (SharedArrayBuffer | undefined)[]
   codec!: Codec
+  store: StoreConnection | undefined
   readonly offloading: PoolOffloading
   readonly lanes: Lanes | undefined
   readonly past: ReadonlySet<number>

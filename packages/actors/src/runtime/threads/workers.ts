@@ -9,6 +9,7 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import type { WakePorts } from '../lanes/wake-ports.ts'
 import { hostMark } from '../modules/host-mark.ts'
 import { TaskWorker } from '../offload/task-worker.ts'
+import type { StoreAccess } from '../store/port-connection.ts'
 import type { SharedSystem } from './shared-system.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import type { Upgrade } from '../../core/behaviors/registry.ts'
@@ -27,6 +28,8 @@ export interface ThreadPoolOptions {
   readonly resourceLimits: ResourceLimits | undefined
   /** The ports by which the main thread wakes workers. The pool adds one for each thread that it starts. */
   readonly wakePorts?: WakePorts
+  /** The system's store, if it has one. The pool connects each thread that it starts. */
+  readonly store?: { access(): StoreAccess } | undefined
 }
 
 /** The start-up data of a worker thread that runs actors. */
@@ -44,6 +47,8 @@ export interface HostTask {
   readonly coreFrom?: string | undefined
   /** The port through which this thread and the main thread wake each other. The pool sets it. */
   readonly wakePort?: MessagePort
+  /** The thread's access to the system's store, if it has one. The pool sets it. */
+  readonly store?: StoreAccess | undefined
 }
 
 /** A worker that has not exited this many ms after its termination is considered stuck in a native call. */
@@ -72,7 +77,8 @@ export class ThreadPool {
     const host = new TaskWorker({ url, name: 'host', resourceLimits, workerData: hostMark, idle: Infinity })
     const { port1, port2: wakePort } = new MessageChannel()
     wakePorts?.add(task.thread, port1)
-    const ended = host.run({ ...task, wakePort }, [wakePort]).then(
+    const store = this.#options.store?.access()
+    const ended = host.run({ ...task, wakePort, store }, store ? [wakePort, store.control] : [wakePort]).then(
       () => new Error('it ended by itself'),
       (error: unknown) => error,
     )

@@ -14,6 +14,7 @@ import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { type LinkLimits, SimLink } from './link.ts'
 import { SimPipes } from './pipe.ts'
 import { SimNode } from './node.ts'
+import { SimDatabase } from './store.ts'
 import type { SimThread } from './thread.ts'
 import { SimulationFailed } from './simulation.ts'
 import type { WorldOptions } from './world.ts'
@@ -49,12 +50,15 @@ const LINGER_MS = 500
 export class SimCluster {
   readonly scheduler: SimScheduler
   readonly nodes: SimNode[] = []
+  readonly database: SimDatabase
   readonly #options: SimClusterOptions
   #registryNode = ''
 
   constructor(scheduler: SimScheduler, options: SimClusterOptions) {
     this.scheduler = scheduler
-    this.#options = options.paths ? { ...options, pipes: new SimPipes(scheduler, options.paths !== true) } : options
+    this.database = new SimDatabase(scheduler)
+    const pipes = options.paths ? new SimPipes(scheduler, options.paths !== true) : options.pipes
+    this.#options = { ...options, pipes, database: this.database }
     for (const count of options.counts) this.#add(count)
   }
   /** Adds a node, by default named a, b, …, z, a1, b1, …. A name that returns gets a new incarnation. */
@@ -62,6 +66,7 @@ export class SimCluster {
     const incarnation = 1 + this.nodes.filter(node => node.name === name).length
     const node = new SimNode(this.scheduler, `${name}~${incarnation}`, this.nodes.length, count, this.#options)
     for (const other of this.members) this.#link(node, other)
+    node.world.store.halt = () => this.kill(node)
     node.hub.onThread = () => {
       this.#resendMembers(node)
       this.#announce(node)

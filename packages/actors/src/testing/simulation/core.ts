@@ -16,11 +16,12 @@ import { Core } from '../../core/thread/core.ts'
 import { GoContext } from '../../core/context/go-context.ts'
 import type { GoroutineValue } from '../../core/context/goroutine.ts'
 import { Names } from '../../core/cluster/names.ts'
+import { SystemClosed } from '../../core/errors.ts'
 import type { SystemLimits } from '../../core/platform.ts'
 import { Spawning, type SpawnOptions } from '../../core/context/spawn.ts'
 import type { Turn } from '../../core/turns/turn.ts'
 import type { SimThread } from './thread.ts'
-import { WaitScope, trackWait, within } from './waiting.ts'
+import { currentScope, WaitScope, trackWait, within } from './waiting.ts'
 
 export class SimCore extends Core {
   override readonly names: Names
@@ -32,6 +33,9 @@ export class SimCore extends Core {
     this.spawning = new SimSpawning(this, thread.world.behaviors)
   }
   override ask(ref: ActorRef, method: number, name: string, shape: number, argument: unknown): Promise<unknown> {
+    // The test stands outside a process that has crashed, and must not wait for it.
+    if (this.isClosed && (this.platform as SimThread).state === 'lost' && currentScope()?.cell === undefined)
+      return Promise.reject(new SystemClosed(`${name}: the simulated process has crashed`, { ran: 'no' }))
     return trackWait(`${ref.id}.${name}`, super.ask(ref, method, name, shape, argument))
   }
   override noted<T>(promise: Promise<T>, what: string): Promise<T> {

@@ -10,6 +10,7 @@ import { isNodeName } from '../../core/links/handshake-messages.ts'
 import { runCluster, type SimCluster } from './cluster.ts'
 import type { SimNode } from './node.ts'
 import { checkSimulationOptions, type Simulation, type SimulationOptions } from './simulation.ts'
+import type { SimulatedStore } from './store.ts'
 
 /** The options of `simulateNodes`. It also takes those of `simulate`, except `balance`. */
 export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
@@ -24,6 +25,8 @@ export interface NodesOptions extends Omit<SimulationOptions, 'balance'> {
 export interface SimulatedNodes {
   /** The names of all nodes, including those that have ended. */
   readonly names: readonly string[]
+  /** The store that all nodes share. Its faults affect them all. */
+  readonly store: SimulatedStore
   /** The system of this node. */
   system(name: string): Simulation
   /**
@@ -48,6 +51,11 @@ export interface SimulatedNodes {
    * member. Throws InvalidCall while a node of that name runs.
    */
   join(name: string, options?: { threads?: number }): Promise<Simulation>
+  /**
+   * Ends all nodes at once, as a power cut does, and starts each name again on the same store. Open asks of the test
+   * reject with SystemClosed. Resolves when all nodes are members.
+   */
+  restart(): Promise<void>
 }
 
 /** The number of unacknowledged bytes that a link accepts before it applies backpressure. */
@@ -86,6 +94,7 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
     get names() {
       return names()
     },
+    store: cluster.database.faults,
     system: name => of(name).system,
     cut: (from, to) => cluster.cut(of(from), of(to)),
     mend: (from, to) => cluster.mend(of(from), of(to)),
@@ -105,6 +114,10 @@ function toPublicApi(cluster: SimCluster, count: number): SimulatedNodes {
       if (names().includes(name) && of(name).status !== 'over')
         throw new InvalidCall(`there is a simulated node '${name}' already`)
       return (await cluster.join(threadCount, name)).system
+    },
+    async restart() {
+      for (const { system } of cluster.nodes) system.crash()
+      for (const name of names()) await cluster.join(of(name).world.count, name)
     },
   }
 }

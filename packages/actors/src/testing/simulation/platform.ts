@@ -6,7 +6,7 @@
 // - `now` returns the clock of the thread's node. All calls to the world use the scheduler's time.
 import type { BehaviorValue, Source } from '../../core/behaviors/definition.ts'
 import type { Offloading } from '../../core/offload/queue.ts'
-import type { LocalNode, SimulatedTime, Symbols, VaultRecord } from '../../core/platform.ts'
+import type { LocalNode, SimulatedTime, StoreConnection, Symbols, VaultRecord } from '../../core/platform.ts'
 import type { Codec } from '../../runtime/codec/codec.ts'
 import type { SimCore } from './core.ts'
 import type { SimThread } from './thread.ts'
@@ -84,7 +84,7 @@ export abstract class SimPlatform {
     now: () => this.now(),
     after: (ms, run) => this.world.scheduler.timer(ms, this.self, run),
     sleep: ms => this.world.scheduler.sleep(ms),
-    id: () => `${this.world.node?.id ?? ''}/${this.thread}.${++this.#ids}`,
+    id: () => `${this.world.node?.id ?? this.world.restartLabel}/${this.thread}.${++this.#ids}`,
   }
   /**
    * The number of channel operations before a goroutine yields. It is random, so that goroutines interleave in many
@@ -105,6 +105,9 @@ export abstract class SimPlatform {
   watch(): void {}
   get offloading(): Offloading {
     return this.world.offloading
+  }
+  get store(): StoreConnection {
+    return this.world.store.connectionOf(this.self)
   }
   get claims(): Int32Array {
     return this.world.claims

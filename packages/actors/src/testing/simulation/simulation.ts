@@ -27,17 +27,19 @@ import type { Methods, System } from '../../system/system.ts'
 import { SimScheduler, type SimSchedulerOptions } from './scheduler.ts'
 import { Gateways, gateways } from '../../system/gateways.ts'
 import { type Health, standaloneHealth } from '../../system/cluster.ts'
+import { drainStore } from '../../system/store-close.ts'
+import { SimDatabase, type SimulatedStore } from './store.ts'
 import type { SimThread } from './thread.ts'
 import { trackWait } from './waiting.ts'
 import { World, type WorldOptions } from './world.ts'
 
 /**
  * The options of `simulate`. It also takes those of `createSystem`, except `resourceLimits`, `endWhileInspected`,
- * `node` and `dataDir`.
+ * `node`, `dataDir` and `store`.
  */
 export interface SimulationOptions extends Omit<
   SystemOptions,
-  'resourceLimits' | 'endWhileInspected' | 'node' | 'dataDir'
+  'resourceLimits' | 'endWhileInspected' | 'node' | 'dataDir' | 'store'
 > {
   /**
    * The longest virtual time that a message to another thread, or a pause of a thread, takes, in ms. Most take far
@@ -75,6 +77,15 @@ export interface Simulation extends System {
    * unaffected.
    */
   jumpClock(ms: number): void
+  /** The store of the persistent actors, which is in memory, and fails on request. */
+  readonly store: SimulatedStore
+  /** Ends the whole process at once, as `kill -9` does. Open asks of the test reject with SystemClosed. */
+  crash(): void
+  /**
+   * Starts the process again on the same store and clock, and returns its new system, which has no actors and no
+   * listeners. This one crashes first, unless it has crashed or is closed. For nodes, use `cluster.join`.
+   */
+  restart(): Simulation
 }
 
 /** The error of a failed simulation. `cause` is the original error, and `seed` the seed that replays the run. */
@@ -103,10 +114,8 @@ export async function simulate<T>(
 ): Promise<T> {
   if (!Number.isSafeInteger(seed)) throw new InvalidCall(`simulate: the seed is a whole number, not ${String(seed)}`)
   const balance = balanceSettings('simulate', options.balance)
-  return await runWorld({ seed, ...checkSimulationOptions('simulate', options) }, (sim, world) => {
-    if (balance !== undefined) startBalancing(world.threads[0]!.core, balance)
-    return run(sim)
-  })
+  const onStart = (world: World): void => balance && startBalancing(world.threads[0]!.core, balance)
+  return await runWorld({ seed, ...checkSimulationOptions('simulate', options) }, sim => run(sim), onStart)
 }
 
 /** The options for simulating one process. */
@@ -114,26 +123,46 @@ export type SimProcessOptions = Omit<WorldOptions, 'emit' | 'node'> & Omit<SimSc
 
 /**
  * Like `simulate`, with internal options and access to the world (the simulated process and its threads), so that a
- * test can inspect it or break it on purpose.
+ * test can inspect it or break it on purpose. `onStart` prepares the world, and each one that `sim.restart` makes.
  */
 export async function runWorld<T>(
   parts: SimProcessOptions,
   run: (sim: Simulation, world: World) => Promise<T> | T,
+  onStart: (world: World) => void = () => {},
 ): Promise<T> {
-  const events = new EventEmitter()
-  const emit = (event: string, data: unknown): void => {
-    try {
-      events.emit(event, data)
-    } catch (error) {
-      scheduler.fail(error)
+  let latest: { readonly sim: Simulation; readonly world: World; readonly events: EventEmitter }
+  let restarts = 0
+  const scheduler = new SimScheduler({ ...parts, hasListeners: () => latest.events.eventNames().length > 0 })
+  const database = new SimDatabase(scheduler)
+  const start = (): typeof latest => {
+    const events = new EventEmitter()
+    const emit = (event: string, data: unknown): void => {
+      try {
+        events.emit(event, data)
+      } catch (error) {
+        scheduler.fail(error)
+      }
     }
+    const world = new World(scheduler, { ...parts, database, restarts, emit })
+    const sim = new SimulatedSystem(world, events, parts.seed, database.faults, restart) as unknown as Simulation
+    return { sim, world, events }
   }
-  const scheduler = new SimScheduler({ ...parts, hasListeners: () => events.eventNames().length > 0 })
-  const world = new World(scheduler, { ...parts, emit })
-  const sim = new SimulatedSystem(world, events, parts.seed) as unknown as Simulation
+  const restart = (): Simulation => {
+    const { sim, world } = latest
+    sim.crash()
+    restarts++
+    latest = start()
+    latest.world.jumped = world.jumped
+    onStart(latest.world)
+    return latest.sim
+  }
+  latest = start()
   try {
-    const value = await scheduler.go(async () => await run(sim, world))
-    await scheduler.go(async () => await sim[Symbol.asyncDispose]())
+    const value = await scheduler.go(async () => {
+      onStart(latest.world)
+      return await run(latest.sim, latest.world)
+    })
+    await scheduler.go(async () => await latest.sim[Symbol.asyncDispose]())
     if (scheduler.unsimulatedWait !== undefined) throw scheduler.unsimulatedWait
     return value
   } catch (error) {
@@ -144,9 +173,15 @@ export async function runWorld<T>(
 /** How long threads get to exit during a close, as in a real system. */
 const THREAD_EXIT_TIMEOUT_MS = 1_000
 
+function refuseRestart(): Simulation {
+  throw new InvalidCall('restart: a node starts again by cluster.join(name), and all nodes by cluster.restart()')
+}
+
 /** The `Simulation` handle of one simulated process. */
 export class SimulatedSystem extends SystemScope implements Methods<Simulation> {
   readonly seed: number
+  readonly store: SimulatedStore
+  readonly restart: () => Simulation
   /** The gateway registry, so that HTTP gateways also work on a simulated system. */
   readonly [gateways] = new Gateways()
   readonly #world: World
@@ -154,8 +189,10 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   readonly #rollout: Rollout
   #closing: Promise<void> | undefined
 
-  constructor(world: World, events: EventEmitter, seed: number) {
+  constructor(world: World, events: EventEmitter, seed: number, store: SimulatedStore, restart = refuseRestart) {
     super()
+    this.store = store
+    this.restart = restart
     this.#world = world
     this.#events = events
     this.seed = seed
@@ -166,7 +203,8 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     return []
   }
   health(): Health {
-    return standaloneHealth(this.#core, this.#closing !== undefined)
+    const store = this.#world.store.health
+    return { ...standaloneHealth(this.#core, this.#closing !== undefined), ...(store && { store }) }
   }
   drain(): Promise<never> {
     return Promise.reject(new InvalidCall('drain: a simulated system is not a node; use simulateNodes()'))
@@ -194,7 +232,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   }
 
   protected get isClosing(): boolean {
-    return this.#closing !== undefined
+    return this.#closing !== undefined || this.#world.store.hasCrashed
   }
   close(options: CloseOptions = {}): Promise<void> {
     try {
@@ -212,15 +250,15 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
   async #close(options: CloseOptions): Promise<void> {
     const world = this.#world
     const core = this.#core
+    if (world.store.hasCrashed) return
+    const until = options.deadline === undefined ? undefined : core.platform.now() + options.deadline
     world.logicalThreads.close()
     const others = world.threads.slice(1).filter(({ gone }) => !gone)
     const hooksOn = (thread: number): number => world.threads[thread]!.core.closeStages.pendingHooks
-    const incomplete = await stopActors(
-      core,
-      others.map(({ thread }) => thread),
-      hooksOn,
-      options,
-    )
+    const numbers = others.map(({ thread }) => thread)
+    let incomplete = await stopActors(core, numbers, hooksOn, options)
+    const usesStore = world.threads.some(thread => thread.core.storeClient !== undefined)
+    if (usesStore) incomplete = await drainStore(core, numbers, until, incomplete)
     rejectAsks(core)
     await core.offloads.close()
     const ended = others.map(
@@ -236,6 +274,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     )
     await Promise.race([Promise.all(ended), core.sleep(THREAD_EXIT_TIMEOUT_MS)])
     for (const other of others) other.end('ended')
+    if (usesStore) await world.store.close()
     core.deadLetters.publish()
     core.isClosed = true
     if (incomplete !== undefined) throw incomplete
@@ -264,6 +303,9 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     if (!Number.isSafeInteger(ms))
       throw new InvalidCall(`sim.jumpClock(${String(ms)}): it must be a whole number of ms`)
     this.#world.jumped += ms
+  }
+  crash(): void {
+    this.#world.store.crash()
   }
   /** Returns the current incarnation of worker thread `n`. Throws InvalidCall if there is no such thread. */
   #hostThread(call: string, n: number): SimThread {

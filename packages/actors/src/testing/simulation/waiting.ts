@@ -31,6 +31,11 @@ export function within<T>(scope: WaitScope, run: () => T): T {
   return scopes.run(scope, run)
 }
 
+/** Runs work that belongs to no actor, and not to the callback either. */
+export function outsideOfScopes<T>(run: () => T): T {
+  return scopes.exit(run)
+}
+
 export function currentScope(): WaitScope | undefined {
   return scopes.getStore()
 }

@@ -19,7 +19,9 @@ import { SimBehaviors, SimCore } from './core.ts'
 import type { SimHub } from './hub.ts'
 import { type SimLaneLimits, SimLane } from './lane.ts'
 import { SimLogicalThreads } from './logical-threads.ts'
+import { SimNodeStore } from './node-store.ts'
 import type { SimPipes } from './pipe.ts'
+import { SimDatabase } from './store.ts'
 import { SimSymbols } from './symbols.ts'
 import { SimThread } from './thread.ts'
 import type { Trace } from './trace.ts'
@@ -39,6 +41,10 @@ export interface WorldOptions {
   readonly node?: SimNodeSettings
   /** The simulated network for direct connections to threads of other nodes, if those are enabled. */
   readonly pipes?: SimPipes | undefined
+  /** The store that the process shares with other nodes, and with its own earlier runs. By default it has its own. */
+  readonly database?: SimDatabase | undefined
+  /** How often `sim.restart` has started this process before. */
+  readonly restarts?: number
   emit(event: string, data: unknown): void
 }
 
@@ -76,6 +82,9 @@ export class World {
   /** All threads by number, including those that are gone. */
   readonly threads: SimThread[] = []
   readonly logicalThreads: SimLogicalThreads
+  readonly store: SimNodeStore
+  /** The part of an id that keeps it apart from those of the process's earlier runs. */
+  readonly restartLabel: string
   readonly emit: (event: string, data: unknown) => void
   /** The total by which tests have shifted the simulated wall clock with `jumpClock`, in ms. */
   jumped = 0
@@ -97,6 +106,8 @@ export class World {
     this.emit = emit
     this.node = node
     this.pipes = options.pipes
+    this.store = new SimNodeStore(this, options.database ?? new SimDatabase(scheduler))
+    this.restartLabel = options.restarts ? String(options.restarts) : ''
     this.methods = new SimSymbols(node?.first.methods)
     this.protocols = new SimSymbols(node?.first.protocols)
     this.places = new SimSymbols(node?.first.places)

@@ -1,0 +1,20 @@
+// Creates the service of a real store, on the real clock. Its timers do not keep the process alive.
+import { performance } from 'node:perf_hooks'
+import { clearTimeout, setTimeout } from 'node:timers'
+import type { StoreDescription } from '../../store/description.ts'
+import type { StoreClock } from '../../store/health.ts'
+import { StoreService, type StoreServiceDeps } from '../../store/service.ts'
+import { openStore } from '../../store/sql/open.ts'
+
+const clock: StoreClock = {
+  now: () => performance.now(),
+  wall: () => Date.now(),
+  setTimer(ms, run) {
+    const timer = setTimeout(run, ms).unref()
+    return () => clearTimeout(timer)
+  },
+}
+
+export function realService(store: StoreDescription, deps: Omit<StoreServiceDeps, 'clock' | 'open'>): StoreService {
+  return new StoreService({ ...deps, clock, open: () => openStore(store) })
+}

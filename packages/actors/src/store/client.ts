@@ -1,0 +1,154 @@
+// One thread's client of its node's store: group commit, queries, and the check that all nodes have the same store.
+//
+// Invariants:
+// - No batch and no sweep leaves before that check has passed.
+// - Operations are retried until the store answers or the system closes. A query tries once, unless `retrying` wraps it.
+import { SystemClosed } from '../core/errors.ts'
+import type { StoreConnection } from '../core/platform.ts'
+import type { ActorKey, AnswerTo, BatchResult, StateStore, StoreInfo, StoreOperation } from './contract.ts'
+import { type Failed, GroupCommit } from './group-commit.ts'
+import type { StoreHealth } from './health.ts'
+import { compareStores, type NodeThread } from './same-store.ts'
+import type { OpenedStore, ServiceCall, StoreQuery } from './service.ts'
+
+/** What the client needs of its thread. */
+export interface ClientThread extends NodeThread {
+  readonly platform: NodeThread['platform'] & { wall(): number; random(): number }
+  /** Returns a promise that an actor will await, so that a simulation knows what the actor waits for. */
+  noted<T>(promise: Promise<T>, what: string): Promise<T>
+}
+
+export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
+  readonly #thread: ClientThread
+  readonly #connection: StoreConnection
+  readonly #commits: GroupCommit
+  readonly #rewoundListeners = new Set<() => void>()
+  /** The store's identity, once the check against the other nodes has passed. */
+  #info: StoreInfo | undefined
+  #checking: Promise<StoreInfo> | undefined
+  #isClosed = false
+
+  constructor(thread: ClientThread, connection: StoreConnection) {
+    this.#thread = thread
+    this.#connection = connection
+    const { platform } = thread
+    this.#commits = new GroupCommit(
+      { exchange: batch => this.#whenChecked('exchange', [batch]) as Promise<BatchResult> },
+      {
+        wall: () => platform.wall(),
+        random: () => platform.random(),
+        uniqueId: () => connection.uniqueId(),
+        defer: run => connection.defer(run),
+        setTimer: (ms, run) => thread.later(ms, run),
+      },
+      { lanes: connection.lanes, onEvent: ({ kind }) => kind === 'rewound' && this.#rewound() },
+    )
+    connection.onRewound = () => this.#rewound()
+  }
+
+  /** True while a call of this thread has failed, and is being retried. */
+  get isDown(): boolean {
+    return this.#commits.isDown
+  }
+
+  /**
+   * Opens the store, and checks that the other nodes have the same one. Waits while the database is down. Rejects with
+   * StoreUnusable or SystemClosed.
+   */
+  async ready(): Promise<StoreInfo> {
+    if (this.#info !== undefined) return this.#info
+    // A lasting refusal is returned instead of thrown, so that it ends the retries.
+    const attempt = (): Promise<StoreInfo | Error> =>
+      this.#check().catch((error: Error) => (isUnusable(error) ? error : Promise.reject(error)))
+    const outcome = await this.retrying(attempt)
+    if (outcome instanceof Error) throw outcome
+    return outcome
+  }
+
+  /** As `GroupCommit.submit`. */
+  submit<O extends StoreOperation>(
+    key: ActorKey,
+    make: () => O | undefined,
+    done: (outcome: AnswerTo<O> | Failed) => void,
+  ): void {
+    this.#commits.submit(key, make, done)
+  }
+  /** As `GroupCommit.send`. */
+  send<O extends StoreOperation>(operation: O): Promise<AnswerTo<O> | Failed> {
+    return this.#awaited(this.#commits.send(operation))
+  }
+  /** As `GroupCommit.retrying`. */
+  retrying<T>(call: () => Promise<T>, isWanted?: () => boolean): Promise<T> {
+    return this.#awaited(this.#commits.retrying(call, isWanted))
+  }
+
+  readonly sweep: StateStore['sweep'] = (...args) => this.#awaited(this.#whenChecked('sweep', args)) as Promise<never>
+  readonly rows: StateStore['rows'] = (...args) => this.#query('rows', args)
+  readonly keys: StateStore['keys'] = (...args) => this.#query('keys', args)
+  readonly peek: StateStore['peek'] = (...args) => this.#query('peek', args)
+  readonly counts: StateStore['counts'] = (...args) => this.#query('counts', args)
+  readonly statistics: StateStore['statistics'] = (...args) => this.#query('statistics', args)
+  readonly messages: StateStore['messages'] = (...args) => this.#query('messages', args)
+  readonly retry: StateStore['retry'] = (...args) => this.#query('retry', args)
+  readonly discard: StateStore['discard'] = (...args) => this.#query('discard', args)
+
+  /** Returns the store's health, as this node sees it. */
+  health(): Promise<StoreHealth> {
+    return this.#query('health', [])
+  }
+
+  /**
+   * Calls the listener when any thread of this node finds that the store has lost confirmed commits. It must drop all
+   * epochs and loaded state. Returns a function that removes it.
+   */
+  onRewound(listener: () => void): () => void {
+    this.#rewoundListeners.add(listener)
+    return () => void this.#rewoundListeners.delete(listener)
+  }
+
+  /** Waits up to `ms` for the pending operations, and fails the rest. Resolves with the number of failed commits. */
+  async close(ms: number): Promise<number> {
+    const { promise: timedOut, resolve } = Promise.withResolvers<void>()
+    const cancel = ms === Infinity ? undefined : this.#thread.later(ms, resolve)
+    await Promise.race([this.#commits.drained(), timedOut])
+    cancel?.()
+    this.#isClosed = true
+    return this.#commits.close()
+  }
+
+  #query<T>(name: ServiceCall, args: readonly unknown[]): Promise<T> {
+    return this.#awaited(this.#call(name, args) as Promise<T>)
+  }
+
+  #call(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    if (this.#isClosed) return Promise.reject(new SystemClosed('the store is closed'))
+    return this.#connection.call(name, args)
+  }
+
+  #whenChecked(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    return this.#info === undefined ? this.#check().then(() => this.#call(name, args)) : this.#call(name, args)
+  }
+
+  #awaited<T>(promise: Promise<T>): Promise<T> {
+    return this.#thread.noted(promise, 'the store')
+  }
+
+  #check(): Promise<StoreInfo> {
+    return (this.#checking ??= this.#openAndCompare().finally(() => (this.#checking = undefined)))
+  }
+
+  async #openAndCompare(): Promise<StoreInfo> {
+    const { info, isInUse } = (await this.#call('open', [])) as OpenedStore
+    if (!isInUse) {
+      await compareStores(this.#thread, info, this.#connection.isInDataDir ? 'all' : 'open')
+      await this.#call('use', [])
+    }
+    return (this.#info = info)
+  }
+
+  #rewound(): void {
+    for (const listener of this.#rewoundListeners) listener()
+  }
+}
+
+const isUnusable = (error: unknown): boolean => (error as { code?: unknown } | null)?.code === 'store-unusable'

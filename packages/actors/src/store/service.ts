@@ -1,0 +1,221 @@
+// One node's access to its store, which all its threads share. It opens the store on the first call, watches its health,
+// measures commits, and deletes what has expired. It runs on the store's thread, or in a simulation.
+//
+// Invariants:
+// - Each call tries once. Its caller retries, so a failed attempt to open is repeated by the next call.
+// - When one writer finds that the store has lost commits, all threads of the node are notified.
+// - The service holds nothing that a writer needs, so a new one can replace it at any time.
+import { InvalidCall } from '../core/errors.ts'
+import type { StoreIdentity } from '../core/platform.ts'
+import type { BatchResult, GroupStatistics, StateStore, StoreBatch, StoreInfo } from './contract.ts'
+import { reasonOf, storeError, StoreUnavailable, StoreUnusable } from './errors.ts'
+import { HealthMonitor, type StoreClock, type StoreHealth } from './health.ts'
+
+const EXPIRE_INTERVAL_MS = 60_000
+/** How many rows of each kind one call of `expire` deletes. It holds the write lock meanwhile. */
+const EXPIRE_LIMIT = 1_000
+/** The queries whose duration grows with the store, and so says nothing about its health. */
+const LONG_QUERIES: ReadonlySet<string> = new Set(['keys', 'counts', 'statistics', 'messages', 'expire'])
+/** The upper bounds of the buckets in which the durations of commits are counted, in ms. */
+export const COMMIT_BUCKETS_MS: readonly number[] = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000]
+
+export type StoreQuery = 'rows' | 'keys' | 'peek' | 'counts' | 'statistics' | 'messages' | 'retry' | 'discard'
+/** The names of the calls that `StoreService.call` takes. */
+export type ServiceCall = StoreQuery | 'exchange' | 'sweep' | 'open' | 'use' | 'identify' | 'health' | 'measure'
+
+export interface OpenedStore {
+  readonly info: StoreInfo
+  /** True once a thread of this node has found that the other nodes have the same store. */
+  readonly isInUse: boolean
+}
+
+/** The totals of one node since its service started. */
+export interface StoreTotals {
+  /** The transactions that held commits. */
+  transactions: number
+  /** The sum of their durations. */
+  transactionMs: number
+  /** The number of transactions in each bucket of COMMIT_BUCKETS_MS. */
+  buckets: number[]
+  commits: number
+  /** The commits that the store has refused, because their key had another owner. */
+  fenced: number
+  /** The calls that have failed. */
+  failures: number
+}
+
+export interface StoreMeasurement {
+  readonly totals: Readonly<StoreTotals>
+  /** The backlog of each group that this node sweeps, as of `at`. Empty while the store is down. */
+  readonly groups: readonly GroupStatistics[]
+  readonly at: number
+}
+
+export interface StoreServiceDeps {
+  /** The health to begin with: that of a store which is opening, or the last one of the service that this replaces. */
+  readonly health: StoreHealth
+  readonly clock: StoreClock
+  open(): Promise<StateStore>
+  onHealth(health: StoreHealth): void
+  onRewound(): void
+}
+
+export class StoreService {
+  readonly #deps: StoreServiceDeps
+  readonly #monitor: HealthMonitor
+  readonly #groups = new Set<string>()
+  readonly #totals: StoreTotals = {
+    ...{ transactions: 0, transactionMs: 0, buckets: COMMIT_BUCKETS_MS.map(() => 0) },
+    ...{ commits: 0, fenced: 0, failures: 0 },
+  }
+  #store: StateStore | undefined
+  #opening: Promise<StateStore> | undefined
+  #isInUse = false
+  #isClosed = false
+  /** When `expire` is next due, on the monotonic clock. Infinity while it runs. */
+  #expireAt = -Infinity
+
+  constructor(deps: StoreServiceDeps) {
+    this.#deps = deps
+    const probe = (): void => void this.call('peek', [{ group: 'troupe', key: 'probe' }]).catch(() => {})
+    this.#monitor = new HealthMonitor(deps.health, deps.clock, health => deps.onHealth(health), probe)
+    // The service that this one replaces has left the store down, and no actor may call it for a while.
+    if (deps.health.state === 'down') probe()
+  }
+
+  /** Rejects only with the codes `store-unavailable`, `store-unusable` and `invalid-call`. */
+  async call(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    switch (name) {
+      case 'exchange':
+        return await this.#exchange(args[0] as StoreBatch)
+      case 'sweep':
+        return await this.#sweep(...(args as Parameters<StateStore['sweep']>))
+      case 'open':
+        return { info: await this.#info(), isInUse: this.#isInUse } satisfies OpenedStore
+      case 'use':
+        return void (this.#isInUse = true)
+      case 'identify': {
+        const { id, location } = await this.#info()
+        return { id, location, isInUse: this.#isInUse } satisfies StoreIdentity
+      }
+      case 'health':
+        return this.#monitor.health
+      case 'measure':
+        return await this.#measure()
+      case 'rows':
+      case 'keys':
+      case 'peek':
+      case 'counts':
+      case 'statistics':
+      case 'messages':
+      case 'retry':
+      case 'discard':
+        return await this.#watched(name, undefined, store => Reflect.apply(store[name], store, args))
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#monitor.close()
+    await this.#store?.close()
+  }
+
+  async #info(): Promise<StoreInfo> {
+    return this.#store?.info ?? (await this.#watched('open', undefined, async store => store.info))
+  }
+
+  async #exchange(batch: StoreBatch): Promise<BatchResult> {
+    const { clock } = this.#deps
+    const startedAt = clock.now()
+    this.#isInUse = true
+    const result = await this.#watched('exchange', batch.writer, store => store.exchange(batch))
+    if (result.kind === 'applied') this.#count(result, clock.now() - startedAt)
+    if (result.kind === 'rewound') {
+      this.#monitor.rewound()
+      this.#deps.onRewound()
+    }
+    return result
+  }
+
+  #count({ answers }: Extract<BatchResult, { kind: 'applied' }>, ms: number): void {
+    const totals = this.#totals
+    const before = totals.commits + totals.fenced
+    for (const { kind } of answers) {
+      if (kind === 'committed') totals.commits++
+      else if (kind === 'fenced') totals.fenced++
+    }
+    if (totals.commits + totals.fenced === before) return
+    totals.transactions++
+    totals.transactionMs += ms
+    const bucket = COMMIT_BUCKETS_MS.findIndex(bound => ms <= bound)
+    if (bucket >= 0) totals.buckets[bucket]!++
+  }
+
+  async #sweep(groups: readonly string[], now: number, limit: number): ReturnType<StateStore['sweep']> {
+    this.#isInUse = true
+    for (const group of groups) this.#groups.add(group)
+    const page = await this.#watched('sweep', 'sweep', store => store.sweep(groups, now, limit))
+    // Each node with persistent actors sweeps regularly, so expiry needs no timer of its own.
+    if (this.#deps.clock.now() >= this.#expireAt) void this.#expire()
+    return page
+  }
+
+  async #expire(): Promise<void> {
+    const { clock } = this.#deps
+    this.#expireAt = Infinity
+    const some = (): Promise<number> =>
+      this.#watched('expire', undefined, store => store.expire(Math.floor(clock.wall()), EXPIRE_LIMIT))
+    try {
+      // The timer lets waiting batches pass between two calls.
+      while ((await some()) >= EXPIRE_LIMIT) await new Promise<void>(done => clock.setTimer(0, done))
+    } catch {
+      // The health has the error, and the next round deletes the rest.
+    }
+    this.#expireAt = clock.now() + EXPIRE_INTERVAL_MS
+  }
+
+  async #measure(): Promise<StoreMeasurement> {
+    const at = Math.floor(this.#deps.clock.wall())
+    const hasBacklog = this.#groups.size > 0 && this.#monitor.health.state !== 'down'
+    const read = hasBacklog ? this.call('statistics', [[...this.#groups], at]).catch(() => []) : []
+    const groups = (await read) as GroupStatistics[]
+    return { totals: { ...this.#totals, buckets: [...this.#totals.buckets] }, groups, at }
+  }
+
+  /** Runs a call on the store, which it opens first if need be, and reports the outcome to the health monitor. */
+  async #watched<T>(name: string, writer: string | undefined, run: (store: StateStore) => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+    const call = this.#monitor.started(writer, LONG_QUERIES.has(name))
+    try {
+      const result = await run(this.#store ?? (await this.#open()))
+      this.#monitor.succeeded(call)
+      return result
+    } catch (thrown) {
+      const error = storeError((thrown as { code?: unknown } | null)?.code, reasonOf(thrown))
+      if (error instanceof InvalidCall) this.#monitor.ignore(call)
+      else {
+        this.#totals.failures++
+        this.#monitor.failed(call, error.message, error instanceof StoreUnusable)
+      }
+      throw error
+    }
+  }
+
+  #open(): Promise<StateStore> {
+    return (this.#opening ??= this.#deps
+      .open()
+      .then(store => this.#adopt(store))
+      .finally(() => (this.#opening = undefined)))
+  }
+
+  async #adopt(store: StateStore): Promise<StateStore> {
+    const { id, location } = store.info
+    if (this.#isClosed || (this.#monitor.health.id ?? id) !== id) {
+      await store.close()
+      if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+      throw new StoreUnusable(`another store has taken the place of the one at ${location}; restart this node`)
+    }
+    this.#monitor.opened(store.info)
+    return (this.#store = store)
+  }
+}

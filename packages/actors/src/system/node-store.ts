@@ -1,0 +1,140 @@
+// A real system's store, on its main thread: decides where the store runs, connects threads to it, and reports its health.
+//
+// Invariants:
+// - The store in a `dataDir` is created only when this node needs it, never because another node asks about it.
+// - The store has a thread of its own, except in a system without threads that uses PostgreSQL or is bundled.
+import { existsSync } from 'node:fs'
+import type { StoreIdentity } from '../core/platform.ts'
+import type { Core } from '../core/thread/core.ts'
+import { isBundled } from '../runtime/offload/own-files.ts'
+import { NodeConnection, PortConnection, type StoreAccess } from '../runtime/store/port-connection.ts'
+import { StoreThread } from '../runtime/store/store-thread.ts'
+import type { StoreInfo } from '../store/contract.ts'
+import type { StoreDescription } from '../store/description.ts'
+import { StoreUnavailable } from '../store/errors.ts'
+import { healthEvents, type StoreHealth } from '../store/health.ts'
+import { compareStores } from '../store/same-store.ts'
+import type { OpenedStore, ServiceCall, StoreService } from '../store/service.ts'
+import type { StoreSettings } from './options.ts'
+import { within } from './store-close.ts'
+
+/** How long `createSystem` waits for a database that is down, as when both start at once. */
+const OPEN_TIMEOUT_MS = 10_000
+const OPEN_RETRY_DELAY_MS = 200
+/** How long a node that has joined waits for the other nodes to name their stores. Its first use waits for them again. */
+const JOIN_CHECK_TIMEOUT_MS = 2_000
+
+type Emit = (event: string, data: unknown) => void
+
+export class NodeStore extends NodeConnection {
+  /** Undefined until the store is first needed. */
+  health: StoreHealth | undefined
+  readonly #description: StoreDescription
+  readonly #emit: Emit
+  readonly #thread: StoreThread | undefined
+  readonly #port: PortConnection | undefined
+  /** The service on this thread, if the store has no thread of its own. */
+  #service: Promise<StoreService> | undefined
+  #info: StoreInfo | undefined
+  #isClosed = false
+
+  constructor({ description, isInDataDir }: StoreSettings, threads: number, emit: Emit) {
+    super({ lanes: description.kind === 'postgres' ? description.lanes : 1, isInDataDir })
+    this.#description = description
+    this.#emit = emit
+    if (threads === 0 && (description.kind === 'postgres' || isBundled())) return
+    this.#thread = new StoreThread(description, {
+      starting: () => this.#starting(),
+      changed: health => this.#changed(health),
+      lost: lastError => this.#lost(lastError),
+    })
+    this.#port = new PortConnection(this.access())
+    this.#port.onRewound = () => this.onRewound()
+  }
+
+  /** Returns what one more thread needs to reach the store. */
+  access(): StoreAccess {
+    return { control: this.#thread!.addThread(), lanes: this.lanes, isInDataDir: this.isInDataDir }
+  }
+
+  call(name: string, args: readonly unknown[]): Promise<unknown> {
+    if (name === 'identify' && this.isInDataDir && this.health === undefined) return this.#identifyUnopened(args[0])
+    return this.#callService(name as ServiceCall, args)
+  }
+
+  /** Opens the store. Rejects with StoreUnusable at once, and with StoreUnavailable if it stays down. */
+  async open(core: Core): Promise<void> {
+    const until = core.platform.now() + OPEN_TIMEOUT_MS
+    const opened = async (): Promise<void> => {
+      while (this.#info === undefined && core.platform.now() < until) {
+        try {
+          this.#info = ((await this.call('open', [])) as OpenedStore).info
+        } catch (error) {
+          if (!(error instanceof StoreUnavailable) || this.#isClosed) throw error
+          await core.sleep(OPEN_RETRY_DELAY_MS)
+        }
+      }
+    }
+    await within(core, OPEN_TIMEOUT_MS, opened())
+    if (this.#info === undefined) {
+      const why = this.health?.lastError ?? `the store at ${this.#location} has not answered`
+      throw new StoreUnavailable(`createSystem: cannot open the store within ${OPEN_TIMEOUT_MS} ms: ${why}`)
+    }
+    // The health comes on another port than the answer, and may be later.
+    if (this.health?.state !== 'up') this.#changed((await this.call('health', [])) as StoreHealth)
+  }
+
+  /** Rejects with StoreUnusable if the cluster, which this node has just joined, uses another store than the open one. */
+  async compare(core: Core): Promise<void> {
+    if (this.#info !== undefined) await within(core, JOIN_CHECK_TIMEOUT_MS, compareStores(core, this.#info, 'in use'))
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#port?.close()
+    await this.#thread?.close()
+    await (await this.#service)?.close()
+  }
+
+  async #callService(name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    if (this.#port !== undefined) return await this.#port.call(name, args)
+    if (this.#isClosed) throw new StoreUnavailable('the store is closed')
+    return await (await (this.#service ??= this.#startService())).call(name, args)
+  }
+
+  async #startService(): Promise<StoreService> {
+    const health = this.#starting()
+    const { realService } = await import('../runtime/store/real-service.ts')
+    const onHealth = (next: StoreHealth): void => this.#changed(next)
+    return realService(this.#description, { health, onHealth, onRewound: () => this.onRewound() })
+  }
+
+  /** Names the store in this node's `dataDir`, if the other node wants to know. One that shares the folder has created it. */
+  async #identifyUnopened(isWanted: unknown): Promise<unknown> {
+    const location = this.#location
+    if (isWanted !== true) return undefined
+    if (existsSync(location)) return await this.#callService('identify', [])
+    return { id: undefined, location, isInUse: false } satisfies StoreIdentity
+  }
+
+  /** The location until the store is open. Only `pg` can tell the server from the password in a URL. */
+  get #location(): string {
+    return this.#description.kind === 'sqlite' ? this.#description.path : 'PostgreSQL'
+  }
+
+  #starting(): StoreHealth {
+    const opening = { id: undefined, state: 'opening', since: Date.now(), lastError: undefined, rewinds: 0 } as const
+    return (this.health ??= { kind: this.#description.kind, location: this.#location, ...opening })
+  }
+
+  #changed(health: StoreHealth): void {
+    const events = healthEvents(this.health, health)
+    this.health = health
+    for (const [event, data] of events) this.#emit(event, data)
+  }
+
+  #lost(lastError: string): void {
+    const health = this.#starting()
+    this.#changed({ ...health, state: 'down', since: health.state === 'down' ? health.since : Date.now(), lastError })
+  }
+}

@@ -1,0 +1,118 @@
+// What the store's thread is to a real process: a simulated process's service, and each thread's connection to it.
+//
+// Invariants:
+// - A call and its answer each take a time that the seed chooses. A lost thread gets no answer, and a blocked one waits.
+// - A simulation that never uses its store takes no step and no random number for it.
+import { SystemClosed } from '../../core/errors.ts'
+import { nameOf } from '../../core/peers/thread-ids.ts'
+import type { StoreConnection } from '../../core/platform.ts'
+import { healthEvents, type StoreHealth } from '../../store/health.ts'
+import { type ServiceCall, StoreService } from '../../store/service.ts'
+import { MAX_STEP_MS } from './platform.ts'
+import type { SimDatabase, SimStore, StoreUser } from './store.ts'
+import type { SimThread } from './thread.ts'
+import { outsideOfScopes } from './waiting.ts'
+import type { World } from './world.ts'
+
+export class SimNodeStore implements StoreUser {
+  /** Undefined until the store is first needed. */
+  health: StoreHealth | undefined
+  /** The faults of this process's connection. */
+  readonly faults: SimStore
+  /** Ends the process at once. A cluster replaces it, as the other nodes must find out. */
+  halt = (): void => {
+    for (const thread of this.#world.threads) thread.state = 'lost'
+  }
+  readonly #world: World
+  readonly #database: SimDatabase
+  readonly #connections = new Map<SimThread, StoreConnection>()
+  #service: StoreService | undefined
+
+  constructor(world: World, database: SimDatabase) {
+    this.#world = world
+    this.#database = database
+    this.faults = database.connect(this)
+  }
+
+  get name(): string {
+    return nameOf(this.#world.node?.id ?? '')
+  }
+  get hasCrashed(): boolean {
+    return this.#world.threads[0]!.state === 'lost'
+  }
+
+  /** Ends the process at once, and rejects the asks of the test, which stands outside it. Those of actors never end. */
+  crash(): void {
+    const { core } = this.#world.threads[0]!
+    this.halt()
+    core.isClosed = true
+    for (const ask of [...core.asks]) {
+      const about = { actor: ask.target.id, method: ask.method, ran: 'unknown' } as const
+      if (ask.sender === undefined)
+        ask.fail(new SystemClosed(`${ask.method}: the simulated process has crashed`, about))
+    }
+  }
+
+  connectionOf(thread: SimThread): StoreConnection {
+    return this.#connections.get(thread) ?? this.#connect(thread)
+  }
+  async close(): Promise<void> {
+    await this.#service?.close()
+  }
+
+  #connect(thread: SimThread): StoreConnection {
+    const { scheduler, random } = this.#world
+    const connection: StoreConnection = {
+      lanes: this.#database.info.lanes,
+      isInDataDir: false,
+      call: (name, args) => this.#call(thread, name as ServiceCall, args),
+      onRewound: () => {},
+      uniqueId: () => this.#database.newWriter(this),
+      // A batch serves many actors, so what it waits for is not the wait of the first one.
+      defer: run => void outsideOfScopes(() => scheduler.timer(random.delay(MAX_STEP_MS), thread, run)),
+    }
+    this.#connections.set(thread, connection)
+    return connection
+  }
+
+  async #call(thread: SimThread, name: ServiceCall, args: readonly unknown[]): Promise<unknown> {
+    await this.#travel(thread)
+    try {
+      return await (this.#service ??= this.#startService()).call(name, args)
+    } finally {
+      await this.#travel(thread)
+    }
+  }
+
+  async #travel(thread: SimThread): Promise<void> {
+    const world = this.#world
+    await world.after(world.random.delay(world.latency), thread)
+    if (thread.hangs) await thread.core.sleep(0)
+  }
+
+  #startService(): StoreService {
+    const world = this.#world
+    const main = world.threads[0]!
+    const { kind, location } = this.#database.info
+    const opening = { id: undefined, state: 'opening', since: main.wall(), lastError: undefined, rewinds: 0 } as const
+    return new StoreService({
+      health: (this.health = { kind, location, ...opening }),
+      clock: {
+        now: () => main.now(),
+        wall: () => main.wall(),
+        setTimer: (ms, run) => outsideOfScopes(() => world.scheduler.timer(ms, main, run)),
+      },
+      open: () => Promise.resolve(this.faults.connection),
+      onHealth: health => {
+        if (this.hasCrashed) return
+        const events = healthEvents(this.health, health)
+        this.health = health
+        for (const [event, data] of events) world.emit(event, data)
+      },
+      onRewound: () => {
+        for (const [thread, connection] of this.#connections)
+          void this.#travel(thread).then(() => connection.onRewound())
+      },
+    })
+  }
+}
