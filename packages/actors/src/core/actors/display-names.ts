@@ -38,6 +38,7 @@ export const BEHAVIOR_NAMES: ReadonlyMap<string, string> = new Map([
 export const LAYER_ROLES: ReadonlyMap<string, string> = new Map([
   ['attended', ''],
   ['copied', 'available replica'],
+  ['persistent', ''],
   ['pool', 'pool router'],
   ['pooled', 'pool member'],
   ['reader', 'event reader'],

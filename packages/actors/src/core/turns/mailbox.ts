@@ -58,6 +58,20 @@ export class Mailbox {
   peekFrom(): From {
     return this.#slots[this.#first + 1] as From
   }
+  /** Returns the argument of the oldest message. The mailbox must not be empty. */
+  peekArgument(): unknown {
+    return this.#slots[this.#first + 2]
+  }
+  /** Replaces the head and the argument of the oldest message, as when it has been decoded ahead of its turn. */
+  replaceOldest(head: number, argument: unknown): void {
+    this.#slots[this.#first] = head
+    this.#slots[this.#first + 2] = argument
+  }
+  /** Yields the heads of all queued messages, the oldest first. */
+  *heads(): Iterable<number> {
+    for (let index = 0; index < this.count; index++)
+      yield this.#slots[(this.#first + index * STRIDE) & this.#mask] as number
+  }
 
   /** True if `test` holds for any queued message. `index` is the message's position, and 0 is the oldest. */
   some(test: (argument: unknown, from: From, index: number) => boolean): boolean {
