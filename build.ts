@@ -7,7 +7,7 @@
 // imported without being one becomes part of the package, and its licence comes along. What was built before is replaced
 // at once, as programs may be running on it. `--no-declarations` is for tests, and takes a second.
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, normalize, relative } from 'node:path'
 import { type OutputChunk, type OutputOptions, rolldown, type RolldownOutput } from 'rolldown'
 import { dts } from 'rolldown-plugin-dts'
@@ -133,6 +133,7 @@ async function build(folder: string): Promise<void> {
     made.push(await (await bundle([command])).write({ ...output, dir, codeSplitting: false }))
   if (entries.some(([name]) => name === 'client')) made.push(await page(folder, dir))
   finish(dir, made)
+  if (entries.some(([name]) => name === 'dashboard')) dashboardPage(folder, dir)
   besideTheOthers(dir, join(root, 'dist', basename(folder)))
   replace(join(folder, 'dist'), dir)
 }
@@ -150,6 +151,13 @@ async function page(cwd: string, dir: string): Promise<RolldownOutput> {
   const client = await rolldown({ cwd, input: { 'client-page': './src/client/index.ts' } })
   const names = { keepNames: { class: true, function: false } } // an error's name is its class's
   return client.write({ dir, codeSplitting: false, comments: false, minify: { mangle: names, compress: names } })
+}
+
+/** Adds the files of the dashboard's page as one, and the licences of the libraries in them. */
+function dashboardPage(cwd: string, dir: string): void {
+  const json = execFileSync(process.execPath, ['page/bundle.ts'], { cwd, encoding: 'utf8', maxBuffer: Infinity })
+  writeFileSync(join(dir, 'dashboard-page.json'), json)
+  appendFileSync(join(dir, 'LICENSES.txt'), `\n${(JSON.parse(json) as Record<string, string>)['licenses.txt']}`)
 }
 
 /** Sees that nothing is missing, and adds the licences. */

@@ -24,6 +24,9 @@ importers:
       '@arethetypeswrong/cli':
         specifier: 0.18.5
         version: 0.18.5
+      '@fontsource-variable/inter':
+        specifier: 5.3.2
+        version: 5.3.2
       '@nats-io/jetstream':
         specifier: 3.4.0
         version: 3.4.0
@@ -96,6 +99,9 @@ importers:
       playwright-core:
         specifier: 1.66.1
         version: 1.66.1
+      preact:
+        specifier: 11.3.0
+        version: 11.3.0
       publint:
         specifier: 0.3.25
         version: 0.3.25
@@ -117,6 +123,9 @@ importers:
       typescript:
         specifier: 7.0.2
         version: 7.0.2
+      uplot:
+        specifier: 1.6.32
+        version: 1.6.32
       vitest:
         specifier: 5.1.1
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@26.6.6)(vite@8.3.8(@types/node@26.6.6)(jiti@2.7.0)(yaml@2.9.1))
@@ -257,6 +266,9 @@ importers:
       '@fastify/compress':
         specifier: 9.2.1
         version: 9.2.1
+      '@fontsource-variable/inter':
+        specifier: 5.3.2
+        version: 5.3.2
       '@hono/node-server':
         specifier: 2.1.13
         version: 2.1.13(hono@5.0.3)
@@ -323,12 +335,18 @@ importers:
       pg:
         specifier: 8.23.1
         version: 8.23.1
+      preact:
+        specifier: 11.3.0
+        version: 11.3.0
       react:
         specifier: 19.3.1
         version: 19.3.1
       string-width:
         specifier: 9.0.0
         version: 9.0.0
+      uplot:
+        specifier: 1.6.32
+        version: 1.6.32
       valibot:
         specifier: 1.6.0
         version: 1.6.0(typescript@7.0.2)
@@ -2530,6 +2548,14 @@ packages:
     resolution: {integrity: sha512-9ZhXKM/rw350N1ovuWHbGxnGh/SNJ4cnxHiM0rxE4VN41wsg8P8zWn9hv/buK00RP4WvlOyr/RBDiptyxVbkZQ==}
     engines: {node: '>=0.10.0'}
 
+  preact@11.3.0:
+    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+    peerDependencies:
+      preact-render-to-string: '>=6.7.0'
+    peerDependenciesMeta:
+      preact-render-to-string:
+        optional: true
+
   process-warning@5.1.1:
     resolution: {integrity: sha512-oCkNVj4OKnKEcocVBcDfiIugN1/cE6rgfT3nCtzeqZPA8+rIxMaQ0xXzIkGP8Gj2qUaP1UR7uhJ1VD8lUCpzCg==}
 
@@ -2851,6 +2877,9 @@ packages:
   unpipe@1.0.0:
     resolution: {integrity: sha512-pjy2bYhSsufwWlKwPc+l3cN7+wuJlK6uz0YdJEOlQDbl6jo/YlPi4mb8agUkVC8BF7V8NuzeyPNqRksA3hztKQ==}
     engines: {node: '>= 0.8'}
+
+  uplot@1.6.32:
+    resolution: {integrity: sha512-KIMVnG68zvu5XXUbC4LQEPnhwOxBuLyW1AHtpm6IKTXImkbLgkMy+jabjLgSLMasNuGGzQm/ep3tOkyTxpiQIw==}
 
   uri-js-replace@1.0.3:
     resolution: {integrity: sha512-MMvVPvWo7I8nHX2Qn3+cji4YPAvEqBKjBoUqt7Z0RpE5hLdDpRLqaNfJtTwf56m40EQt2fJfptnrQdL2LXR99A==}
@@ -4855,6 +4884,8 @@ snapshots:
     dependencies:
       xtend: 4.0.2
 
+  preact@11.3.0: {}
+
   process-warning@5.1.1: {}
 
   protobufjs@7.6.6:
@@ -5190,6 +5221,8 @@ snapshots:
   unicode-emoji-modifier-base@1.0.0: {}
 
   unpipe@1.0.0: {}
+
+  uplot@1.6.32: {}
 
   uri-js-replace@1.0.3: {}
 

@@ -68,7 +68,8 @@ describe.each(packages)('$name', ({ name, folder, version, publishConfig }) => {
       .map(entry => join(entry.parentPath, entry.name).slice(installed(name).length + 1))
     const expected = ['package.json', 'LICENSE', 'README.md', 'dist/index.js', 'dist/index.js.map', 'dist/index.d.ts']
     expect(files).toEqual(expect.arrayContaining(expected))
-    const known = /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt))$/
+    const known =
+      /^(package\.json|LICENSE|README\.md|dist\/([\w-]+\.(js|js\.map|d\.ts)|LICENSES\.txt|dashboard-page\.json))$/
     expect(files.filter(file => !known.test(file))).toEqual([])
     expect(files.filter(file => file.endsWith('.js')).length).toBeLessThan(50)
     expect(manifestOf(installed(name))).toMatchObject({ name, version, exports: publishConfig.exports })

@@ -1,0 +1,83 @@
+// Takes the views that the page shows, again and again, and knows how well that goes.
+//
+// Invariants:
+// - A view has one request under way at most, so a slow cluster is asked less often.
+// - A page that is hidden or paused takes each view once, and then costs the cluster nothing.
+// - A refused token ends all requests.
+import { InspectError, type Inspector, type Unanswered, type View } from './inspector.ts'
+
+export type Connection = 'live' | 'lost' | 'refused'
+
+export interface Poll<Result extends View> {
+  take(): Promise<Result>
+  readonly everyMs: number
+  onResult(result: Result): void
+  /** Errors of this view alone. Those of the connection change `Poller.connection`. */
+  onError(error: Error): void
+}
+
+export class Poller {
+  readonly inspector: Inspector
+  connection: Connection = 'live'
+  isPaused = false
+  /** When the cluster took the latest view. */
+  answeredAt: number | undefined
+  readonly #unanswered = new Map<object, readonly Unanswered[]>()
+  readonly #events = new EventTarget()
+
+  constructor(inspector: Inspector) {
+    this.inspector = inspector
+  }
+
+  /** The nodes and threads that any of the open views lacks. */
+  get unanswered(): Unanswered[] {
+    const all = [...this.#unanswered.values()].flat()
+    return [...new Map(all.map(one => [`${one.thread} ${one.node}`, one])).values()]
+  }
+
+  onChange(listener: () => void, signal: AbortSignal): void {
+    this.#events.addEventListener('change', listener, { signal })
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused
+    this.#events.dispatchEvent(new Event('change'))
+    if (!isPaused) this.refresh()
+  }
+
+  /** Takes all open views now. */
+  refresh(): void {
+    this.#events.dispatchEvent(new Event('refresh'))
+  }
+
+  async run<Result extends View>(poll: Poll<Result>, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.connection !== 'refused') {
+      const outcome = await poll.take().catch((error: unknown) => error as Error)
+      if (signal.aborted) break
+      this.#record(poll, outcome)
+      await this.#untilDue(poll.everyMs, signal)
+    }
+    this.#unanswered.delete(poll)
+  }
+
+  #record<Result extends View>(poll: Poll<Result>, outcome: Result | Error): void {
+    const code = outcome instanceof InspectError ? outcome.code : undefined
+    this.connection = code === 'unauthorized' ? 'refused' : code === 'unreachable' ? 'lost' : 'live'
+    if (!(outcome instanceof Error)) {
+      this.answeredAt = outcome.at
+      this.#unanswered.set(poll, outcome.unanswered)
+      poll.onResult(outcome)
+    } else if (this.connection === 'live') poll.onError(outcome)
+    this.#events.dispatchEvent(new Event('change'))
+  }
+
+  #untilDue(everyMs: number, signal: AbortSignal): Promise<void> {
+    const waiting = new AbortController()
+    const timer = setInterval(() => this.isPaused || document.hidden || waiting.abort(), everyMs)
+    const over = AbortSignal.any([signal, waiting.signal])
+    this.#events.addEventListener('refresh', () => waiting.abort(), { signal: over })
+    return new Promise<void>(resolve => over.addEventListener('abort', () => resolve())).finally(() =>
+      clearInterval(timer),
+    )
+  }
+}

@@ -1,0 +1,124 @@
+// One run of a workflow, with the time line of its steps.
+//
+// Invariant: all bars have one scale, from the start of the run to its end, or to now while it goes on.
+import type { VNode } from 'preact'
+import { cancel, resume, signal } from '../actions/catalog.ts'
+import { ActionButton } from '../actions/dialog.tsx'
+import { count, dateAndTime, duration } from '../format.ts'
+import type { KeyTarget, RunDetail, StepRow } from '../inspector.ts'
+import { Link } from '../links.tsx'
+import { hrefOf } from '../location.ts'
+import { type Column, figure, text } from '../parts/columns.tsx'
+import { Facts, Header, Missing, Panel, shownOf } from '../parts/panel.tsx'
+import { Status, type Tone } from '../parts/status.tsx'
+import { Table } from '../parts/table.tsx'
+import { Text, TextBlock } from '../parts/text.tsx'
+import { ShortValue, Value } from '../parts/value.tsx'
+import { Loaded, useView } from '../use-view.tsx'
+import { RunStatus } from './runs.tsx'
+
+const ENDED = new Set(['done', 'failed', 'cancelled'])
+const TONES: Readonly<Record<StepRow['status'], Tone>> = {
+  running: 'busy',
+  waiting: 'idle',
+  done: 'good',
+  failed: 'critical',
+}
+
+export function Run({ target }: { target: KeyTarget }): VNode {
+  const answer = useView('run', target)
+  const status = answer.result?.run?.status
+  const isOpen = status !== undefined && !ENDED.has(status)
+  return (
+    <>
+      <Header
+        title={<Text of={`${target.group}/${target.key}`} maxLength={200} />}
+        parent={{ title: 'Workflows', href: hrefOf(['runs']) }}
+      >
+        {status === 'stuck' && <ActionButton action={resume(target)} />}
+        {isOpen && <ActionButton action={signal(target)} />}
+        {isOpen && <ActionButton action={cancel(target)} />}
+      </Header>
+      <Loaded of={answer}>
+        {({ run, at }) => (run ? <Details run={run} now={at} /> : <Missing>The store has no such run.</Missing>)}
+      </Loaded>
+    </>
+  )
+}
+
+function Details({ run, now }: { run: RunDetail; now: number }): VNode {
+  const starts = [run.startedAt, ...run.steps.map(step => step.startedAt)].filter(time => time !== null)
+  const from = Math.min(now, ...starts)
+  const to = run.endedAt ?? now
+  const facts = {
+    Status: <RunStatus status={run.status} />,
+    Workflow: <Link href={hrefOf(['runs'], { group: run.group })} text={run.group} />,
+    Started: dateAndTime(run.startedAt),
+    Ended: dateAndTime(run.endedAt),
+    Duration: duration(run.startedAt === null ? null : to - run.startedAt),
+  }
+  const rows = run.steps.map((step, index) => ({ ...step, index }))
+  return (
+    <>
+      <Facts of={facts} />
+      {run.reason !== null && (
+        <Panel title={run.status === 'stuck' ? 'Why it is stuck' : 'Reason'}>
+          <TextBlock of={run.reason} label="Reason" />
+        </Panel>
+      )}
+      <Panel title="Time line" aside={`${shownOf(rows.length, run.stepCount, 'step')} in ${duration(to - from)}`}>
+        <Table<(typeof rows)[number]>
+          label="Steps"
+          rows={rows}
+          keyOf={row => String(row.index)}
+          columns={stepColumns(from, to)}
+          empty="It has not reached a step yet."
+        />
+      </Panel>
+      <div class="halves from-top">
+        <Panel title="Input">
+          <Value of={run.input} label="Input" />
+        </Panel>
+        <Panel title="Result">
+          {run.result ? <Value of={run.result} label="Result" /> : <p class="empty">It has no result.</p>}
+        </Panel>
+      </div>
+    </>
+  )
+}
+
+function stepColumns(from: number, to: number): Column<StepRow>[] {
+  const endOf = (step: StepRow): number | null => step.endedAt ?? (step.status === 'done' ? null : to)
+  const timeOf = (step: StepRow): number | null =>
+    step.startedAt === null ? null : (endOf(step) ?? step.startedAt) - step.startedAt
+  const share = (ms: number): string => `${(100 * Math.max(0, ms)) / Math.max(1, to - from)}%`
+  const bar = (step: StepRow): VNode => {
+    const start = step.startedAt ?? step.endedAt
+    return (
+      <span
+        class="span-track"
+        role="img"
+        aria-label={start === null ? 'no time is known' : `starts after ${duration(start - from)}`}
+      >
+        {start !== null && (
+          <span class={`span ${step.status}`} style={{ left: share(start - from), width: share(timeOf(step) ?? 0) }} />
+        )}
+      </span>
+    )
+  }
+  return [
+    text('Step', row => (row.kind === 'step' || row.name === row.kind ? row.name : `${row.kind} ${row.name}`), {
+      width: 170,
+    }),
+    { title: 'Status', width: 100, cell: ({ status }) => <Status tone={TONES[status]}>{status}</Status> },
+    { title: 'When', kind: 'wide', cell: bar },
+    figure('Time', timeOf, duration),
+    figure('Tries', row => row.attempts, count, 64),
+    {
+      title: 'Outcome',
+      kind: 'wide',
+      width: 250,
+      cell: row => (row.error === null ? <ShortValue of={row.result} /> : <Text of={row.error} />),
+    },
+  ]
+}

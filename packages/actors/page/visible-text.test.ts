@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest'
+import { piecesOf, shortened, visible } from './visible-text.ts'
+
+test('characters that hide or reorder text become escapes, and letters of all scripts stay', () => {
+  expect(visible('a\u202eb\u200b\x1b[2J\n\ud800\u{e0041}')).toBe(String.raw`a\u202eb\u200b\u001b[2J\n\ud800\u{e0041}`)
+  expect(visible('שלום 日本 é 😀')).toBe('שלום 日本 é 😀')
+})
+
+test('an escape can be told from text that looks like one', () => {
+  expect(piecesOf('\\n\n')).toEqual([
+    { text: '\\n', isEscape: false },
+    { text: '\\n', isEscape: true },
+  ])
+})
+
+test('a block keeps its lines, but no carriage return', () => {
+  expect(piecesOf('a\n\tb\r', true).map(({ text }) => text)).toEqual(['a\n\tb', '\\r'])
+})
+
+test('a cut never splits a character', () => {
+  expect(['abc', 'abcd', 'ab😀'].map(text => shortened(text, 3))).toEqual(['abc', 'abc…', 'ab…'])
+})
