@@ -166,6 +166,8 @@ export interface StoreConnection {
   readonly lanes: number
   /** True if the store is the default one in the node's `dataDir`, because the program has named none. */
   readonly isInDataDir: boolean
+  /** The path of the store's file, if it is SQLite. */
+  readonly file: string | undefined
   /** Makes one attempt at a call. Arguments and results are plain data. */
   call(name: string, args: readonly unknown[]): Promise<unknown>
   /** Called when any thread of the node finds that the store has lost confirmed commits. */
@@ -174,6 +176,8 @@ export interface StoreConnection {
   uniqueId(): string
   /** Calls `run` after the current work, as `setImmediate` does. */
   defer(run: () => void): void
+  /** In a simulation: calls `run` once a sweep may find something. Returns a function that cancels the call. */
+  whenDue?(run: () => void): () => void
 }
 
 /** A node's answer to another one that compares their stores. These names are part of the protocol between nodes. */

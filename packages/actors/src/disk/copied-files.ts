@@ -3,6 +3,7 @@
 // Invariants:
 // - A written file is synced, and so is its directory entry.
 // - A path may come from another node, and cannot escape the target folder.
+import { existsSync } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import { InvalidCall } from '../core/errors.ts'
@@ -10,6 +11,13 @@ import { makeDirectory, syncDirectory } from './node-disk.ts'
 
 export async function readWhole(folder: string, path: string): Promise<Uint8Array> {
   return new Uint8Array(await readFile(join(folder, path)))
+}
+
+export const exists = (path: string): boolean => existsSync(path)
+
+/** True if `path` within `folder` is the SQLite database `file`, or its log or index. */
+export function isPartOf(file: string, folder: string, path: string): boolean {
+  return ['', '-wal', '-shm'].some(suffix => join(folder, path) === file + suffix)
 }
 
 /** Writes and syncs a file inside `folder`. `chunkAt` returns the bytes at an offset, and an empty chunk at the end. */

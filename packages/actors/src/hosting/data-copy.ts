@@ -5,17 +5,18 @@
 //
 // Invariants:
 // - Everything in a `dataDir` is copied, left to the caller, or reported as omitted.
+// - The store of persistent actors belongs to no single node. It is never copied, and always reported.
 // - A reader serves only the stores that it has listed.
 // - All files are synced before the copy resolves.
 import { behavior, type Context } from '../api/behavior.ts'
 import type { Ref } from '../api/ref.ts'
 import { BehaviorUnavailable, InvalidCall } from '../core/errors.ts'
 import { RELEASE_9 } from '../core/peers/release.ts'
-import { readWhole, writeWithin } from '../disk/copied-files.ts'
+import { exists, isPartOf, readWhole, writeWithin } from '../disk/copied-files.ts'
 import { makeDirectory } from '../disk/node-disk.ts'
 import { findStores, StoreImage } from '../disk/store-image.ts'
 import { RECOVERY_FILE } from '../disk/recovery-record.ts'
-import type { Sends } from './host.ts'
+import { receiver, type Sends } from './host.ts'
 import { spawnRoot, environmentOf } from './recorded.ts'
 import { goneNodes, type Site, sites } from './routing.ts'
 
@@ -25,7 +26,7 @@ export interface DataCopy {
   readonly nodes: readonly string[]
   /** The stores that were copied, as `NODE/PATH`. */
   readonly stores: readonly string[]
-  /** The paths that were not copied, each with the reason: `NODE/PATH`, or `NODE` for a whole node. */
+  /** The paths that were not copied, each with the reason: `NODE/PATH`, `NODE` for a whole node, or the location of the store of persistent actors. */
   readonly omitted: readonly { readonly path: string; readonly why: string }[]
 }
 interface Listing {
@@ -33,6 +34,8 @@ interface Listing {
   /** The names and contents of the small files that are always replaced atomically. */
   readonly files: readonly (readonly [name: string, bytes: Uint8Array])[]
   readonly others: readonly string[]
+  /** The node's store of persistent actors, if it has one. */
+  readonly database?: DataCopy['omitted']
 }
 interface State {
   stores: readonly string[]
@@ -59,7 +62,10 @@ const dataReader = behavior(import.meta, {
       const files = await Promise.all(wholeFiles.filter(name => others.includes(name)).map(read))
       // Membership votes are left out: a restored copy would be older than the node's latest promise.
       const handled = [...wholeFiles, `votes-${node}.`]
-      return { stores, files, others: others.filter(path => !handled.some(name => path.startsWith(name))) }
+      const file = receiver(ctx).core.platform.store?.file
+      const isOther = (path: string): boolean =>
+        !handled.some(name => path.startsWith(name)) && !(file !== undefined && isPartOf(file, dataDir, path))
+      return { stores, files, others: others.filter(isOther), database: omittedDatabase(ctx) }
     },
     /** Takes a point-in-time image of one store for `read` to serve, and returns the names of its files. */
     async open(ctx, store: string): Promise<string[]> {
@@ -92,11 +98,21 @@ export async function copyDataDirs(by: Sends, folder: string, except: readonly s
   const copies: DataCopy[] = []
   for (const site of sites(by)) if (site.name !== '') copies.push(await copyNode(by, site, folder, except))
   const down = goneNodes(by, 'down').map(path => ({ path, why: 'this node is down' }))
+  const omitted = [...copies.flatMap(copy => copy.omitted), ...down, ...omittedDatabase(by)]
   return {
     nodes: copies.flatMap(({ nodes }) => nodes),
     stores: copies.flatMap(({ stores }) => stores),
-    omitted: [...copies.flatMap(({ omitted }) => omitted), ...down],
+    omitted: [...new Map(omitted.map(item => [item.path, item])).values()],
   }
+}
+
+/** Names the store of the caller's persistent actors, if there is one, and says how to back it up. */
+function omittedDatabase(by: Sends): DataCopy['omitted'] {
+  const { store, simulated } = receiver(by).core.platform
+  if (store === undefined || simulated !== undefined) return []
+  const why = 'this is the store of the persistent actors: back it up with'
+  if (store.file === undefined) return [{ path: 'PostgreSQL', why: `${why} pg_dump` }]
+  return exists(store.file) ? [{ path: store.file, why: `${why} backupStore` }] : []
 }
 
 async function copyNode(by: Sends, site: Site, folder: string, except: readonly string[]): Promise<DataCopy> {
@@ -135,5 +151,9 @@ async function copyFrom(
   }
   for (const [file, bytes] of listing.files) await writeWithin(target, file, at => bytes.subarray(at))
   const omitted = listing.others.map(path => ({ path: `${node}/${path}`, why: 'this is not a store of Troupe' }))
-  return { nodes: [node], stores: stores.map(store => `${node}/${store}`), omitted }
+  return {
+    nodes: [node],
+    stores: stores.map(store => `${node}/${store}`),
+    omitted: [...omitted, ...(listing.database ?? [])],
+  }
 }

@@ -1,4 +1,4 @@
-// Converts the samples of threads, nodes, gateways, locks and groups into metric observations.
+// Converts the samples of threads, nodes, gateways, locks, groups and the store into metric observations.
 //
 // Invariants:
 // - The time spent by a behavior never decreases: the last samples of lost threads still count.
@@ -6,6 +6,8 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api'
 import type { Unconfirmed } from '../core/peers/node-settings.ts'
 import { nameOf } from '../core/peers/thread-ids.ts'
+import type { StoreHealth } from '../store/health.ts'
+import type { StoreMeasurement } from '../store/service.ts'
 import type { Member } from '../system/cluster.ts'
 import type { ObservedGateway } from '../system/gateways.ts'
 import { behaviorLabels } from './behavior-labels.ts'
@@ -109,6 +111,25 @@ export function observeNodes(nodes: readonly Member[]): Observation[] {
 
 export function observeLinks(links: readonly Unconfirmed[] = []): Observation[] {
   return links.map(([id, bytes]) => ['unconfirmed', bytes, { 'troupe.node': nameOf(id) }])
+}
+
+/** Returns the observations of the store. Its health is known even if its thread has not answered. */
+export function observeStore(health: StoreHealth, measured: StoreMeasurement | undefined): Observation[] {
+  const up: Observation = ['storeUp', health.state === 'up' || health.state === 'slow' ? 1 : 0, {}]
+  if (measured === undefined) return [up]
+  const { totals, groups, at } = measured
+  return [
+    up,
+    ['commits', totals.commits, {}],
+    ['transactions', totals.transactions, {}],
+    ['commitTime', totals.transactionMs / 1_000, {}],
+    ['fenced', totals.fenced, {}],
+    ['storeFailures', totals.failures, {}],
+    ...groups.flatMap(({ group, oldestDue, failing }): Observation[] => [
+      ['overdue', Math.max(0, at - (oldestDue ?? at)) / 1_000, { 'troupe.group': group }],
+      ['failing', failing, { 'troupe.group': group }],
+    ]),
+  ]
 }
 
 export async function observeGateways(all: readonly ObservedGateway[]): Promise<Observation[]> {

@@ -9,6 +9,7 @@ import { type Attributes, type BatchObservableResult, metrics, type MeterProvide
 import { observeEvents, type ObserveEvents } from '../system/announcements.ts'
 import type { Events } from '../api/events.ts'
 import { receiver } from '../hosting/host.ts'
+import type { StoreMeasurement } from '../store/service.ts'
 import { type Linked, links } from '../system/cluster.ts'
 import { type AnsweredRequest, gatewaysOf } from '../system/gateways.ts'
 import type { System } from '../system/system.ts'
@@ -23,6 +24,7 @@ import {
   observeLinks,
   observeLocks,
   observeNodes,
+  observeStore,
   observeThreads,
 } from './observations.ts'
 import { Readings } from './readings.ts'
@@ -36,7 +38,7 @@ export interface ObserveOptions {
 }
 
 /**
- * How long metrics collection waits for a replicated group, a lock server or the node's networking thread to answer.
+ * How long metrics collection waits for a replicated group, a lock server, the store or the node's networking thread to answer.
  */
 const INSPECT_TIMEOUT_MS = 1_000
 /** All system events, so that each counter exists with the value 0 before its event first occurs. */
@@ -77,10 +79,14 @@ export async function observe(
   }
   const collect = async (result: BatchObservableResult): Promise<void> => {
     if (core.closing) return
+    const { store } = system.health()
+    const measure = (): Promise<StoreMeasurement> =>
+      core.platform.store!.call('measure', []) as Promise<StoreMeasurement>
     const reports = await Promise.all([
       readings.latest().then(observeThreads),
       observeGateways([...gateways.all]),
       withTimeout(() => (system as unknown as Linked)[links]()).then(observeLinks),
+      store === undefined ? [] : withTimeout(measure).then(measured => observeStore(store, measured)),
       ...Object.entries(locks).map(async ([name, item]) =>
         observeLocks(name, await withTimeout(() => item.ask.inspect())),
       ),

@@ -92,6 +92,18 @@ export class StoreClient implements Pick<StateStore, StoreQuery | 'sweep'> {
   readonly retry: StateStore['retry'] = (...args) => this.#query('retry', args)
   readonly discard: StateStore['discard'] = (...args) => this.#query('discard', args)
 
+  /**
+   * Calls `run` when it is time for the next sweep, and returns a function that cancels the call. That is after `ms`. A
+   * simulation then waits on until a message is due, so that a simulated day does not cost a day's sweeps.
+   */
+  scheduleSweep(ms: number, run: () => void): () => void {
+    let cancel = this.#thread.later(ms, () => {
+      if (this.#connection.whenDue === undefined) run()
+      else cancel = this.#connection.whenDue(run)
+    })
+    return () => cancel()
+  }
+
   /** Returns the store's health, as this node sees it. */
   health(): Promise<StoreHealth> {
     return this.#query('health', [])

@@ -46,6 +46,15 @@ export class MemoryStore implements StateStore {
     return () => void (this.#tables = saved.copy())
   }
 
+  /** The earliest time at which `sweep` returns a key, or Infinity. */
+  get nextWake(): number {
+    let next = Infinity
+    for (const { messages } of this.#tables.keys.values()) {
+      for (const { wake } of messages.values()) next = Math.min(next, wake)
+    }
+    return next
+  }
+
   async exchange(batch: StoreBatch): Promise<BatchResult> {
     const tables = this.#open()
     const reason = rejectionOf(batch.operations)

@@ -37,7 +37,7 @@ const MEMBERS_POLL_MS = 10
 /** Rejects with StoreUnusable if another node has another store. It may wait until a silent node is declared down. */
 export async function compareStores(thread: NodeThread, local: StoreInfo, compared: ComparedNodes): Promise<void> {
   if (thread.platform.node === undefined) return
-  while (!thread.nodes.areKnown && !thread.closing) await new Promise<void>(done => thread.later(MEMBERS_POLL_MS, done))
+  await until(thread, () => thread.nodes.areKnown)
   const answers = await askNodes(thread, compared === 'all')
   const inUse = answers.filter(({ isInUse }) => isInUse)
   const other = (inUse.length > 0 || compared === 'in use' ? inUse : answers).find(({ id }) => id !== local.id)
@@ -48,18 +48,27 @@ export async function compareStores(thread: NodeThread, local: StoreInfo, compar
 }
 
 /** Asks the other nodes for their stores, until all have answered or one has a store in use. */
-function askNodes({ nodes, threadIds, calls }: NodeThread, withDataDirs: boolean): Promise<Answer[]> {
+function askNodes(thread: NodeThread, withDataDirs: boolean): Promise<Answer[]> {
+  const { nodes, threadIds, calls } = thread
   const answers: Answer[] = []
+  const isDecided = (): boolean => answers.some(({ isInUse }) => isInUse)
   return new Promise(resolve => {
     const ask = async ({ id }: { id: string }): Promise<void> => {
+      const release = (): number | undefined => nodes.others.find(node => node.id === id)?.release
+      // A node's release is 0 until this node has connected to it.
+      await until(thread, () => release() !== 0 || isDecided())
+      if ((release() ?? 0) < RELEASE_9) return
       // A node that is lost or cannot open its store uses none. It makes this check itself before it does.
       const answer = await calls.ask(threadIds.number(`${id}/0`), 'identifyStore', [withDataDirs]).catch(() => {})
-      if (!isIdentity(answer)) return
-      answers.push({ ...answer, node: nameOf(id) })
-      if (answer.isInUse) resolve(answers)
+      if (isIdentity(answer)) answers.push({ ...answer, node: nameOf(id) })
+      if (isDecided()) resolve(answers)
     }
-    void Promise.all(nodes.others.filter(({ release }) => release >= RELEASE_9).map(ask)).then(() => resolve(answers))
+    void Promise.all(nodes.others.map(ask)).then(() => resolve(answers))
   })
+}
+
+async function until(thread: NodeThread, isDone: () => boolean): Promise<void> {
+  while (!isDone() && !thread.closing) await new Promise<void>(done => thread.later(MEMBERS_POLL_MS, done))
 }
 
 const isIdentity = (value: unknown): value is StoreIdentity =>

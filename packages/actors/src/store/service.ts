@@ -16,8 +16,8 @@ const EXPIRE_INTERVAL_MS = 60_000
 const EXPIRE_LIMIT = 1_000
 /** The queries whose duration grows with the store, and so says nothing about its health. */
 const LONG_QUERIES: ReadonlySet<string> = new Set(['keys', 'counts', 'statistics', 'messages', 'expire'])
-/** The upper bounds of the buckets in which the durations of commits are counted, in ms. */
-export const COMMIT_BUCKETS_MS: readonly number[] = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000]
+/** How long a measurement waits for the backlog. After that it has the last known one. */
+const BACKLOG_TIMEOUT_MS = 500
 
 export type StoreQuery = 'rows' | 'keys' | 'peek' | 'counts' | 'statistics' | 'messages' | 'retry' | 'discard'
 /** The names of the calls that `StoreService.call` takes. */
@@ -35,8 +35,6 @@ export interface StoreTotals {
   transactions: number
   /** The sum of their durations. */
   transactionMs: number
-  /** The number of transactions in each bucket of COMMIT_BUCKETS_MS. */
-  buckets: number[]
   commits: number
   /** The commits that the store has refused, because their key had another owner. */
   fenced: number
@@ -46,8 +44,9 @@ export interface StoreTotals {
 
 export interface StoreMeasurement {
   readonly totals: Readonly<StoreTotals>
-  /** The backlog of each group that this node sweeps, as of `at`. Empty while the store is down. */
+  /** The backlog of each group that this node sweeps. While the store is down, it is the last known one. */
   readonly groups: readonly GroupStatistics[]
+  /** The time of the measurement, in ms since 1970. */
   readonly at: number
 }
 
@@ -64,10 +63,9 @@ export class StoreService {
   readonly #deps: StoreServiceDeps
   readonly #monitor: HealthMonitor
   readonly #groups = new Set<string>()
-  readonly #totals: StoreTotals = {
-    ...{ transactions: 0, transactionMs: 0, buckets: COMMIT_BUCKETS_MS.map(() => 0) },
-    ...{ commits: 0, fenced: 0, failures: 0 },
-  }
+  readonly #totals: StoreTotals = { transactions: 0, transactionMs: 0, commits: 0, fenced: 0, failures: 0 }
+  #backlog: readonly GroupStatistics[] = []
+  #readingBacklog: Promise<void> | undefined
   #store: StateStore | undefined
   #opening: Promise<StateStore> | undefined
   #isInUse = false
@@ -147,8 +145,6 @@ export class StoreService {
     if (totals.commits + totals.fenced === before) return
     totals.transactions++
     totals.transactionMs += ms
-    const bucket = COMMIT_BUCKETS_MS.findIndex(bound => ms <= bound)
-    if (bucket >= 0) totals.buckets[bucket]!++
   }
 
   async #sweep(groups: readonly string[], now: number, limit: number): ReturnType<StateStore['sweep']> {
@@ -175,11 +171,18 @@ export class StoreService {
   }
 
   async #measure(): Promise<StoreMeasurement> {
-    const at = Math.floor(this.#deps.clock.wall())
-    const hasBacklog = this.#groups.size > 0 && this.#monitor.health.state !== 'down'
-    const read = hasBacklog ? this.call('statistics', [[...this.#groups], at]).catch(() => []) : []
-    const groups = (await read) as GroupStatistics[]
-    return { totals: { ...this.#totals, buckets: [...this.#totals.buckets] }, groups, at }
+    const { clock } = this.#deps
+    if (this.#groups.size > 0) {
+      const { promise: timedOut, resolve } = Promise.withResolvers<void>()
+      this.#readingBacklog ??= this.#readBacklog().finally(() => (this.#readingBacklog = undefined))
+      await Promise.race([this.#readingBacklog, timedOut]).finally(clock.setTimer(BACKLOG_TIMEOUT_MS, resolve))
+    }
+    return { totals: { ...this.#totals }, groups: this.#backlog, at: clock.wall() }
+  }
+
+  async #readBacklog(): Promise<void> {
+    const read = this.call('statistics', [[...this.#groups], Math.floor(this.#deps.clock.wall())])
+    this.#backlog = (await read.catch(() => this.#backlog)) as GroupStatistics[]
   }
 
   /** Runs a call on the store, which it opens first if need be, and reports the outcome to the health monitor. */

@@ -39,7 +39,8 @@ export class NodeStore extends NodeConnection {
   #isClosed = false
 
   constructor({ description, isInDataDir }: StoreSettings, threads: number, emit: Emit) {
-    super({ lanes: description.kind === 'postgres' ? description.lanes : 1, isInDataDir })
+    const [lanes, file] = description.kind === 'sqlite' ? [1, description.path] : [description.lanes, undefined]
+    super({ lanes, isInDataDir, file })
     this.#description = description
     this.#emit = emit
     if (threads === 0 && (description.kind === 'postgres' || isBundled())) return
@@ -54,7 +55,7 @@ export class NodeStore extends NodeConnection {
 
   /** Returns what one more thread needs to reach the store. */
   access(): StoreAccess {
-    return { control: this.#thread!.addThread(), lanes: this.lanes, isInDataDir: this.isInDataDir }
+    return { control: this.#thread!.addThread(), lanes: this.lanes, isInDataDir: this.isInDataDir, file: this.file }
   }
 
   call(name: string, args: readonly unknown[]): Promise<unknown> {
@@ -119,7 +120,7 @@ export class NodeStore extends NodeConnection {
 
   /** The location until the store is open. Only `pg` can tell the server from the password in a URL. */
   get #location(): string {
-    return this.#description.kind === 'sqlite' ? this.#description.path : 'PostgreSQL'
+    return this.file ?? 'PostgreSQL'
   }
 
   #starting(): StoreHealth {

@@ -109,6 +109,28 @@ describe('faults', () => {
       expect(await epochAfterSweep()).toMatchObject({ epoch: 0 })
     }))
 
+  test('a sweeper sleeps through simulated days, and is woken by a message that is due', () =>
+    simulate(
+      9,
+      async sim => {
+        const store = storeOf(sim)
+        const wall = (): number => Date.UTC(2001, 0, 1) + Math.floor(sim.now())
+        const found: number[] = []
+        const sweep = async (): Promise<void> => {
+          if ((await store.sweep(['g'], wall(), 10)).items.length > 0) found.push(wall())
+          else store.scheduleSweep(250, () => void sweep())
+        }
+        await sweep()
+        await sim.sleep(2 * 86_400_000 + 1_000)
+        const due = wall() + 90_000
+        const messages = [{ kind: 'remind', name: 'r', body: '0', due }] as const
+        await store.send({ kind: 'commit', group: 'g', key: 'k', epoch: 0, messages })
+        await sim.sleep(100_000)
+        expect(found.map(at => at - due < 300)).toEqual([true])
+      },
+      { steps: 2_000 },
+    ))
+
   test('the same seed gives the same run', async () => {
     const run = () =>
       simulate(8, async sim => {

@@ -300,7 +300,7 @@ async function announceEmpty(ctx: ReplicasContext): Promise<void> {
 }
 function storeFor({ state: { store } }: ReplicasContext, { group }: ReplicaSpec): Store {
   if (store !== undefined) return store
-  const text = `${group}: this node has no folder for its data: set createSystem({ dataDir }), or use replicated(…, { durable: false }) to keep nothing on disk`
+  const text = `${group}: this node has no folder for its data: set createSystem({ dataDir }) together with a node, or use replicated(…, { durable: false }) to keep nothing on disk`
   throw new GroupRefused(text)
 }
 /** Converts a store error into a refusal for the replica. If the store has failed, also triggers its reopening. */

@@ -195,7 +195,7 @@ async function open(
   const { group } = placement
   if (options.isDurable && environmentOf(system).dataDir === undefined)
     throw new InvalidCall(
-      `available '${group}': this node has no folder for its data: set createSystem({ dataDir }), or use available(…, { durable: false }) to keep nothing on disk`,
+      `available '${group}': this node has no folder for its data: set createSystem({ dataDir }) together with a node, or use available(…, { durable: false }) to keep nothing on disk`,
     )
   const settings: AvailableSettings = { ...options, ...placement, behavior: namesIn(inner) }
   const localHost = await findOrSpawnHost(system, settings)

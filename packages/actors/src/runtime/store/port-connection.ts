@@ -12,7 +12,7 @@ import type { StoreConnection } from '../../core/platform.ts'
 import { storeError, StoreUnavailable } from '../../store/errors.ts'
 
 /** What a thread needs to reach the store, as plain data. */
-export interface StoreAccess extends Pick<StoreConnection, 'lanes' | 'isInDataDir'> {
+export interface StoreAccess extends Pick<StoreConnection, 'lanes' | 'isInDataDir' | 'file'> {
   /** The channel to the main thread. Any message on it requests the store, and each message from it is a port. */
   readonly control: MessagePort
 }
@@ -27,13 +27,15 @@ export type StoreReply =
 export abstract class NodeConnection implements StoreConnection {
   readonly lanes: number
   readonly isInDataDir: boolean
+  readonly file: string | undefined
   onRewound: () => void = () => {}
   /** A batch serves many callers, so it must not run in the async context, and the trace, of the first one. */
   readonly defer: (run: () => void) => void = AsyncResource.bind((run: () => void) => void setImmediate(run))
 
-  constructor({ lanes, isInDataDir }: Omit<StoreAccess, 'control'>) {
+  constructor({ lanes, isInDataDir, file }: Omit<StoreAccess, 'control'>) {
     this.lanes = lanes
     this.isInDataDir = isInDataDir
+    this.file = file
   }
   uniqueId(): string {
     return randomUUID()

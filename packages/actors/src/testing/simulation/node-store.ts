@@ -14,6 +14,9 @@ import type { SimThread } from './thread.ts'
 import { outsideOfScopes } from './waiting.ts'
 import type { World } from './world.ts'
 
+/** Sweeps also make the service delete what has expired, so they pause no longer than this. */
+const MAX_SWEEP_PAUSE_MS = 3_600_000
+
 export class SimNodeStore implements StoreUser {
   /** Undefined until the store is first needed. */
   health: StoreHealth | undefined
@@ -53,6 +56,9 @@ export class SimNodeStore implements StoreUser {
     }
   }
 
+  clockJumped(): void {
+    this.#database.changed()
+  }
   connectionOf(thread: SimThread): StoreConnection {
     return this.#connections.get(thread) ?? this.#connect(thread)
   }
@@ -65,6 +71,8 @@ export class SimNodeStore implements StoreUser {
     const connection: StoreConnection = {
       lanes: this.#database.info.lanes,
       isInDataDir: false,
+      file: undefined,
+      whenDue: run => this.#whenDue(thread, run),
       call: (name, args) => this.#call(thread, name as ServiceCall, args),
       onRewound: () => {},
       uniqueId: () => this.#database.newWriter(this),
@@ -73,6 +81,25 @@ export class SimNodeStore implements StoreUser {
     }
     this.#connections.set(thread, connection)
     return connection
+  }
+
+  /** A failing store is swept as a real one is, so that its health shows the failure. */
+  #whenDue(thread: SimThread, run: () => void): () => void {
+    const { onChange, nextWake, faults } = this.#database
+    const isFailing = [faults, this.faults].some(({ isDown, isFull }) => isDown || isFull)
+    const ms = isFailing ? 0 : Math.max(0, Math.min(nextWake - thread.wall(), MAX_SWEEP_PAUSE_MS))
+    const cancel = (): void => {
+      cancelTimer()
+      onChange.delete(wake)
+    }
+    // The thread's own timers take a step every few seconds of a long wait, so they only start the sweep.
+    const wake = (): void => {
+      cancel()
+      cancelTimer = thread.core.later(0, run)
+    }
+    let cancelTimer = this.#world.scheduler.timer(ms, thread, wake)
+    onChange.add(wake)
+    return cancel
   }
 
   async #call(thread: SimThread, name: ServiceCall, args: readonly unknown[]): Promise<unknown> {

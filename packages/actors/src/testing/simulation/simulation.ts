@@ -303,6 +303,7 @@ export class SimulatedSystem extends SystemScope implements Methods<Simulation> 
     if (!Number.isSafeInteger(ms))
       throw new InvalidCall(`sim.jumpClock(${String(ms)}): it must be a whole number of ms`)
     this.#world.jumped += ms
+    this.#world.store.clockJumped()
   }
   crash(): void {
     this.#world.store.crash()

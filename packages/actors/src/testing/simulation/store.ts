@@ -4,7 +4,7 @@
 // - The store outlives crashes, and takes time and ids only from the simulation, so a seed replays a run.
 // - A call passes two layers of faults: those of its node's connection, and those of the database.
 import { InvalidCall, describeValue } from '../../core/errors.ts'
-import type { BatchResult, StateStore, StoreBatch } from '../../store/contract.ts'
+import type { BatchResult, MessageId, StateStore, StoreBatch } from '../../store/contract.ts'
 import { StoreUnavailable } from '../../store/errors.ts'
 import { FaultyStore } from '../../store/faulty.ts'
 import { MemoryStore } from '../../store/memory.ts'
@@ -58,6 +58,8 @@ export class SimDatabase extends MemoryStore {
   commits = 0
   /** The faults that affect all processes. */
   readonly faults: SimStore
+  /** Called once, at the next change that may concern a sweep: of messages, of faults or of a clock. */
+  readonly onChange = new Set<() => void>()
   readonly #scheduler: SimScheduler
   readonly #writers = new Map<string, { readonly user: StoreUser; lastCounted: number }>()
   readonly #crashes = new Set<PlannedCrash>()
@@ -81,7 +83,18 @@ export class SimDatabase extends MemoryStore {
     this.#crashes.add(crash)
   }
 
+  changed(): void {
+    const listeners = [...this.onChange]
+    this.onChange.clear()
+    for (const listener of listeners) listener()
+  }
+
+  override retry(id: MessageId, now: number): Promise<boolean> {
+    this.changed()
+    return super.retry(id, now)
+  }
   override async exchange(batch: StoreBatch): Promise<BatchResult> {
+    this.changed()
     const writer = this.#writers.get(batch.writer)!
     const isNew = batch.number > writer.lastCounted && batch.operations.some(({ kind }) => kind === 'commit')
     if (!isNew) return await super.exchange(batch)
@@ -125,12 +138,14 @@ export class SimStore implements SimulatedStore {
   }
   set isDown(value: boolean) {
     this.connection.isDown = value
+    this.#database.changed()
   }
   get isFull(): boolean {
     return this.connection.isFull
   }
   set isFull(value: boolean) {
     this.connection.isFull = value
+    this.#database.changed()
   }
   get delay(): number {
     return this.connection.delayMs
@@ -149,7 +164,11 @@ export class SimStore implements SimulatedStore {
     this.connection.deliverLate(checkMs('deliverLate', ms))
   }
   backup(): () => void {
-    return this.#database.backup()
+    const restore = this.#database.backup()
+    return () => {
+      restore()
+      this.#database.changed()
+    }
   }
   crashAt(nth: number, when: 'before' | 'after'): Promise<string> {
     const remaining = checkCount('crashAt', nth)
