@@ -24,6 +24,9 @@ export function amount(value: Figure): string {
   return value < 10_000 ? count(value) : compact.format(value)
 }
 
+/** For the ticks of an axis: `500`, `5K`. */
+export const brief = (value: number): string => compact.format(value)
+
 export const percent = (share: Figure): string => (share == null ? UNKNOWN : `${Math.round(share * 100)} %`)
 
 export function bytes(value: Figure): string {
@@ -66,3 +69,5 @@ export const clock = (time: number): string => new Date(time).toLocaleTimeString
 export const dateAndTime = (time: Figure): string => (time == null ? UNKNOWN : new Date(time).toLocaleString('sv-SE'))
 
 export const plural = (value: number, noun: string): string => `${count(value)} ${noun}${value === 1 ? '' : 's'}`
+
+export const threadName = (thread: number): string => (thread === 0 ? 'main' : `thread ${thread}`)

@@ -16,6 +16,9 @@ export interface Poll<Result extends View> {
   onError(error: Error): void
 }
 
+/** A view that takes longer makes the page say that its figures are old. */
+const OVERDUE_MS = 5_000
+
 export class Poller {
   readonly inspector: Inspector
   connection: Connection = 'live'
@@ -23,6 +26,7 @@ export class Poller {
   /** When the cluster took the latest view. */
   answeredAt: number | undefined
   readonly #unanswered = new Map<object, readonly Unanswered[]>()
+  readonly #overdue = new Set<object>()
   readonly #events = new EventTarget()
 
   constructor(inspector: Inspector) {
@@ -33,6 +37,10 @@ export class Poller {
   get unanswered(): Unanswered[] {
     const all = [...this.#unanswered.values()].flat()
     return [...new Map(all.map(one => [`${one.thread} ${one.node}`, one])).values()]
+  }
+
+  get isOverdue(): boolean {
+    return this.#overdue.size > 0
   }
 
   onChange(listener: () => void, signal: AbortSignal): void {
@@ -52,12 +60,23 @@ export class Poller {
 
   async run<Result extends View>(poll: Poll<Result>, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && this.connection !== 'refused') {
-      const outcome = await poll.take().catch((error: unknown) => error as Error)
+      const outcome = await this.#take(poll)
       if (signal.aborted) break
       this.#record(poll, outcome)
       await this.#untilDue(poll.everyMs, signal)
     }
     this.#unanswered.delete(poll)
+  }
+
+  async #take<Result extends View>(poll: Poll<Result>): Promise<Result | Error> {
+    const timer = setTimeout(() => {
+      this.#overdue.add(poll)
+      this.#events.dispatchEvent(new Event('change'))
+    }, OVERDUE_MS)
+    const outcome = await poll.take().catch((error: unknown) => error as Error)
+    clearTimeout(timer)
+    this.#overdue.delete(poll)
+    return outcome
   }
 
   #record<Result extends View>(poll: Poll<Result>, outcome: Result | Error): void {

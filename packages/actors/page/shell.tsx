@@ -10,8 +10,9 @@ import { ClusterContext, useCluster, usePolledCluster } from './cluster.ts'
 import { clock } from './format.ts'
 import { type About, describeUnanswered } from './inspector.ts'
 import { hrefOf, type Route } from './location.ts'
-import { Status, ToneIcon } from './parts/status.tsx'
+import { Status, type Tone, ToneIcon } from './parts/status.tsx'
 import { Text } from './parts/text.tsx'
+import type { Poller } from './poller.ts'
 import { SECTIONS, type Section, sectionOf, viewOf } from './routes.tsx'
 import { useConnection } from './use-view.tsx'
 import { visible } from './visible-text.ts'
@@ -100,21 +101,27 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
   )
 }
 
+function describeConnection(poller: Poller, node: string): [Tone, string] {
+  const { connection, isPaused, isOverdue, answeredAt, unanswered } = poller
+  const age = answeredAt === undefined ? '' : ` Figures are from ${clock(answeredAt)}.`
+  if (connection === 'lost') return ['critical', `Connection lost.${age}${isPaused ? '' : ' Trying again…'}`]
+  if (isPaused) return ['idle', `Paused.${age}`]
+  if (isOverdue) return ['warning', `Node ${node} is slow to answer.${age}`]
+  if (unanswered.length > 0)
+    return ['warning', `Figures are incomplete: ${unanswered.map(describeUnanswered).join('; ')}`]
+  return ['good', `Live, through node ${node}`]
+}
+
 function StatusBar(): VNode {
   const { about } = useCluster()
   const poller = useConnection()
-  const { connection, isPaused, answeredAt, unanswered } = poller
-  const since = answeredAt === undefined ? '' : ` Figures are from ${clock(answeredAt)}.`
-  const missing = unanswered.map(describeUnanswered).join('; ')
-  const tone = connection === 'lost' ? 'critical' : isPaused ? 'idle' : missing === '' ? 'good' : 'warning'
+  const { isPaused } = poller
+  const [tone, text] = describeConnection(poller, about.node)
   return (
     <header class={`bar ${tone}`}>
       <div class="connection" role="status">
         <Status tone={tone}>
-          {tone === 'critical' && `Connection lost.${since} Trying again…`}
-          {tone === 'idle' && `Paused.${since}`}
-          {tone === 'warning' && <Text of={`Figures are incomplete: ${missing}`} />}
-          {tone === 'good' && <Text of={`Live, through node ${about.node}`} />}
+          <Text of={text} />
         </Status>
       </div>
       {!about.allowsState && <span class="chip">State hidden</span>}

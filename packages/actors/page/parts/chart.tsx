@@ -19,6 +19,7 @@ interface ChartProps<Sample> {
   readonly samples: readonly Sample[]
   readonly lines: readonly Line<Sample>[]
   readonly format: (value: number | null | undefined) => string
+  readonly formatTick?: (value: number) => string
   /** The top of the scale. By default it follows the values. */
   readonly max?: number
 }
@@ -27,7 +28,7 @@ interface ChartProps<Sample> {
 const DASHES = [[], [7, 3], [2, 3], [9, 3, 2, 3], [4, 5], [12, 4]]
 export const MAX_LINES = DASHES.length
 const HEIGHT_PX = 132
-const MIN_SPAN_MS = 20_000
+const MIN_SPAN_MS = 10_000
 const MAX_STEP_MS = 8_000
 
 export const seriesColor = (index: number): string => `var(--series-${index % MAX_LINES})`
@@ -86,8 +87,10 @@ function dataOf<Sample extends { at: number }>(
   ]
 }
 
+const spanOf = (first: number, last: number): [number, number] => [Math.min(first, last - MIN_SPAN_MS), last]
+
 function optionsOf<Sample>(
-  { lines, format, max }: ChartProps<Sample>,
+  { lines, format, formatTick = format, max }: ChartProps<Sample>,
   width: number,
   onPoint: (index: number | null) => void,
 ): uPlot.Options {
@@ -103,12 +106,7 @@ function optionsOf<Sample>(
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
     scales: {
-      x: {
-        range: ({ data: [times] }) => [
-          times[0] ?? 0,
-          Math.max(times[times.length - 1] ?? 0, (times[0] ?? 0) + MIN_SPAN_MS),
-        ],
-      },
+      x: { range: ({ data: [times] }) => spanOf(times[0] ?? 0, times[times.length - 1] ?? 0) },
       y: { range: (_, __, highest) => [0, max ?? Math.max(1, highest * 1.15)] },
     },
     axes: [
@@ -118,7 +116,7 @@ function optionsOf<Sample>(
         size: 50,
         space: 28,
         grid: { stroke: color('--line'), width: 1 },
-        values: (_, values) => values.map(format),
+        values: (_, values) => values.map(formatTick),
       },
     ],
     series: [

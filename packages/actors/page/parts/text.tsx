@@ -2,6 +2,7 @@
 //
 // Invariant: the text is isolated from its neighbours, so a right-to-left key does not reorder the line around it.
 import type { ComponentChildren, VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { piecesOf, shortened, visible } from '../visible-text.ts'
 
 const MAX_LINE_LENGTH = 300
@@ -26,5 +27,16 @@ export function TextBlock({ of, label }: { of: string; label: string }): VNode {
     <pre class="block" tabIndex={0} role="group" aria-label={label}>
       {marked(shortened(of, MAX_BLOCK_LENGTH), true)}
     </pre>
+  )
+}
+
+/** One line in a table, which opens to the whole text. */
+export function Expandable({ whole, children }: { whole: string; children: ComponentChildren }): VNode {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <details onToggle={event => setOpen(event.currentTarget.open)}>
+      <summary>{children}</summary>
+      {isOpen && <TextBlock of={whole} label="The whole text" />}
+    </details>
   )
 }

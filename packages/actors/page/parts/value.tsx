@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import { useCluster } from '../cluster.ts'
 import { count } from '../format.ts'
 import type { ValueText } from '../inspector.ts'
-import { Text, TextBlock } from './text.tsx'
+import { Expandable, Text, TextBlock } from './text.tsx'
 
 export function Value({ of, label }: { of: ValueText; label: string }): VNode {
   const { allowsState, maxStateChars } = useCluster().about
@@ -29,12 +29,20 @@ export function Value({ of, label }: { of: ValueText; label: string }): VNode {
   )
 }
 
+/** This many characters fit into any cell. */
+const MAX_SHORT_LENGTH = 14
+
 /** For a cell of a table. */
 export function ShortValue({ of }: { of: ValueText | null }): VNode {
   if (of === null || of.text === null) return <span class="faint">{of === null ? '–' : 'hidden'}</span>
-  return (
+  const line = (
     <code>
       <Text of={of.text.replaceAll(/\n\s*/g, ' ')} />
     </code>
+  )
+  return of.text.length <= MAX_SHORT_LENGTH ? (
+    line
+  ) : (
+    <Expandable whole={of.truncated ? `${of.text}… (cut)` : of.text}>{line}</Expandable>
   )
 }

@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import { call, end, move } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { nodesThatAreUp, useCluster } from '../cluster.ts'
-import { amount, count, duration, percent } from '../format.ts'
+import { amount, count, duration, percent, threadName } from '../format.ts'
 import type { ActorDetail, ActorView, StoredKey, Target, Traffic } from '../inspector.ts'
 import { ActorLink, BehaviorLink, NodeLink, targetHref } from '../links.tsx'
 import { hrefOf } from '../location.ts'
@@ -19,7 +19,6 @@ import { Value } from '../parts/value.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { ACTOR_NAME, behaviorColumn } from './actors.tsx'
 import { MessageTable } from './messages.tsx'
-import { threadName } from './nodes.tsx'
 
 export function Actor({ target }: { target: Target }): VNode {
   const cluster = useCluster()

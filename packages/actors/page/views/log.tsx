@@ -2,7 +2,6 @@
 //
 // Invariant: a line takes one row until the user opens it, so text with line feeds cannot pose as another line.
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
 import { clock, count, dateAndTime } from '../format.ts'
 import type { LogLine } from '../inspector.ts'
 import { ActorLink } from '../links.tsx'
@@ -12,7 +11,7 @@ import { Search, Tabs } from '../parts/filters.tsx'
 import { Header, Panel } from '../parts/panel.tsx'
 import { Status, type Tone } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
-import { Text, TextBlock } from '../parts/text.tsx'
+import { Expandable, Text } from '../parts/text.tsx'
 import { MAX_LINES, type NumberedLine, useLog } from '../use-log.ts'
 import { Loaded } from '../use-view.tsx'
 import { nodeColumn } from './nodes.tsx'
@@ -31,15 +30,11 @@ const kindOf = ({ kind, level }: LogLine): string =>
   kind === 'deadLetter' ? 'dead letter' : kind === 'log' ? level : kind
 
 function Message({ line }: { line: LogLine }): VNode {
-  const [isOpen, setOpen] = useState(false)
   const heading = [dateAndTime(line.at), line.handler && `in the handler ${line.handler}`].filter(Boolean).join(', ')
   return (
-    <details onToggle={event => setOpen(event.currentTarget.open)}>
-      <summary>
-        <Text of={line.text} />
-      </summary>
-      {isOpen && <TextBlock of={[heading, line.text, line.detail].filter(Boolean).join('\n')} label="The whole line" />}
-    </details>
+    <Expandable whole={[heading, line.text, line.detail].filter(Boolean).join('\n')}>
+      <Text of={line.text} />
+    </Expandable>
   )
 }
 

@@ -13,7 +13,7 @@ import { hrefWith, Pages, Tabs } from '../parts/filters.tsx'
 import { Header, Panel } from '../parts/panel.tsx'
 import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
-import { Text } from '../parts/text.tsx'
+import { Expandable, Text } from '../parts/text.tsx'
 import { ShortValue } from '../parts/value.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 
@@ -62,9 +62,11 @@ const isFailing = (row: MessageRow): boolean => row.tries > 0 || row.error !== n
 function State({ row }: { row: MessageRow }): VNode {
   if (!isFailing(row)) return <Text of={row.rule === null ? row.kind : `${row.kind}, ${row.rule}`} />
   return (
-    <Status tone="warning">
-      <Text of={`failed ${plural(row.tries, 'time')}: ${row.error ?? ''}`} />
-    </Status>
+    <Expandable whole={row.error ?? ''}>
+      <Status tone="warning">
+        <Text of={`failed ${plural(row.tries, 'time')}: ${row.error ?? ''}`} />
+      </Status>
+    </Expandable>
   )
 }
 

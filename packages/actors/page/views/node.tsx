@@ -5,7 +5,7 @@ import type { VNode } from 'preact'
 import { declareDown, drain, recover } from '../actions/catalog.ts'
 import { ActionButton } from '../actions/dialog.tsx'
 import { isMember, totalsOf, useCluster } from '../cluster.ts'
-import { bytes, relative } from '../format.ts'
+import { bytes, relative, threadName } from '../format.ts'
 import type { LinkRow, NodeRow, NodesView } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { type Line, MAX_LINES } from '../parts/chart.tsx'
@@ -17,7 +17,7 @@ import { Table } from '../parts/table.tsx'
 import { Text } from '../parts/text.tsx'
 import { Loaded } from '../use-view.tsx'
 import { BusiestActors } from './actors.tsx'
-import { NodeState, threadName, ThreadTable, WorkCharts } from './nodes.tsx'
+import { NodeState, ThreadTable, WorkCharts } from './nodes.tsx'
 
 /** A name may have several incarnations, of which one at most is a member. */
 const find = ({ nodes }: NodesView, name: string): NodeRow | undefined =>

@@ -3,7 +3,7 @@
 // Invariant: a node that has not answered has dashes for its figures, and a gap in the charts.
 import type { VNode } from 'preact'
 import { isMember, sum, totalsOf, useCluster } from '../cluster.ts'
-import { amount, bytes, count, duration, percent, plural } from '../format.ts'
+import { amount, brief, bytes, count, duration, percent, plural, threadName } from '../format.ts'
 import type { NodeRow, NodesView, ThreadRow } from '../inspector.ts'
 import { hrefOf } from '../location.ts'
 import { Chart, type Line, MAX_LINES } from '../parts/chart.tsx'
@@ -80,8 +80,6 @@ export const NodeTable = ({ nodes }: { nodes: readonly NodeRow[] }): VNode => (
 
 type PlacedThread = ThreadRow & Pick<NodeRow, 'node' | 'id'>
 
-export const threadName = (thread: number): string => (thread === 0 ? 'main' : `thread ${thread}`)
-
 function ThreadState({ thread: { blocked } }: { thread: ThreadRow }): VNode {
   if (blocked === null) return <Status tone="good">responsive</Status>
   const culprit = [blocked.actor, blocked.handler].filter(name => name !== null).join(': ')
@@ -142,7 +140,13 @@ export function WorkCharts({ linesOf }: { linesOf: (field: 'turnsPerSecond' | 'b
   return (
     <div class="halves">
       <Panel title="Turns a second">
-        <Chart label="Turns a second" samples={history} lines={linesOf('turnsPerSecond')} format={amount} />
+        <Chart
+          label="Turns a second"
+          samples={history}
+          lines={linesOf('turnsPerSecond')}
+          format={amount}
+          formatTick={brief}
+        />
       </Panel>
       <Panel title="Load" aside="share of time at work">
         <Chart label="Load" samples={history} lines={linesOf('busy')} format={percent} max={1} />

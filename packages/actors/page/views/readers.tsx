@@ -10,16 +10,18 @@ import { Header, Panel } from '../parts/panel.tsx'
 import { ProblemsHere } from '../parts/problems.tsx'
 import { Status } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
-import { Text } from '../parts/text.tsx'
+import { Expandable, Text } from '../parts/text.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { nodeColumn } from './nodes.tsx'
 
 function State({ reader: { error, lag } }: { reader: ReaderRow }): VNode {
   if (error !== null)
     return (
-      <Status tone="critical">
-        <Text of={error} />
-      </Status>
+      <Expandable whole={error}>
+        <Status tone="critical">
+          <Text of={error} />
+        </Status>
+      </Expandable>
     )
   if (lag === null) return <Status tone="idle">lag not known</Status>
   return lag === 0 ? <Status tone="good">up to date</Status> : <Status tone="busy">behind</Status>

@@ -67,7 +67,7 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
     shards: group.shards.filter(shard => shard.node === node),
   }))
   const ownerColumns: Column<Owner>[] = [
-    { title: 'Node, from the outside', cell: row => <Legend owner={row} /> },
+    { title: 'Node', cell: row => <Legend owner={row} /> },
     figure('Shards', row => row.shards.length, count, 72),
     figure('Keys', keysOf, count, 88),
     meter('Share of keys', row => keysOf(row) / (keysOf(group) || 1), percent),
@@ -85,7 +85,7 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
         <Circles group={group} owners={owners} />
       </Panel>
       <div class="stack">
-        <Panel title="Nodes" aside="keys with a running actor">
+        <Panel title="Nodes" aside="1 is the outer circle">
           <Table
             label="Nodes"
             rows={owners}
@@ -94,13 +94,13 @@ function Spread({ group }: { group: ShardedGroupRow }): VNode {
             empty="No node has answered."
           />
         </Panel>
-        <Panel title="Fullest shards">
+        <Panel title="Fullest shards" aside="keys with a running actor">
           <Table
             label="Shards"
             rows={fullest}
             keyOf={row => `${row.shard} ${row.node}`}
             columns={shardColumns}
-            pageSize={7}
+            pageSize={6}
             empty="No shard runs yet."
           />
         </Panel>

@@ -12,7 +12,7 @@ import { type Column, figure, text } from '../parts/columns.tsx'
 import { Facts, Header, Missing, Panel, shownOf } from '../parts/panel.tsx'
 import { Status, type Tone } from '../parts/status.tsx'
 import { Table } from '../parts/table.tsx'
-import { Text, TextBlock } from '../parts/text.tsx'
+import { Expandable, Text, TextBlock } from '../parts/text.tsx'
 import { ShortValue, Value } from '../parts/value.tsx'
 import { Loaded, useView } from '../use-view.tsx'
 import { RunStatus } from './runs.tsx'
@@ -75,7 +75,7 @@ function Details({ run, now }: { run: RunDetail; now: number }): VNode {
           empty="It has not reached a step yet."
         />
       </Panel>
-      <div class="halves from-top">
+      <div class="halves">
         <Panel title="Input">
           <Value of={run.input} label="Input" />
         </Panel>
@@ -118,7 +118,14 @@ function stepColumns(from: number, to: number): Column<StepRow>[] {
       title: 'Outcome',
       kind: 'wide',
       width: 250,
-      cell: row => (row.error === null ? <ShortValue of={row.result} /> : <Text of={row.error} />),
+      cell: row =>
+        row.error === null ? (
+          <ShortValue of={row.result} />
+        ) : (
+          <Expandable whole={row.error}>
+            <Text of={row.error} />
+          </Expandable>
+        ),
     },
   ]
 }
