@@ -1,0 +1,20 @@
+// `pnpm pictures [demo] [dashboard]` takes the pictures of README.md and docs/ from running programs, so they stay true.
+import { parseArgs } from 'node:util'
+import type { Browser } from 'playwright-core'
+import { openBrowser } from '../browser.ts'
+import { takeDemoPictures } from './demo.ts'
+
+const SUBJECTS = new Map<string, (browser: Browser) => Promise<void>>([['demo', takeDemoPictures]])
+
+const { positionals } = parseArgs({ allowPositionals: true })
+const names = positionals.length > 0 ? positionals : [...SUBJECTS.keys()]
+const unknown = names.find(name => !SUBJECTS.has(name))
+if (unknown !== undefined)
+  throw new Error(`no pictures of '${unknown}': choose from ${[...SUBJECTS.keys()].join(', ')}`)
+
+const browser = await openBrowser()
+try {
+  for (const name of names) await SUBJECTS.get(name)!(browser)
+} finally {
+  await browser.close()
+}
