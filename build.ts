@@ -31,9 +31,9 @@ const isDeclared = !process.argv.includes('--no-declarations')
 const manifestOf = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
 
 /**
- * The thread that every program starts and no user's code is loaded on: a whole file, with the little that it needs.
+ * Threads that load no user's code, and need little of the package: each is one whole file.
  */
-const ALONE = 'watchdog-worker'
+const ALONE = ['watchdog-worker', 'store-worker']
 
 const output: OutputOptions = {
   entryFileNames: '[name].js',
@@ -51,12 +51,15 @@ const output: OutputOptions = {
       { name: 'core', test: /system[\\/]worker\.ts$/, priority: 3 },
       {
         name: 'api',
-        test: /src[\\/](api|hosting)[\\/][\w-]+\.ts$|(announcements|gateways|policy)\.ts$/,
+        test: /src[\\/](api|hosting)[\\/][\w-]+\.ts$|(announcements|gateways|policy|store[\\/]description)\.ts$/,
         minShareCount: 2,
         priority: 2,
       },
       // what createSystem loads, and threads do not
       { name: 'system', test: /system[\\/]system\.ts$/, priority: 1 },
+      // what each thread of a system with a store loads, and what only the databases need
+      { name: 'store', test: /src[\\/]store[\\/][\w-]+\.ts$/, minShareCount: 2 },
+      { name: 'store-sql', test: /store[\\/]sql[\\/][\w-]+\.ts$/, minShareCount: 2 },
       // what starts threads; the hub's needs no Piscina
       { name: 'thread-options', test: /modules[\\/](compile-cache|plug-and-play)\.ts$/, priority: 1 },
       { name: 'host-threads', test: /(threads[\\/]host-threads|offload[\\/]task-worker)\.ts$/ },
@@ -124,10 +127,10 @@ async function build(folder: string): Promise<void> {
   const dir = join(folder, `dist-${process.pid}`)
   // for the one caller that has to require it: see create-system.ts
   const begins = globSync('src/system/system.ts', { cwd: folder }).map(file => ['start-system', file] as const)
-  const shared = await bundle([...entries, ...begins, ...threads.filter(([name]) => name !== ALONE)])
+  const shared = await bundle([...entries, ...begins, ...threads.filter(([name]) => !ALONE.includes(name))])
   const made = [await shared.write({ ...output, dir })]
-  const alone = threads.filter(([name]) => name === ALONE)
-  if (alone.length > 0) made.push(await (await bundle(alone)).write({ ...output, dir, codeSplitting: false }))
+  for (const alone of threads.filter(([name]) => ALONE.includes(name)))
+    made.push(await (await bundle([alone])).write({ ...output, dir, codeSplitting: false }))
   // a command is one file, and loads nothing of the engine
   for (const command of Object.entries(bin))
     made.push(await (await bundle([command])).write({ ...output, dir, codeSplitting: false }))
