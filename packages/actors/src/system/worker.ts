@@ -6,6 +6,7 @@
 // - The task ends when the main thread reports that the system is closed, or is lost.
 // - The task of a thread that has been replaced ends only with its worker.
 import { WakePorts } from '../runtime/lanes/wake-ports.ts'
+import { PortConnection } from '../runtime/store/port-connection.ts'
 import { NodePlatform, loadPathOpener } from '../runtime/threads/node-platform.ts'
 import type { HostTask } from '../runtime/threads/workers.ts'
 import { reportUnhandledRejection } from '../core/supervision/lifecycle.ts'
@@ -24,7 +25,7 @@ export async function host({
 }: HostTask): Promise<void> {
   const makeCore = await coreMaker(coreFrom)
   const platform = new NodePlatform(parts, thread, undefined, await loadPathOpener(parts.node))
-  platform.store = store && new (await import('../runtime/store/port-connection.ts')).PortConnection(store)
+  platform.store = store && new PortConnection(store)
   const core = makeCore(platform, limits)
   process.on('unhandledRejection', reason => reportUnhandledRejection(core, reason))
   const inOrder = await new Promise<boolean>(done => {

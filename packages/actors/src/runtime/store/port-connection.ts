@@ -4,7 +4,6 @@
 // Invariants:
 // - A call that is open when its port closes fails as `store-unavailable`. Later calls wait for the next port.
 // - No port keeps the process alive.
-import { randomUUID } from 'node:crypto'
 import { AsyncResource } from 'node:async_hooks'
 import { setImmediate } from 'node:timers'
 import type { MessagePort } from 'node:worker_threads'
@@ -38,7 +37,7 @@ export abstract class NodeConnection implements StoreConnection {
     this.file = file
   }
   uniqueId(): string {
-    return randomUUID()
+    return crypto.randomUUID() // The global loads `node:crypto` only when it is used.
   }
   abstract call(name: string, args: readonly unknown[]): Promise<unknown>
 }
